@@ -1,4 +1,5 @@
-//! Tells the program whether it is the development build. Debug assertions cannot, because neither build has them.
+//! Tells the program whether it is the development build. Debug assertions cannot, because neither
+//! build has them.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -41,20 +41,29 @@ impl Candidate {
                 Some(Some(change)) if self.is_ready() => change,
                 _ => continue,
             };
-            let (created, operation) = (self.members.ledger_clock().now, Operation::Change(change.into()));
+            let (created, operation) =
+                (self.members.ledger_clock().now, Operation::Change(change.into()));
             let signed = self
                 .signer
-                .send(SignOperation { operation, created, expires: created.plus_millis(LIFETIME_MILLIS) })
+                .send(SignOperation {
+                    operation,
+                    created,
+                    expires: created.plus_millis(LIFETIME_MILLIS),
+                })
                 .await?;
             let Ok(signed) = signed else { continue };
-            let mut answers =
-                self.submit.send(Submit { caller: self.me.clone(), transactions: vec![(&signed).into()] }).await?;
+            let mut answers = self
+                .submit
+                .send(Submit { caller: self.me.clone(), transactions: vec![(&signed).into()] })
+                .await?;
             match answers.pop().and_then(|answer| answer.and_then(Admission::admitted).err()) {
                 None => log::info!("this node has caught up, and becomes a validator"),
-                Some(error) => warnings
-                    .allow()
-                    .into_iter()
-                    .for_each(|more| log::warn!(error:%; "this node cannot become a validator: {error}{more}")),
+                Some(error) => warnings.allow().into_iter().for_each(|more| {
+                    log::warn!(
+                        error:%;
+                        "this node cannot become a validator: {error}{more}"
+                    )
+                }),
             }
             let _expired = timeout(Duration::from_millis(LIFETIME_MILLIS), self.promotion()).await;
         }
@@ -64,7 +73,12 @@ impl Candidate {
     fn is_ready(&self) -> bool {
         let is_connected = |node: &Identity| self.members.programs().known_by(node).is_some();
         *self.progress.borrow() == Progress::CaughtUp
-            && self.members.registry().nodes.iter().all(|(name, node)| !node.votes() || is_connected(name))
+            && self
+                .members
+                .registry()
+                .nodes
+                .iter()
+                .all(|(name, node)| !node.votes() || is_connected(name))
     }
 
     async fn promotion(&mut self) -> Option<()> {

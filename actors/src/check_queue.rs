@@ -1,8 +1,9 @@
 //! Queues for transactions that the Verifiers must check.
 //!
-//! The mailbox of the Verifiers is first come, first served, and has no bound. So transactions wait here instead, and
-//! only a few jobs at a time are with the Verifiers. Each user who submits and each node that gossips has its own
-//! queue. The queues are served in turns, so a flood delays only its own sender.
+//! The mailbox of the Verifiers is first come, first served, and has no bound. So transactions wait
+//! here instead, and only a few jobs at a time are with the Verifiers. Each user who submits and
+//! each node that gossips has its own queue. The queues are served in turns, so a flood delays only
+//! its own sender.
 
 use std::{
     collections::BTreeMap,
@@ -31,25 +32,27 @@ use crate::fair_queue::FairQueue;
 
 /// Limit: transactions in one job of the Verifiers.
 ///
-/// In large jobs, signatures of Ed25519 take less time. In small ones, all threads share the work, and no job delays
-/// the next one for long.
+/// In large jobs, signatures of Ed25519 take less time. In small ones, all threads share the work,
+/// and no job delays the next one for long.
 const JOB_TRANSACTIONS: RangeInclusive<usize> = 32..=256;
-/// Limit: bytes in a job of several transactions, so that large ones are spread over all cores, too.
+/// Limit: bytes in a job of several transactions, so that large ones are spread over all cores,
+/// too.
 const JOB_BYTES: usize = 160 << 10;
-/// At most this many transactions, with at most this many bytes, are checked on the caller's own thread. This happens
-/// only if the caller has nothing else being checked.
+/// At most this many transactions, with at most this many bytes, are checked on the caller's own
+/// thread. This happens only if the caller has nothing else being checked.
 const NEAR_TRANSACTIONS: usize = 4;
 const NEAR_BYTES: usize = 8 << 10;
-/// Limit: jobs that are with the Verifiers at a time, for each of their threads. With several, no thread has to wait
-/// for its next job. Others wait for their turn.
+/// Limit: jobs that are with the Verifiers at a time, for each of their threads. With several, no
+/// thread has to wait for its next job. Others wait for their turn.
 const JOBS_PER_THREAD: usize = 2;
 /// The cost of checking a signature, as the number of bytes that take as long to read.
 const SIGNATURE_BYTES: usize = 16 << 10;
-/// Limit: most transactions of users that are checked at a time, including those that wait; for the mempool and for
-/// endorsements each. Shared. A request that is larger than a quarter takes the whole quarter, and its user can have no
-/// other request meanwhile. Beyond it: 429.
+/// Limit: most transactions of users that are checked at a time, including those that wait; for the
+/// mempool and for endorsements each. Shared. A request that is larger than a quarter takes the
+/// whole quarter, and its user can have no other request meanwhile. Beyond it: 429.
 pub const MAX_CHECKING: usize = 32_768;
-/// Limit: if a node has more than this being checked, its session reads no further until the batch is checked.
+/// Limit: if a node has more than this being checked, its session reads no further until the batch
+/// is checked.
 const PEER_WAITS_ABOVE: Amount = Amount { transactions: 1_024, bytes: 4 << 20 };
 
 /// The owner of a queue.
@@ -89,10 +92,9 @@ impl Amount {
 pub fn jobs(transactions: &[TransactionBytes]) -> impl Iterator<Item = &[TransactionBytes]> {
     let (most, mut rest) = (job_size(transactions.len()), transactions);
     iter::from_fn(move || {
-        let fitting = rest
-            .iter()
-            .take(most)
-            .scan(JOB_BYTES, |room, one| room.checked_sub(one.as_slice().len()).map(|left| *room = left));
+        let fitting = rest.iter().take(most).scan(JOB_BYTES, |room, one| {
+            room.checked_sub(one.as_slice().len()).map(|left| *room = left)
+        });
         rest.split_off(..fitting.count().max(1))
     })
 }
@@ -102,10 +104,11 @@ fn job_size(transactions: usize) -> usize {
     transactions.div_ceil(threads()).clamp(*JOB_TRANSACTIONS.start(), *JOB_TRANSACTIONS.end())
 }
 
-/// The number of threads of the Verifiers. The system is asked once: it reads files to answer, which took a node 3 % of its
-/// time when each job asked.
+/// The number of threads of the Verifiers. The system is asked once: it reads files to answer,
+/// which took a node 3 % of its time when each job asked.
 pub fn threads() -> usize {
-    static THREADS: LazyLock<usize> = LazyLock::new(|| available_parallelism().map_or(1, usize::from));
+    static THREADS: LazyLock<usize> =
+        LazyLock::new(|| available_parallelism().map_or(1, usize::from));
     *THREADS
 }
 
@@ -117,8 +120,9 @@ struct Job {
     answer: oneshot::Sender<CheckResults>,
 }
 
-/// The jobs that wait, and the number of those that are with the Verifiers. The tasks that wait for the Verifiers'
-/// answers share this. Each task hands over the next job itself, so the actor need not be woken for it.
+/// The jobs that wait, and the number of those that are with the Verifiers. The tasks that wait for
+/// the Verifiers' answers share this. Each task hands over the next job itself, so the actor need
+/// not be woken for it.
 struct Dispatcher {
     waiting: FairQueue<Owner, Job>,
     /// How many transactions wait, of all owners.
@@ -140,10 +144,20 @@ pub struct CheckQueue {
 
 impl CheckQueue {
     /// `near` checks on the caller's own thread, `verifiers` on one thread for each core.
-    pub fn new(verifiers: Recipient<VerifyTransactions>, near: Recipient<VerifyTransactions>, rules: Rules) -> Self {
+    pub fn new(
+        verifiers: Recipient<VerifyTransactions>,
+        near: Recipient<VerifyTransactions>,
+        rules: Rules,
+    ) -> Self {
         let at_once = JOBS_PER_THREAD * threads();
-        let dispatcher =
-            Dispatcher { waiting: FairQueue::default(), count: 0, under_way: 0, at_once, verifiers, rules };
+        let dispatcher = Dispatcher {
+            waiting: FairQueue::default(),
+            count: 0,
+            under_way: 0,
+            at_once,
+            verifiers,
+            rules,
+        };
         Self {
             dispatcher: Arc::new(Mutex::new(dispatcher)),
             near,
@@ -154,7 +168,11 @@ impl CheckQueue {
     }
 
     /// Reserves room for transactions of a user. It is free again when the result is dropped.
-    pub fn room_for(&self, caller: &Identity, transactions: usize) -> Result<Reservation<Identity>, Refusal> {
+    pub fn room_for(
+        &self,
+        caller: &Identity,
+        transactions: usize,
+    ) -> Result<Reservation<Identity>, Refusal> {
         let place = self.users.take(caller, transactions.min(self.users.quotas.quota()));
         place.map_err(|full| match full {
             Full::Whole => Refusal::MempoolFull("too many transactions are being checked"),
@@ -165,7 +183,9 @@ impl CheckQueue {
     /// Whether so many transactions of a node are being checked that its session must wait.
     pub fn must_wait(&self, peer: &Identity) -> bool {
         let most = PEER_WAITS_ABOVE;
-        self.peers.get(peer).is_some_and(|has| has.transactions > most.transactions || has.bytes > most.bytes)
+        self.peers
+            .get(peer)
+            .is_some_and(|has| has.transactions > most.transactions || has.bytes > most.bytes)
     }
 
     fn begun(&mut self, owner: &Owner, amount: Amount) {
@@ -177,7 +197,8 @@ impl CheckQueue {
         }
     }
 
-    /// Counts bytes that came with the transactions of a node. The caller must add them to the amount that ends.
+    /// Counts bytes that came with the transactions of a node. The caller must add them to the
+    /// amount that ends.
     pub fn carries(&mut self, peer: &Identity, bytes: usize) {
         if let Some(has) = self.peers.get_mut(peer) {
             has.bytes += bytes;
@@ -197,10 +218,11 @@ impl CheckQueue {
         }
     }
 
-    /// Has transactions checked, in turns with those of others. The caller must call [`Self::ended`] afterwards.
+    /// Has transactions checked, in turns with those of others. The caller must call
+    /// [`Self::ended`] afterwards.
     ///
-    /// Usually the work goes to all cores. A few transactions, with nothing else being checked, are checked on this
-    /// thread, because that takes less time than waking another one.
+    /// Usually the work goes to all cores. A few transactions, with nothing else being checked, are
+    /// checked on this thread, because that takes less time than waking another one.
     pub fn check(
         &mut self,
         owner: &Owner,
@@ -264,8 +286,9 @@ impl Dispatcher {
         jobs.collect()
     }
 
-    /// Takes the next jobs, if the Verifiers have room. Those of one sender that had to wait are done as one, if enough is left
-    /// for the other threads. So single transactions are checked together, too, when there are many.
+    /// Takes the next jobs, if the Verifiers have room. Those of one sender that had to wait are
+    /// done as one, if enough is left for the other threads. So single transactions are checked
+    /// together, too, when there are many.
     fn next(&mut self) -> Option<Vec<Job>> {
         if self.under_way == self.at_once {
             return None;
@@ -287,16 +310,25 @@ impl Dispatcher {
     }
 }
 
-/// Completes the results of a request: has the heavy transactions checked, which the Verifiers have left out.
+/// Completes the results of a request: has the heavy transactions checked, which the Verifiers have
+/// left out.
 async fn with_deferred(
     mut checked: CheckResults,
     request: VerifyTransactions,
     near: Recipient<VerifyTransactions>,
 ) -> CheckResults {
-    let deferred = checked.iter_mut().zip(request.transactions).filter(|(result, _)| **result == Err(DEFERRED));
+    let deferred = checked
+        .iter_mut()
+        .zip(request.transactions)
+        .filter(|(result, _)| **result == Err(DEFERRED));
     let (places, transactions): (Vec<_>, Vec<_>) = deferred.unzip();
     if !places.is_empty() {
-        let results = verified(vec![near.send(VerifyTransactions { transactions, is_aside: true, ..request })]).await;
+        let results = verified(vec![near.send(VerifyTransactions {
+            transactions,
+            is_aside: true,
+            ..request
+        })])
+        .await;
         places.into_iter().zip(results).for_each(|(place, result)| *place = result);
     }
     checked
@@ -310,7 +342,8 @@ fn lock(dispatcher: &Mutex<Dispatcher>) -> MutexGuard<'_, Dispatcher> {
 fn hand_over(dispatcher: &Arc<Mutex<Dispatcher>>) {
     let mut at = lock(dispatcher);
     while let Some(jobs) = at.next() {
-        let (gateway, payer, rules) = (jobs[0].request.gateway.clone(), jobs[0].request.payer.clone(), at.rules);
+        let (gateway, payer, rules) =
+            (jobs[0].request.gateway.clone(), jobs[0].request.payer.clone(), at.rules);
         let (lists, answers): (Vec<_>, Vec<_>) =
             jobs.into_iter().map(|Job { request, answer }| (request.transactions, answer)).unzip();
         let counts: Vec<usize> = lists.iter().map(Vec::len).collect();
@@ -335,7 +368,9 @@ fn hand_over(dispatcher: &Arc<Mutex<Dispatcher>>) {
 }
 
 /// Collects the answers of several jobs, in order. If the Verifiers are gone, the node stops.
-pub async fn verified<E: fmt::Display>(jobs: Vec<impl Future<Output = Result<CheckResults, E>>>) -> CheckResults {
+pub async fn verified<E: fmt::Display>(
+    jobs: Vec<impl Future<Output = Result<CheckResults, E>>>,
+) -> CheckResults {
     let answers = join_all(jobs).await.into_iter();
     let gone = |error| fatal::stop(format!("the verifiers are gone: {error}"));
     answers.flat_map(|answer| answer.unwrap_or_else(gone)).collect()
@@ -380,7 +415,10 @@ mod tests {
     fn checking() -> (CheckQueue, mpsc::UnboundedReceiver<(usize, oneshot::Sender<()>)>) {
         let (sender, asked) = mpsc::unbounded_channel();
         let verifiers = Verifiers(sender).start();
-        (CheckQueue::new(verifiers.clone().recipient(), verifiers.recipient(), Rules::Submitted), asked)
+        (
+            CheckQueue::new(verifiers.clone().recipient(), verifiers.recipient(), Rules::Submitted),
+            asked,
+        )
     }
 
     #[actix_rt::test]
@@ -417,7 +455,9 @@ mod tests {
         let (count, go_on) = asked.recv().await.unwrap();
         assert_eq!(count, 9);
         let gateway = Some(identity(7));
-        let waiting = (0..130).map(|_| checking.check(&one, &transactions(1), gateway.as_ref())).collect::<Vec<_>>();
+        let waiting = (0..130)
+            .map(|_| checking.check(&one, &transactions(1), gateway.as_ref()))
+            .collect::<Vec<_>>();
         let others = checking.check(&other, &transactions(2), gateway.as_ref());
         go_on.send(()).unwrap();
         assert_eq!(first.await.len(), 9);
@@ -428,15 +468,24 @@ mod tests {
             go_on.send(()).unwrap();
         }
         assert_eq!(counts[0], job_size(132), "the other threads get their share");
-        assert!(counts.len() <= 6 && counts.contains(&2), "few jobs, each of one sender: {counts:?}");
-        assert_eq!((join_all(waiting).await.concat().len(), others.await.len()), (130, 2), "each gets its own answer");
+        assert!(
+            counts.len() <= 6 && counts.contains(&2),
+            "few jobs, each of one sender: {counts:?}"
+        );
+        assert_eq!(
+            (join_all(waiting).await.concat().len(), others.await.len()),
+            (130, 2),
+            "each gets its own answer"
+        );
     }
 
     #[actix_rt::test]
     async fn checking_is_limited_for_each_user_and_node() {
         let (mut checking, _asked) = checking();
         let share = MAX_CHECKING / 4;
-        let large = checking.room_for(&identity(0), share + 1).unwrap_or_else(|refusal| panic!("{refusal}"));
+        let large = checking
+            .room_for(&identity(0), share + 1)
+            .unwrap_or_else(|refusal| panic!("{refusal}"));
         assert!(matches!(checking.room_for(&identity(0), 1), Err(Refusal::UserShareFull(_))));
         let others = [1, 2, 3].map(|n| checking.room_for(&identity(n), share));
         assert!(others.iter().all(Result::is_ok));

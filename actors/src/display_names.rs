@@ -1,12 +1,13 @@
-//! Display names ([`minidlt_protocol::display_names`]). This actor has those of its own organisation signed, and
-//! exchanges all with the other nodes.
+//! Display names ([`minidlt_protocol::display_names`]). This actor has those of its own
+//! organisation signed, and exchanges all with the other nodes.
 //!
 //! ```text
 //! a change here ── Have ──▶ other nodes ── Get, where their hash differs ──▶ here ── Got ──▶ a change there
 //! ```
 //!
-//! A node also tells what it has when another connects, and once a minute: a message may be lost. Messages only note
-//! what is to be done. That is done in rounds, one at a time, so no node can make this one work more by sending more.
+//! A node also tells what it has when another connects, and once a minute: a message may be lost.
+//! Messages only note what is to be done. That is done in rounds, one at a time, so no node can
+//! make this one work more by sending more.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,7 +16,9 @@ use std::{
     time::Duration,
 };
 
-use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture};
+use actix::{
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture,
+};
 use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
     display_names::{NameMessage, Naming, SINCE, SignedNaming},
@@ -39,12 +42,15 @@ use tokio::sync::{Mutex, watch};
 
 /// How often other nodes are told what this one has, even without a change.
 const TELL_EVERY: Duration = Duration::from_secs(60);
-/// Limit: least time between two rounds about display names. In each, another node gets at most one answer.
+/// Limit: least time between two rounds about display names. In each, another node gets at most one
+/// answer.
 const ROUND_PAUSE: Duration = Duration::from_millis(200);
-/// Limit: display names after which an answer takes no further organisation. The rest follows in the next round.
+/// Limit: display names after which an answer takes no further organisation. The rest follows in
+/// the next round.
 const ANSWER_NAMINGS: usize = 1_024;
 
-/// Counted in `messages_refused`: a message about display names was longer than the members can make it.
+/// Counted in `messages_refused`: a message about display names was longer than the members can
+/// make it.
 const TOO_MANY_NAMES: &str = "too-many-names";
 
 #[derive(Clone)]
@@ -104,7 +110,13 @@ impl Links {
         let mut signed = Vec::new();
         for naming in namings {
             // The Signer ends only when the node does.
-            signed.extend(self.sign.send(SignNaming { origin: self.origin, naming }).await.into_iter().flatten());
+            signed.extend(
+                self.sign
+                    .send(SignNaming { origin: self.origin, naming })
+                    .await
+                    .into_iter()
+                    .flatten(),
+            );
         }
         signed
     }
@@ -119,7 +131,8 @@ impl Links {
             let stale = self.store.now().to_renew(&self.me.organisation, &self.members.registry());
             offered.push(self.signed(stale).await);
             if let Err(error) = self.keep(offered).await {
-                log::warn!(error:%; "changes of display names cannot be written, and are fetched again: {error}");
+                log::warn!(error:%; "changes of display names cannot be written, and are fetched \
+                                     again: {error}");
             }
         }
     }
@@ -127,7 +140,13 @@ impl Links {
 
 impl DisplayNames {
     pub fn new(links: Links) -> Self {
-        Self { links, connected: BTreeMap::new(), setting: Arc::default(), is_in_round: false, is_due: false }
+        Self {
+            links,
+            connected: BTreeMap::new(),
+            setting: Arc::default(),
+            is_in_round: false,
+            is_due: false,
+        }
     }
 
     fn soon(&mut self, ctx: &mut Context<Self>) {
@@ -139,14 +158,16 @@ impl DisplayNames {
 
     fn round(&mut self, ctx: &mut Context<Self>) {
         self.is_due = false;
-        let offered = self.connected.values_mut().map(|exchange| mem::take(&mut exchange.offered)).collect();
+        let offered =
+            self.connected.values_mut().map(|exchange| mem::take(&mut exchange.offered)).collect();
         let taken = self.links.clone().take_and_renew(offered).into_actor(self);
         let sent = taken.then(|(), actor, _| {
             let (messages, signer) = (actor.messages(), actor.links.signer.clone());
             let sent = async move {
                 for (peer, message) in messages {
                     let (recipient, content) = (To::One(peer), Content::DisplayNames(message));
-                    let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
+                    let _ended =
+                        signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
                 }
             };
             sent.into_actor(actor)
@@ -174,7 +195,8 @@ impl DisplayNames {
                 send(NameMessage::Have(own.clone()));
             }
             if self.links.is_caught_up() && !mem::replace(&mut exchange.is_asked, true) {
-                let others = exchange.has.iter().filter(|(name, hash)| own.get(*name) != Some(*hash));
+                let others =
+                    exchange.has.iter().filter(|(name, hash)| own.get(*name) != Some(*hash));
                 let others: Vec<Name> = others.map(|(name, _)| name.clone()).collect();
                 if !others.is_empty() {
                     send(NameMessage::Get(others));
@@ -194,8 +216,14 @@ impl DisplayNames {
         messages
     }
 
-    /// When the ledger changes, more of what others have can be believed, and own signatures may be outdated.
-    fn follow(&self, mut members: Members, mut progress: watch::Receiver<Progress>, ctx: &mut Context<Self>) {
+    /// When the ledger changes, more of what others have can be believed, and own signatures may be
+    /// outdated.
+    fn follow(
+        &self,
+        mut members: Members,
+        mut progress: watch::Receiver<Progress>,
+        ctx: &mut Context<Self>,
+    ) {
         let was_caught_up = self.links.is_caught_up();
         let news = async move {
             let is_other = |now: &Progress| (*now == Progress::CaughtUp) != was_caught_up;
@@ -230,7 +258,11 @@ impl Actor for DisplayNames {
 impl Handler<SetDisplayName> for DisplayNames {
     type Result = ResponseActFuture<Self, io::Result<()>>;
 
-    fn handle(&mut self, SetDisplayName { user, name }: SetDisplayName, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        SetDisplayName { user, name }: SetDisplayName,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let (links, setting) = (self.links.clone(), self.setting.clone());
         let set = async move {
             let _alone = setting.lock().await;
@@ -239,7 +271,8 @@ impl Handler<SetDisplayName> for DisplayNames {
             match links.store.now().get(&naming.user) {
                 Some(last) if last.naming.changed >= naming.changed => Ok(()),
                 _ => Err(io::Error::other(
-                    "this node is not active on the ledger, or cannot sign with the key that it has there",
+                    "this node is not active on the ledger, or cannot sign with the key that it \
+                     has there",
                 )),
             }
         };
@@ -266,12 +299,22 @@ impl Handler<PeerChanged> for DisplayNames {
 impl Handler<FromPeer<NameMessage>> for DisplayNames {
     type Result = ();
 
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<NameMessage>, ctx: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<NameMessage>,
+        ctx: &mut Self::Context,
+    ) {
         let Some(exchange) = self.connected.get_mut(&peer) else { return };
         match content {
-            NameMessage::Have(has) if has.len() <= MAX_MEMBERS => (exchange.has, exchange.is_asked) = (has, false),
-            NameMessage::Get(wants) if wants.len() <= MAX_MEMBERS => exchange.wants = wants.into_iter().collect(),
-            NameMessage::Got(got) if exchange.offered.len() + got.len() <= MAX_MEMBERS + ANSWER_NAMINGS => {
+            NameMessage::Have(has) if has.len() <= MAX_MEMBERS => {
+                (exchange.has, exchange.is_asked) = (has, false)
+            }
+            NameMessage::Get(wants) if wants.len() <= MAX_MEMBERS => {
+                exchange.wants = wants.into_iter().collect()
+            }
+            NameMessage::Got(got)
+                if exchange.offered.len() + got.len() <= MAX_MEMBERS + ANSWER_NAMINGS =>
+            {
                 exchange.offered.extend(got);
             }
             _ => return count(&self.links.metrics.messages_refused, TOO_MANY_NAMES),

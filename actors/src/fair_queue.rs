@@ -1,13 +1,15 @@
-//! Fair queuing. Each owner of waiting items has a queue of its own, and the owner that was served least comes next. So
-//! an owner with many items does not delay an owner with few.
+//! Fair queuing. Each owner of waiting items has a queue of its own, and the owner that was served
+//! least comes next. So an owner with many items does not delay an owner with few.
 //!
-//! This is start-time fair queuing (Goyal, Vin, Cheng: SIGCOMM 1996), with equal weights. An owner without waiting
-//! items gets no credit for later. What an owner was served beyond the others still counts while any of them waits.
+//! This is start-time fair queuing (Goyal, Vin, Cheng: SIGCOMM 1996), with equal weights. An owner
+//! without waiting items gets no credit for later. What an owner was served beyond the others still
+//! counts while any of them waits.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 struct Line<T> {
-    /// The start tag of the owner's next item: how much it was served so far, without credit for idle times.
+    /// The start tag of the owner's next item: how much it was served so far, without credit for
+    /// idle times.
     served: u64,
     items: VecDeque<(u64, T)>,
 }
@@ -30,7 +32,10 @@ impl<K: Ord + Clone, T> FairQueue<K, T> {
     /// Adds an item to the queue of its owner. `cost` is what it takes to serve it, in any unit.
     pub fn push(&mut self, key: &K, cost: usize, item: T) {
         let level = self.level;
-        let line = self.lines.entry(key.clone()).or_insert_with(|| Line { served: level, items: VecDeque::new() });
+        let line = self
+            .lines
+            .entry(key.clone())
+            .or_insert_with(|| Line { served: level, items: VecDeque::new() });
         if line.items.is_empty() {
             line.served = line.served.max(level);
             self.turns.insert((line.served, key.clone()));
@@ -42,14 +47,16 @@ impl<K: Ord + Clone, T> FairQueue<K, T> {
         self.pop_while(|_| false).pop()
     }
 
-    /// Returns the next item, and those behind it of the same owner, as long as `takes` says so. It is asked about each in
-    /// turn, also about the first one, which is returned in any case.
+    /// Returns the next item, and those behind it of the same owner, as long as `takes` says so. It
+    /// is asked about each in turn, also about the first one, which is returned in any case.
     pub fn pop_while(&mut self, mut takes: impl FnMut(&T) -> bool) -> Vec<T> {
         let Some((served, key)) = self.turns.pop_first() else { return vec![] };
         self.level = served;
         let Some(line) = self.lines.get_mut(&key) else { return vec![] };
         let mut items = Vec::new();
-        while let Some((cost, item)) = line.items.pop_front_if(|(_, item)| takes(item) || items.is_empty()) {
+        while let Some((cost, item)) =
+            line.items.pop_front_if(|(_, item)| takes(item) || items.is_empty())
+        {
             line.served = line.served.saturating_add(cost);
             items.push(item);
         }

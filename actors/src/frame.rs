@@ -1,7 +1,8 @@
 //! Frames between nodes: a length in four big-endian bytes, then that many bytes.
 //!
-//! A length above the limit is refused before any memory is allocated for it. The buffer grows with the bytes that have
-//! arrived, not with the announced length. An empty frame only shows that its sender is alive, and is not passed on.
+//! A length above the limit is refused before any memory is allocated for it. The buffer grows with
+//! the bytes that have arrived, not with the announced length. An empty frame only shows that its
+//! sender is alive, and is not passed on.
 
 use std::{io, sync::Arc, time::Duration};
 
@@ -11,8 +12,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufWriter};
 
 use crate::progress::{Progress, Way};
 
-/// Limit: the largest frame during the handshake. A larger one closes the connection before it is read. An `Alive` has
-/// a few hundred bytes, and a membership proof has its own limit.
+/// Limit: the largest frame during the handshake. A larger one closes the connection before it is
+/// read. An `Alive` has a few hundred bytes, and a membership proof has its own limit.
 pub const MAX_HANDSHAKE_FRAME_BYTES: usize = 64 << 10;
 
 /// The size of the length before each frame, in bytes.
@@ -22,11 +23,15 @@ const CHUNK_BYTES: usize = 64 << 10;
 /// Frames are gathered up to the size of one TLS record, in bytes.
 const WRITE_BUFFER_BYTES: usize = 16 << 10;
 
-/// Why a connection can receive or send no more frames. Counted in `connections_refused` and `sessions_ended`.
+/// Why a connection can receive or send no more frames. Counted in `connections_refused` and
+/// `sessions_ended`.
 #[derive(Debug, Error)]
 pub enum FrameError {
     /// The other side sent too large a frame. Compare the versions; otherwise ask its operator.
-    #[error("a frame of {announced} bytes was announced, at most {limit} are accepted{}", perhaps_an_api(*announced))]
+    #[error(
+        "a frame of {announced} bytes was announced, at most {limit} are accepted{}",
+        perhaps_an_api(*announced)
+    )]
     Oversized { announced: usize, limit: usize },
     /// The other side closed the connection. Normal when a node restarts.
     #[error("the other side closed the connection")]
@@ -84,8 +89,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         Self { from, buffer: BytesMut::new(), limit, idle, progress: Progress::new() }
     }
 
-    /// Uses a `Progress` that sees each byte when the system delivers it. `from` may need more bytes before it passes
-    /// any on.
+    /// Uses a `Progress` that sees each byte when the system delivers it. `from` may need more
+    /// bytes before it passes any on.
     pub fn measured_by(self, progress: Arc<Progress>) -> Self {
         Self { progress, ..self }
     }
@@ -95,7 +100,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         self.idle = idle;
     }
 
-    /// Returns the next frame. If the future is dropped, the part that was read is kept for the next call.
+    /// Returns the next frame. If the future is dropped, the part that was read is kept for the
+    /// next call.
     pub async fn next(&mut self) -> Result<Bytes, FrameError> {
         loop {
             if let Some(announced) = self.announced() {
@@ -138,10 +144,15 @@ pub struct FrameWriter<W> {
 impl<W: AsyncWrite + Unpin> FrameWriter<W> {
     /// `stall` is the longest time in which the other side takes no byte.
     pub fn new(to: W, stall: Duration) -> Self {
-        Self { to: BufWriter::with_capacity(WRITE_BUFFER_BYTES, to), stall, progress: Progress::new() }
+        Self {
+            to: BufWriter::with_capacity(WRITE_BUFFER_BYTES, to),
+            stall,
+            progress: Progress::new(),
+        }
     }
 
-    /// Uses a `Progress` that sees each byte when the system takes it, also while a large write is unfinished.
+    /// Uses a `Progress` that sees each byte when the system takes it, also while a large write is
+    /// unfinished.
     pub fn measured_by(self, progress: Arc<Progress>) -> Self {
         Self { progress, ..self }
     }
@@ -170,7 +181,8 @@ impl<W: AsyncWrite + Unpin> FrameWriter<W> {
     }
 
     async fn write_chunk(&mut self, chunk: &[u8]) -> Result<(), FrameError> {
-        let written = self.progress.unless_still(Way::Out, self.stall, self.to.write_all(chunk)).await;
+        let written =
+            self.progress.unless_still(Way::Out, self.stall, self.to.write_all(chunk)).await;
         Ok(written.ok_or(FrameError::Stalled(self.stall))??)
     }
 }
@@ -211,9 +223,13 @@ mod tests {
     async fn frame_length_alone_allocates_no_memory() {
         let mut reader = reader(&[0xff, 0xff, 0xff, 0xff, 1], 16 << 20);
         let error = reader.next().await.unwrap_err();
-        assert!(matches!(error, FrameError::Oversized { announced: 0xffff_ffff, limit: 0x100_0000 }));
+        assert!(matches!(
+            error,
+            FrameError::Oversized { announced: 0xffff_ffff, limit: 0x100_0000 }
+        ));
         assert!(!error.to_string().contains("API"));
-        let answer = FrameError::Oversized { announced: u32::from_be_bytes(*b"HTTP") as usize, limit: 1 };
+        let answer =
+            FrameError::Oversized { announced: u32::from_be_bytes(*b"HTTP") as usize, limit: 1 };
         assert!(answer.to_string().ends_with("must have that of peers_listen"), "{answer}");
         assert!(reader.buffer.capacity() <= 2 * CHUNK_BYTES);
         let mut reader = super::FrameReader::new(&[0x01, 0x00, 0x00, 0x00, 1][..], 16 << 20, IDLE);

@@ -1,16 +1,18 @@
-//! The actors of a running node, and [`wiring`], which starts and connects them. They do the I/O; the rules are in
-//! `protocol`, which does none.
+//! The actors of a running node, and [`wiring`], which starts and connects them. They do the I/O;
+//! the rules are in `protocol`, which does none.
 //!
-//! Beside this crate lie those that it builds on: `storage` (what is on disk), `services` (messages, members, limits) and
-//! `api` (the HTTP API). Callers find all of them here.
+//! Beside this crate lie those that it builds on: `storage` (what is on disk), `services`
+//! (messages, members, limits) and `api` (the HTTP API). Callers find all of them here.
 //!
-//! A mailbox without a limit of its own has actix's: 16 messages, and a place for each sender. Beyond it, the sender
-//! waits. Where it may not wait (`try_send`), the message can be lost.
+//! A mailbox without a limit of its own has actix's: 16 messages, and a place for each sender.
+//! Beyond it, the sender waits. Where it may not wait (`try_send`), the message can be lost.
 
 #![forbid(unsafe_code)]
 
 pub use minidlt_api::{self as api, readiness};
-pub use minidlt_services::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, quota, tls};
+pub use minidlt_services::{
+    clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, quota, tls,
+};
 pub use minidlt_storage::{fatal, fork, index, panics, restore, succession, vault, vote_log};
 
 pub mod bookkeeper;

@@ -8,11 +8,12 @@ use std::{
 use nix::errno::Errno;
 use socket2::{Domain, Socket, Type};
 
-/// Limit: connections that are not accepted yet, as in the standard library. The kernel makes others wait.
+/// Limit: connections that are not accepted yet, as in the standard library. The kernel makes
+/// others wait.
 const BACKLOG: i32 = 128;
 
-/// Listens at an address. `[::]` means all addresses of this machine, including IPv4. This holds whatever the system's
-/// default is, and also if the system has no IPv6.
+/// Listens at an address. `[::]` means all addresses of this machine, including IPv4. This holds
+/// whatever the system's default is, and also if the system has no IPv6.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     if address.ip() != Ipv6Addr::UNSPECIFIED {
         return TcpListener::bind(address);

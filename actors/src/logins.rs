@@ -1,7 +1,8 @@
-//! Keeps the logins the same at all nodes of one organisation. No other node gets them, or is believed.
+//! Keeps the logins the same at all nodes of one organisation. No other node gets them, or is
+//! believed.
 //!
-//! Each node tells the hashes of its buckets when they change, and sends the buckets that differ from the other's. That is
-//! done in rounds, so more messages make no more work.
+//! Each node tells the hashes of its buckets when they change, and sends the buckets that differ
+//! from the other's. That is done in rounds, so more messages make no more work.
 
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
@@ -44,8 +45,21 @@ struct Sibling {
 }
 
 impl LoginExchange {
-    pub fn new(me: Identity, store: Arc<LoginStore>, members: Members, signer: Recipient<SignMessage>) -> Self {
-        Self { me, changes: store.changes(), store, members, signer, siblings: BTreeMap::new(), received: Vec::new() }
+    pub fn new(
+        me: Identity,
+        store: Arc<LoginStore>,
+        members: Members,
+        signer: Recipient<SignMessage>,
+    ) -> Self {
+        Self {
+            me,
+            changes: store.changes(),
+            store,
+            members,
+            signer,
+            siblings: BTreeMap::new(),
+            received: Vec::new(),
+        }
     }
 
     fn round(&mut self, ctx: &mut Context<Self>) {
@@ -57,7 +71,13 @@ impl LoginExchange {
         let merged = blocking::or_stop(move || {
             // The store logs the error, and the other node sends its buckets again.
             let _unwritten = store.merge(&received);
-            Vec::from_iter(store.now().buckets().into_iter().map(|bucket| (merkle::leaf_hash(&bucket), bucket)))
+            Vec::from_iter(
+                store
+                    .now()
+                    .buckets()
+                    .into_iter()
+                    .map(|bucket| (merkle::leaf_hash(&bucket), bucket)),
+            )
         });
         let sent = merged.into_actor(self).then(|buckets, actor, _| {
             let (messages, signer) = (actor.messages(&buckets), actor.signer.clone());
@@ -72,12 +92,15 @@ impl LoginExchange {
     }
 
     fn messages(&mut self, buckets: &[(Hash, Vec<u8>)]) -> Vec<SignMessage> {
-        let (own, mut messages) = (Vec::from_iter(buckets.iter().map(|(hash, _)| *hash)), Vec::new());
+        let (own, mut messages) =
+            (Vec::from_iter(buckets.iter().map(|(hash, _)| *hash)), Vec::new());
         for (peer, Sibling { told, has }) in &mut self.siblings {
-            let have = (mem::replace(told, own.clone()) != own).then(|| LoginMessage::Have(own.clone()));
+            let have =
+                (mem::replace(told, own.clone()) != own).then(|| LoginMessage::Have(own.clone()));
             // Until the other node tells again, it is taken to have what it was sent.
             let differing = buckets.iter().zip(has).filter_map(|((hash, bucket), theirs)| {
-                (mem::replace(theirs, *hash) != *hash).then(|| LoginMessage::Bucket(bucket.clone().into()))
+                (mem::replace(theirs, *hash) != *hash)
+                    .then(|| LoginMessage::Bucket(bucket.clone().into()))
             });
             let all = differing.chain(have).map(Content::Logins);
             messages.extend(all.map(|content| SignMessage {
@@ -89,7 +112,8 @@ impl LoginExchange {
         messages
     }
 
-    /// `None` for another organisation's node, and for an older program, which would close the connection.
+    /// `None` for another organisation's node, and for an older program, which would close the
+    /// connection.
     fn sibling(&mut self, peer: Identity) -> Option<&mut Sibling> {
         let is_new_enough = self.members.programs().known_by(&peer) >= Some(RulesVersion::FOURTH);
         (peer.organisation == self.me.organisation && is_new_enough).then(|| {
@@ -126,11 +150,19 @@ impl Handler<PeerChanged> for LoginExchange {
 impl Handler<FromPeer<LoginMessage>> for LoginExchange {
     type Result = ();
 
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<LoginMessage>, _: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<LoginMessage>,
+        _: &mut Self::Context,
+    ) {
         let has_room = self.received.len() < Logins::BUCKETS;
         match (self.sibling(peer), content) {
-            (Some(sibling), LoginMessage::Have(has)) if has.len() == Logins::BUCKETS => sibling.has = has,
-            (Some(_), LoginMessage::Bucket(bucket)) if has_room => self.received.push(bucket.into_vec()),
+            (Some(sibling), LoginMessage::Have(has)) if has.len() == Logins::BUCKETS => {
+                sibling.has = has
+            }
+            (Some(_), LoginMessage::Bucket(bucket)) if has_room => {
+                self.received.push(bucket.into_vec())
+            }
             _ => {}
         }
     }

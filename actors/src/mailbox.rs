@@ -7,7 +7,8 @@ use futures_executor::block_on;
 use minidlt_storage::fatal;
 use tokio::task::unconstrained;
 
-/// Unwraps the answer of an actor that must run as long as the caller. If it is gone, the node stops.
+/// Unwraps the answer of an actor that must run as long as the caller. If it is gone, the node
+/// stops.
 pub fn answer_of<T>(answer: Result<T, impl Display>, actor: &str) -> T {
     answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
 }
@@ -24,8 +25,8 @@ where
     }
 }
 
-/// Like [`send_oneway`], but blocks this thread. The receiver must never wait for an actor on this thread, or both wait for
-/// ever.
+/// Like [`send_oneway`], but blocks this thread. The receiver must never wait for an actor on this
+/// thread, or both wait for ever.
 pub fn send_oneway_blocking<M>(to: &Recipient<M>, message: M) -> Result<(), MailboxError>
 where
     M: Message<Result = ()> + Send + 'static,
@@ -33,8 +34,9 @@ where
     wait(send_oneway(to, message))
 }
 
-/// Blocks this thread until the future is done. It must be `unconstrained`: a task that has used up its budget in tokio
-/// is woken later by the runtime, which cannot run while this thread is blocked.
+/// Blocks this thread until the future is done. It must be `unconstrained`: a task that has used up
+/// its budget in tokio is woken later by the runtime, which cannot run while this thread is
+/// blocked.
 pub fn wait<F: Future>(future: F) -> F::Output {
     block_on(unconstrained(future))
 }

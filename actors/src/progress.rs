@@ -1,10 +1,12 @@
-//! Records when bytes last moved on a connection, in each direction. So a slow connection is not taken for a dead one.
+//! Records when bytes last moved on a connection, in each direction. So a slow connection is not
+//! taken for a dead one.
 //!
-//! TLS passes on whole records only, and a frame can have many of them. A deadline for a record or a frame would end
-//! slow connections. Here every byte counts that the system delivers or takes.
+//! TLS passes on whole records only, and a frame can have many of them. A deadline for a record or
+//! a frame would end slow connections. Here every byte counts that the system delivers or takes.
 //!
-//! The system's own timeouts do not work for this. `TCP_USER_TIMEOUT` also ends a connection whose receiver is alive
-//! and slows the sender down on purpose. Keep-alive sends nothing while data is unacknowledged.
+//! The system's own timeouts do not work for this. `TCP_USER_TIMEOUT` also ends a connection whose
+//! receiver is alive and slows the sender down on purpose. Keep-alive sends nothing while data is
+//! unacknowledged.
 
 use std::{
     io,
@@ -50,7 +52,8 @@ impl Progress {
         self.began + Duration::from_micros(self.last[way as usize].load(Ordering::Relaxed))
     }
 
-    /// Waits until no byte has moved in this direction for `limit`. The time begins when this `Progress` was made.
+    /// Waits until no byte has moved in this direction for `limit`. The time begins when this
+    /// `Progress` was made.
     pub async fn still(&self, way: Way, limit: Duration) {
         self.still_since(self.began, way, limit).await;
     }
@@ -65,8 +68,14 @@ impl Progress {
         }
     }
 
-    /// Runs `doing`. Returns `None` if no byte has moved in this direction for `limit`. The time begins with this call.
-    pub async fn unless_still<F: Future>(&self, way: Way, limit: Duration, doing: F) -> Option<F::Output> {
+    /// Runs `doing`. Returns `None` if no byte has moved in this direction for `limit`. The time
+    /// begins with this call.
+    pub async fn unless_still<F: Future>(
+        &self,
+        way: Way,
+        limit: Duration,
+        doing: F,
+    ) -> Option<F::Output> {
         tokio::select! {
             biased;
             done = doing => Some(done),
@@ -103,7 +112,11 @@ impl<S: AsyncRead + Unpin> AsyncRead for ProgressStream<S> {
 }
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for ProgressStream<S> {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let taken = ready!(Pin::new(&mut self.stream).poll_write(context, bytes))?;
         if taken > 0 {
             self.progress.note(Way::Out);

@@ -4,12 +4,12 @@
 //! Consensus ── Report ──▶ wait for the turn ──▶ not recorded yet? ──▶ Signer ──▶ Mempool, gossip
 //! ```
 //!
-//! All nodes that saw the equivocation could report it at once. All reports but the first would then be committed
-//! without effect. So the validators take turns, and the height determines who is first. A validator whose turn comes
-//! reports nothing if the ledger already has the evidence.
+//! All nodes that saw the equivocation could report it at once. All reports but the first would
+//! then be committed without effect. So the validators take turns, and the height determines who is
+//! first. A validator whose turn comes reports nothing if the ledger already has the evidence.
 //!
-//! A node has one report under way for each accused validator. It ignores further evidence meanwhile, because one proof
-//! is enough.
+//! A node has one report under way for each accused validator. It ignores further evidence
+//! meanwhile, because one proof is enough.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -34,8 +34,8 @@ use minidlt_storage::{fatal, ledger::reader::Reader};
 
 use crate::mailbox::answer_of;
 
-/// Limit: the time until the next validator reports an equivocation, too. It is about as long as a round that a
-/// Byzantine validator spoils.
+/// Limit: the time until the next validator reports an equivocation, too. It is about as long as a
+/// round that a Byzantine validator spoils.
 const TURN: Duration = Duration::from_secs(2);
 
 /// The other actors that the Reporter uses, and the ledger.
@@ -79,7 +79,8 @@ impl Reporter {
             None => false,
             Some(UnderWay::Waiting) => true,
             Some(UnderWay::Submitted { id, expires }) => {
-                let committed = self.links.reader.contains(id).unwrap_or_else(|error| fatal::stop(error));
+                let committed =
+                    self.links.reader.contains(id).unwrap_or_else(|error| fatal::stop(error));
                 !committed && *expires >= clock::now()
             }
         }
@@ -88,7 +89,8 @@ impl Reporter {
     /// Returns the time until this node's turn.
     fn turn(&self, height: Height) -> Duration {
         let validators = Members::of(&self.links.reader).validators();
-        let place = validators.as_slice().iter().zip(0u64..).find(|(voter, _)| voter.identity == self.me);
+        let place =
+            validators.as_slice().iter().zip(0u64..).find(|(voter, _)| voter.identity == self.me);
         let count = validators.as_slice().len().max(1) as u64;
         let turns = place.map_or(0, |(_, place)| (place + height.get() % count) % count);
         TURN.saturating_mul(u32::try_from(turns).unwrap_or(u32::MAX))
@@ -109,7 +111,8 @@ impl Reporter {
 
     fn would_be_recorded(&self, accusation: &UnverifiedEvidence) -> bool {
         let subject = &accusation.subject;
-        let known = self.links.reader.evidence(&subject.voter).unwrap_or_else(|error| fatal::stop(error));
+        let known =
+            self.links.reader.evidence(&subject.voter).unwrap_or_else(|error| fatal::stop(error));
         let would = accusation.may_be_recorded(&known, self.links.reader.head().height.next());
         would
             .inspect_err(|reason| {
@@ -124,25 +127,36 @@ impl Reporter {
         let created = clock::now();
         let expires = created.plus_millis(MAX_LIFETIME_MILLIS);
         let sign = SignEvidence { evidence: case.evidence.clone(), created, expires };
-        let (signed, mempool, caller) = (self.links.signer.send(sign), self.links.mempool.clone(), self.me.clone());
+        let (signed, mempool, caller) =
+            (self.links.signer.send(sign), self.links.mempool.clone(), self.me.clone());
         let reported = async move {
             let signed: SignedTransaction = match answer_of(signed.await, "signer") {
                 Ok(signed) => signed,
                 Err(error) => return Some(Err(error.into())),
             };
             answer_of(
-                mempool.send(Submit { caller, transactions: vec![TransactionBytes::from(&signed)] }).await,
+                mempool
+                    .send(Submit { caller, transactions: vec![TransactionBytes::from(&signed)] })
+                    .await,
                 "mempool",
             )
             .pop()
         };
         ctx.spawn(reported.into_actor(self).map(move |answer, actor, ctx| match answer {
-            Some(answer) => actor.on_answer(case, answer.and_then(Admission::admitted), expires, ctx),
+            Some(answer) => {
+                actor.on_answer(case, answer.and_then(Admission::admitted), expires, ctx)
+            }
             None => fatal::stop("the mempool answers for fewer transactions than it was given"),
         }));
     }
 
-    fn on_answer(&mut self, case: Case, answer: Result<Hash, Refusal>, expires: Timestamp, ctx: &mut Context<Self>) {
+    fn on_answer(
+        &mut self,
+        case: Case,
+        answer: Result<Hash, Refusal>,
+        expires: Timestamp,
+        ctx: &mut Context<Self>,
+    ) {
         let subject = &case.accusation.subject;
         match answer {
             Ok(id) => {
@@ -182,7 +196,8 @@ impl Handler<Report> for Reporter {
             Ok(accusation) if self.is_under_way(&accusation.subject.voter) => {
                 debug!(
                     peer:% = accusation.subject.voter;
-                    "{} is not reported: another report of its voter is under way", accusation.subject
+                    "{} is not reported: another report of its voter is under way",
+                    accusation.subject
                 );
             }
             Ok(accusation) if self.would_be_recorded(&accusation) => {
@@ -190,7 +205,9 @@ impl Handler<Report> for Reporter {
                 self.consider_after(turn, Case { evidence, accusation }, ctx);
             }
             Ok(_) => {}
-            Err(reason) => warn!(error:% = reason; "the detected equivocation is not valid evidence: {reason}"),
+            Err(reason) => {
+                warn!(error:% = reason; "the detected equivocation is not valid evidence: {reason}")
+            }
         }
     }
 }

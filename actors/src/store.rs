@@ -6,11 +6,12 @@
 //!     └──CommittedBlock──┘
 //! ```
 //!
-//! Consensus learns of a commit by the reply to [`Commit`], because a reply cannot get lost. It informs the Mempool
-//! before it does anything else. Event streams and waiting requests watch the head, and read all blocks up to it.
+//! Consensus learns of a commit by the reply to [`Commit`], because a reply cannot get lost. It
+//! informs the Mempool before it does anything else. Event streams and waiting requests watch the
+//! head, and read all blocks up to it.
 //!
-//! If the Store cannot write, it does not reply, but ends the process: without its ledger, a node could not keep its
-//! promises.
+//! If the Store cannot write, it does not reply, but ends the process: without its ledger, a node
+//! could not keep its promises.
 
 use actix::{Actor, Context, Handler, MessageResult};
 use minidlt_services::{
@@ -61,10 +62,18 @@ impl Handler<Commit> for Store {
     fn handle(&mut self, Commit(block): Commit, _: &mut Self::Context) -> Self::Result {
         let began = thread_time();
         let committed = self.writer.commit(&block);
-        self.shares.settle_block(block.transactions.iter().map(|one| &***one), thread_time().saturating_sub(began));
+        self.shares.settle_block(
+            block.transactions.iter().map(|one| &***one),
+            thread_time().saturating_sub(began),
+        );
         match committed {
-            Ok(head) => MessageResult(CommittedBlock { head, block, registry: self.writer.registry() }),
-            Err(error) => fatal::stop(format_args!("block {} cannot be committed: {error}", block.header.height)),
+            Ok(head) => {
+                MessageResult(CommittedBlock { head, block, registry: self.writer.registry() })
+            }
+            Err(error) => fatal::stop(format_args!(
+                "block {} cannot be committed: {error}",
+                block.header.height
+            )),
         }
     }
 }

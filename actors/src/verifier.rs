@@ -1,8 +1,9 @@
 //! The Verifiers: threads that check signatures for all other actors.
 //!
-//! There is one for each core, for many transactions and for the largest frames. Small work is done by a
-//! [`NearVerifier`] on the caller's own thread. So a vote never waits behind transactions, and a single transaction
-//! waits for no other thread. Heavy transactions are checked aside: on one blocking thread for each organisation.
+//! There is one for each core, for many transactions and for the largest frames. Small work is done
+//! by a [`NearVerifier`] on the caller's own thread. So a vote never waits behind transactions, and
+//! a single transaction waits for no other thread. Heavy transactions are checked aside: on one
+//! blocking thread for each organisation.
 
 use std::sync::Arc;
 
@@ -79,21 +80,35 @@ impl Verifier {
         panics::contain(|| self.open(open, clock::now())).unwrap_or(Ok(CheckedContent::Panic))
     }
 
-    /// After a panic each transaction is checked by itself, so that only the one which causes it is refused.
-    fn verify_contained(&self, request: VerifyTransactions) -> Vec<Result<SharedTransaction, Refusal>> {
+    /// After a panic each transaction is checked by itself, so that only the one which causes it is
+    /// refused.
+    fn verify_contained(
+        &self,
+        request: VerifyTransactions,
+    ) -> Vec<Result<SharedTransaction, Refusal>> {
         let VerifyTransactions { transactions, gateway, rules, payer, is_aside } = request;
         let verify = |transactions: &[TransactionBytes]| {
-            panics::contain(|| self.verify_all(transactions, gateway.as_ref(), rules, payer.as_ref(), is_aside))
+            panics::contain(|| {
+                self.verify_all(transactions, gateway.as_ref(), rules, payer.as_ref(), is_aside)
+            })
         };
         verify(&transactions).unwrap_or_else(|_| {
-            transactions.chunks(1).flat_map(|one| verify(one).unwrap_or_else(|_| vec![Err(fault())])).collect()
+            transactions
+                .chunks(1)
+                .flat_map(|one| verify(one).unwrap_or_else(|_| vec![Err(fault())]))
+                .collect()
         })
     }
 
-    fn open(&self, Open { frame, connected }: &Open, now: Timestamp) -> Result<CheckedContent, MessageError> {
+    fn open(
+        &self,
+        Open { frame, connected }: &Open,
+        now: Timestamp,
+    ) -> Result<CheckedContent, MessageError> {
         let (network, height) = (&self.network, self.members.head().height.next());
         let peers = self.members.peers();
-        let (sent, content) = Message::open(frame, network, (&peers, height), &self.me, connected, now)?;
+        let (sent, content) =
+            Message::open(frame, network, (&peers, height), &self.me, connected, now)?;
         self.members.clocks().heard(connected, sent, now);
         Ok(match content {
             Content::Pool(pool) => CheckedContent::Pool(pool),
@@ -115,7 +130,9 @@ impl Verifier {
             Content::Logins(logins) => CheckedContent::Logins(logins),
             Content::DisplayNames(names) => CheckedContent::DisplayNames(names),
             Content::Text(text) => CheckedContent::Text(text),
-            Content::Renewed { issued, expires } => CheckedContent::Renewed(Validity::between(issued, expires)),
+            Content::Renewed { issued, expires } => {
+                CheckedContent::Renewed(Validity::between(issued, expires))
+            }
         })
     }
 
@@ -129,19 +146,24 @@ impl Verifier {
     ) -> Vec<Result<SharedTransaction, Refusal>> {
         let now = match rules {
             Rules::InBlock(created) => created,
-            Rules::Submitted | Rules::Proposed | Rules::Endorsing => self.members.ledger_clock().now,
+            Rules::Submitted | Rules::Proposed | Rules::Endorsing => {
+                self.members.ledger_clock().now
+            }
         };
         let registry = self.members.registry();
-        let parsed: Vec<Result<Transaction, Refusal>> = transactions.iter().map(|bytes| self.parse(bytes)).collect();
+        let parsed: Vec<Result<Transaction, Refusal>> =
+            transactions.iter().map(|bytes| self.parse(bytes)).collect();
         let ids: Vec<Hash> = parsed.iter().flatten().map(|transaction| transaction.id).collect();
         // If the ledger cannot be read, no answer would be true, so the node stops.
-        let mut committed = (self.are_committed)(&ids).unwrap_or_else(|error| fatal::stop(error)).into_iter();
+        let mut committed =
+            (self.are_committed)(&ids).unwrap_or_else(|error| fatal::stop(error)).into_iter();
         let check = |verified: Result<Verified<Transaction>, Refusal>| {
             let transaction = Arc::new(verified?);
             if !matches!(rules, Rules::InBlock(_)) {
                 transaction.check_change(&registry, now)?;
                 check_ca(&transaction, &registry)?;
-                // Only here: other nodes may be a block ahead or behind, and must take what the gateway took.
+                // Only here: other nodes may be a block ahead or behind, and must take what the
+                // gateway took.
                 if gateway == Some(&self.me) {
                     self.check_conflicts(&transaction, &registry, now)?;
                 }
@@ -151,8 +173,8 @@ impl Verifier {
         let mut together = Vec::new();
         let look = |parsed: Result<Transaction, Refusal>| {
             let transaction = parsed?;
-            // This check comes first, because a committed transaction stays committed. Its author may ask again after it
-            // has expired, or after losing the right to submit it.
+            // This check comes first, because a committed transaction stays committed. Its author
+            // may ask again after it has expired, or after losing the right to submit it.
             if committed.next() == Some(true) {
                 return Err(Refusal::AlreadyCommitted);
             }
@@ -163,10 +185,15 @@ impl Verifier {
                 return Ok(None);
             };
             let (shares, mut payer) = (self.members.cpu_shares(), sender.clone());
-            // Honest nodes pass on everybody's proposals, and one that is here already is not checked again.
+            // Honest nodes pass on everybody's proposals, and one that is here already is not
+            // checked again.
             if rules == Rules::Proposed && sender.is_relayed {
                 transaction.verify_all_signatures(&registry)?;
-                payer = shares.payer_of_proposal(&transaction.id, &transaction.author.organisation, sender);
+                payer = shares.payer_of_proposal(
+                    &transaction.id,
+                    &transaction.author.organisation,
+                    sender,
+                );
             }
             if weight == Weight::Heavy && !is_aside {
                 return shares.admit(&payer).and(Err(DEFERRED));
@@ -175,11 +202,17 @@ impl Verifier {
             if rules == Rules::Proposed {
                 shares.note_checked_proposal(transaction.id);
             }
-            shares.check(&payer, transaction, &registry, |one| check(one.verify(&registry))).map(Some)
+            shares
+                .check(&payer, transaction, &registry, |one| check(one.verify(&registry)))
+                .map(Some)
         };
-        let looked: Vec<Result<Option<SharedTransaction>, Refusal>> = parsed.into_iter().map(look).collect();
+        let looked: Vec<Result<Option<SharedTransaction>, Refusal>> =
+            parsed.into_iter().map(look).collect();
         let mut verified = Transaction::verify_each(together, &registry).into_iter().map(check);
-        looked.into_iter().filter_map(|looked| looked.transpose().or_else(|| verified.next())).collect()
+        looked
+            .into_iter()
+            .filter_map(|looked| looked.transpose().or_else(|| verified.next()))
+            .collect()
     }
 
     /// What was committed before a recovery stays committed, though it is signed for another id.
@@ -196,17 +229,27 @@ impl Verifier {
     }
 
     /// Refuses edits that would fail now.
-    fn check_conflicts(&self, transaction: &Transaction, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
-        let conflict = transaction.conflict(&*self.state, registry, now).unwrap_or_else(|error| fatal::stop(error));
+    fn check_conflicts(
+        &self,
+        transaction: &Transaction,
+        registry: &Registry,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
+        let conflict = transaction
+            .conflict(&*self.state, registry, now)
+            .unwrap_or_else(|error| fatal::stop(error));
         let Some(conflict) = conflict else { return Ok(()) };
-        // Only the ledger can end a complete proposal for good. If it were refused here, its payer could fund it at will.
-        let is_complete =
-            |proposals: &Arc<ProposalStore>| proposals.get(&transaction.id).is_some_and(|it| it.is_complete());
+        // Only the ledger can end a complete proposal for good. If it were refused here, its payer
+        // could fund it at will.
+        let is_complete = |proposals: &Arc<ProposalStore>| {
+            proposals.get(&transaction.id).is_some_and(|it| it.is_complete())
+        };
         if conflict.kind() == "shortfall" && self.proposals.as_ref().is_some_and(is_complete) {
             return Ok(());
         }
         // It may be in conflict with itself, if it was committed a moment ago.
-        let committed = (self.are_committed)(&[transaction.id]).unwrap_or_else(|error| fatal::stop(error));
+        let committed =
+            (self.are_committed)(&[transaction.id]).unwrap_or_else(|error| fatal::stop(error));
         Err(if committed == [true] { Refusal::AlreadyCommitted } else { conflict })
     }
 
@@ -220,11 +263,15 @@ impl Verifier {
     ) -> Result<(), Refusal> {
         transaction.check_time(now)?;
         transaction.authorise(registry, gateway)?;
-        // Another gateway asks for an endorsement that this organisation need not give. Refuse it before the costly
-        // checks.
-        let asked = matches!(rules, Rules::Endorsing) && gateway.is_some_and(|gateway| *gateway != self.me);
+        // Another gateway asks for an endorsement that this organisation need not give. Refuse it
+        // before the costly checks.
+        let asked =
+            matches!(rules, Rules::Endorsing) && gateway.is_some_and(|gateway| *gateway != self.me);
         let own = &self.me.organisation;
-        if asked && !transaction.lacks_a_peer_of(own, registry) && !transaction.absent_hosts(registry).contains(own) {
+        if asked
+            && !transaction.lacks_a_peer_of(own, registry)
+            && !transaction.absent_hosts(registry).contains(own)
+        {
             return Err(Refusal::NotNeeded(own.clone()));
         }
         Ok(())
@@ -251,8 +298,8 @@ impl Handler<VerifyTransactions> for Verifier {
     }
 }
 
-/// A Verifier on the caller's own thread. For one signature this takes less time than passing it to another thread and
-/// back.
+/// A Verifier on the caller's own thread. For one signature this takes less time than passing it to
+/// another thread and back.
 pub struct NearVerifier(pub Verifier);
 
 impl Actor for NearVerifier {

@@ -2,7 +2,8 @@
 
 use crate::error::Problem;
 
-/// The administrators that may use the paths of a node's API below `/v1/admin`. All may compare its chain.
+/// The administrators that may use the paths of a node's API below `/v1/admin`. All may compare its
+/// chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Administrators {
     /// Those of all organisations.

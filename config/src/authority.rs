@@ -1,23 +1,26 @@
-//! The certificate authorities (CAs) of the organisations, and the check of members' certificates. Nodes, clients, the
-//! API and `check-config` all use this check.
+//! The certificate authorities (CAs) of the organisations, and the check of members' certificates.
+//! Nodes, clients, the API and `check-config` all use this check.
 //!
-//! The subject of a certificate names a member: exactly one `CN`, the member's name, and exactly one `O`, its
-//! organisation. [`Authority::check`] accepts the certificate if it was issued by the CA of this organisation, as the
-//! genesis or the ledger has it, or by the organisation's former CA. The rules are:
+//! The subject of a certificate names a member: exactly one `CN`, the member's name, and exactly
+//! one `O`, its organisation. [`Authority::check`] accepts the certificate if it was issued by the
+//! CA of this organisation, as the genesis or the ledger has it, or by the organisation's former
+//! CA. The rules are:
 //!
-//! 1. A CA is marked as a CA, and shares its key with no other, unless it was reissued to last longer. It may be a
-//!    company's intermediate CA: whoever is above it is not trusted. CAs of different organisations have different
-//!    subjects; the two CAs of one organisation may have the same.
+//! 1. A CA is marked as a CA, and shares its key with no other, unless it was reissued to last
+//!    longer. It may be a company's intermediate CA: whoever is above it is not trusted. CAs of
+//!    different organisations have different subjects; the two CAs of one organisation may have the
+//!    same.
 //! 2. The CA issued the certificate, directly or through the intermediate CAs that come with it.
-//! 3. The certificate is valid now, and for its purpose: as a server for whoever accepts a connection, as a client for
-//!    whoever opens it. Certificates of nodes are for both. Those of users are only for clients, so that no user can
-//!    pretend to be a node.
+//! 3. The certificate is valid now, and for its purpose: as a server for whoever accepts a
+//!    connection, as a client for whoever opens it. Certificates of nodes are for both. Those of
+//!    users are only for clients, so that no user can pretend to be a node.
 //!
 //! A hosted member has no CA. That of its host issues the certificates of its users.
 //!
-//! TLS makes a weaker check first: whether *any* organisation's CA issued the certificate ([`Authority::store`]). If
-//! the two CAs of one organisation have the same subject, TLS may try only the wrong one; [`Authority::overrules`]
-//! corrects this. What a member may do is not in its certificate, but in the registry.
+//! TLS makes a weaker check first: whether *any* organisation's CA issued the certificate
+//! ([`Authority::store`]). If the two CAs of one organisation have the same subject, TLS may try
+//! only the wrong one; [`Authority::overrules`] corrects this. What a member may do is not in its
+//! certificate, but in the registry.
 
 mod ca;
 pub(crate) mod chain;
@@ -35,7 +38,10 @@ use openssl::{
     nid::Nid,
     ssl::SslRef,
     stack::Stack,
-    x509::{X509, X509Name, X509NameRef, X509Ref, X509StoreContextRef, X509VerifyResult, store::X509Store},
+    x509::{
+        X509, X509Name, X509NameRef, X509Ref, X509StoreContextRef, X509VerifyResult,
+        store::X509Store,
+    },
 };
 use thiserror::Error;
 
@@ -46,10 +52,11 @@ pub use self::{
     change::{BadChange, check_change, check_root},
 };
 
-/// Most bytes of CA names that a server sends to clients. The TLS message has room for 64 KiB (RFC 8446, 4.2.4), but
-/// some clients accept less.
+/// Most bytes of CA names that a server sends to clients. The TLS message has room for 64 KiB (RFC
+/// 8446, 4.2.4), but some clients accept less.
 pub const MAX_NAMES_BYTES: usize = 32 << 10;
-/// OpenSSL's `X509_V_ERR_CERT_SIGNATURE_FAILURE`: the CA with the issuer's name did not sign the certificate.
+/// OpenSSL's `X509_V_ERR_CERT_SIGNATURE_FAILURE`: the CA with the issuer's name did not sign the
+/// certificate.
 const NOT_SIGNED_BY_THAT_CA: i32 = 7;
 
 /// The use of a certificate on a connection.
@@ -79,24 +86,26 @@ pub enum Refusal {
     /// The certificate names no member. If it is a node of yours, it has the wrong certificate.
     #[error("the certificate's subject needs exactly one {0}, a name")]
     Subject(&'static str),
-    /// The certificate names no organisation of this network. If it is a node of yours, it has the wrong certificate or
-    /// genesis.
+    /// The certificate names no organisation of this network. If it is a node of yours, it has the
+    /// wrong certificate or genesis.
     #[error("the certificate is for organisation {0}, which is not a member of this network")]
     UnknownOrganisation(Name),
-    /// The CA of the organisation that the certificate names did not issue it. Tell that organisation: somebody may be
-    /// using its name.
+    /// The CA of the organisation that the certificate names did not issue it. Tell that
+    /// organisation: somebody may be using its name.
     #[error(
         "the CA of {} does not vouch for the certificate of {identity} as a {purpose}: {reason}",
         identity.organisation
     )]
     OtherAuthority { identity: Identity, purpose: Purpose, reason: String },
-    /// The certificate names no node in good standing. If it is yours, see `minidlt node show NAME@ORG`.
+    /// The certificate names no node in good standing. If it is yours, see
+    /// `minidlt node show NAME@ORG`.
     #[error("the certificate is for {0}, which is not an enrolled node")]
     NotANode(Identity),
     /// Not counted: only the API refuses for this.
     #[error("the certificate is for {0}, who is not enrolled on this ledger")]
     NotAMember(Identity),
-    /// The ledger has revoked the certificate. If the node is yours, renew it. Otherwise, tell its organisation.
+    /// The ledger has revoked the certificate. If the node is yours, renew it. Otherwise, tell its
+    /// organisation.
     #[error("this certificate of {0} is revoked on the ledger; get a new one with minidlt renew")]
     Revoked(Identity),
 }
@@ -160,15 +169,19 @@ pub struct Authority {
 
 impl Authority {
     /// Reads the CAs of organisations in a genesis or a registry. Fails if one of them is bad.
-    pub fn new<'a>(organisations: impl IntoIterator<Item = &'a Organisation>) -> Result<Self, BadCa> {
+    pub fn new<'a>(
+        organisations: impl IntoIterator<Item = &'a Organisation>,
+    ) -> Result<Self, BadCa> {
         let (authority, bad) = Self::of_those_that_hold(organisations);
         bad.into_iter().next().map_or(Ok(authority), Err)
     }
 
-    /// Reads the CAs of organisations on a ledger. Skips bad ones, and returns them as errors. So if an organisation
-    /// replaced its CA by a bad one, the former CA still works, and nobody is locked out. If CAs of two organisations
-    /// conflict, the first one is used.
-    pub fn of_those_that_hold<'a>(organisations: impl IntoIterator<Item = &'a Organisation>) -> (Self, Vec<BadCa>) {
+    /// Reads the CAs of organisations on a ledger. Skips bad ones, and returns them as errors. So
+    /// if an organisation replaced its CA by a bad one, the former CA still works, and nobody is
+    /// locked out. If CAs of two organisations conflict, the first one is used.
+    pub fn of_those_that_hold<'a>(
+        organisations: impl IntoIterator<Item = &'a Organisation>,
+    ) -> (Self, Vec<BadCa>) {
         let (mut taken, mut cas, mut bad) = (CaOwners::default(), BTreeMap::new(), Vec::new());
         let mut hosts = BTreeMap::new();
         for organisation in organisations {
@@ -193,8 +206,9 @@ impl Authority {
         Ok(())
     }
 
-    /// The CAs that a user has added, and whose subjects name no organisation that it knows. Only the ledger says whose
-    /// they are, so their certificates may name any organisation. That is a claim, which private records need proof of.
+    /// The CAs that a user has added, and whose subjects name no organisation that it knows. Only
+    /// the ledger says whose they are, so their certificates may name any organisation. That is a
+    /// claim, which private records need proof of.
     pub fn unassigned(&self) -> impl Iterator<Item = &X509Ref> {
         self.unassigned.iter().map(|ca| &*ca.certificate)
     }
@@ -211,11 +225,13 @@ impl Authority {
     /// Whether the CAs in use for this organisation are exactly those that it has now.
     pub fn has(&self, organisation: &Organisation) -> bool {
         let found = || Cas::read(organisation, &mut CaOwners::default(), &mut Vec::new());
-        self.cas.get(&organisation.name).is_some_and(|cas| found().is_some_and(|found| cas.same_as(&found)))
+        self.cas
+            .get(&organisation.name)
+            .is_some_and(|cas| found().is_some_and(|found| cas.same_as(&found)))
     }
 
-    /// Identifies the other end of a connection by its certificate. Its purpose is client if this end accepted the
-    /// connection, and server if this end opened it.
+    /// Identifies the other end of a connection by its certificate. Its purpose is client if this
+    /// end accepted the connection, and server if this end opened it.
     pub fn identify(&self, ssl: &SslRef) -> Result<Identity, Refusal> {
         let certificate = Chain::of_peer(ssl).ok_or(Refusal::NoCertificate)?;
         let purpose = if ssl.is_server() { Purpose::Client } else { Purpose::Server };
@@ -223,12 +239,21 @@ impl Authority {
     }
 
     /// Checks a certificate for a purpose, and returns the member that it names.
-    pub fn check(&self, certificate: impl Into<Chain>, purpose: Purpose) -> Result<Identity, Refusal> {
+    pub fn check(
+        &self,
+        certificate: impl Into<Chain>,
+        purpose: Purpose,
+    ) -> Result<Identity, Refusal> {
         self.check_by(&certificate.into(), purpose, Ca::objection)
     }
 
-    /// As [`Self::check`], but ignores the validity period. For callers that report expired certificates themselves.
-    pub fn check_undated(&self, certificate: impl Into<Chain>, purpose: Purpose) -> Result<Identity, Refusal> {
+    /// As [`Self::check`], but ignores the validity period. For callers that report expired
+    /// certificates themselves.
+    pub fn check_undated(
+        &self,
+        certificate: impl Into<Chain>,
+        purpose: Purpose,
+    ) -> Result<Identity, Refusal> {
         self.check_by(&certificate.into(), purpose, Ca::undated_objection)
     }
 
@@ -239,22 +264,31 @@ impl Authority {
         objection: impl Fn(&Ca, &Chain, Purpose) -> Option<String>,
     ) -> Result<Identity, Refusal> {
         let identity = subject(&certificate.leaf)?;
-        if self.unassigned.iter().any(|ca| ca.signed(certificate) && objection(ca, certificate, purpose).is_none()) {
+        if self
+            .unassigned
+            .iter()
+            .any(|ca| ca.signed(certificate) && objection(ca, certificate, purpose).is_none())
+        {
             return Ok(identity);
         }
-        let issuer =
-            if purpose == Purpose::Client { self.host_of(&identity.organisation) } else { &identity.organisation };
+        let issuer = if purpose == Purpose::Client {
+            self.host_of(&identity.organisation)
+        } else {
+            &identity.organisation
+        };
         let Some(cas) = self.cas.get(issuer) else {
             return Err(Refusal::UnknownOrganisation(identity.organisation));
         };
         let objection = objection(cas.issuer_of(certificate), certificate, purpose);
-        // OpenSSL keeps errors in a queue for each thread. If they stayed there, the next connection on this thread
-        // would appear to have failed.
+        // OpenSSL keeps errors in a queue for each thread. If they stayed there, the next
+        // connection on this thread would appear to have failed.
         drop(ErrorStack::get());
         match objection {
             None => Ok(identity),
             Some(reason) if *issuer != identity.organisation => {
-                let reason = format!("it is hosted by {issuer} now, whose CA must issue its certificates ({reason})");
+                let reason = format!(
+                    "it is hosted by {issuer} now, whose CA must issue its certificates ({reason})"
+                );
                 Err(Refusal::OtherAuthority { identity, purpose, reason })
             }
             Some(reason) => Err(Refusal::OtherAuthority { identity, purpose, reason }),
@@ -265,12 +299,17 @@ impl Authority {
     pub fn issuer(&self, certificate: impl Into<Chain>) -> Option<&Name> {
         let chain = certificate.into();
         // One organisation's CA may be below another's.
-        let named = organisation_of(&chain.leaf).and_then(|named| self.cas.get_key_value(self.host_of(&named)));
-        named.into_iter().chain(&self.cas).find(|(_, cas)| cas.signed(&chain)).map(|(organisation, _)| organisation)
+        let named = organisation_of(&chain.leaf)
+            .and_then(|named| self.cas.get_key_value(self.host_of(&named)));
+        named
+            .into_iter()
+            .chain(&self.cas)
+            .find(|(_, cas)| cas.signed(&chain))
+            .map(|(organisation, _)| organisation)
     }
 
-    /// Whether TLS has built the chain to the CA of another organisation than the certificate names. That one may imitate an
-    /// intermediate CA, so its failure proves nothing.
+    /// Whether TLS has built the chain to the CA of another organisation than the certificate
+    /// names. That one may imitate an intermediate CA, so its failure proves nothing.
     pub fn is_misled(&self, context: &X509StoreContextRef) -> bool {
         let chain = Vec::from_iter(context.chain().into_iter().flatten());
         let [leaf, .., top] = chain[..] else { return false };
@@ -278,14 +317,17 @@ impl Authority {
         owner.zip(organisation_of(leaf)).is_some_and(|(owner, named)| owner != self.host_of(&named))
     }
 
-    /// Decides in TLS' verify callback whether to accept a certificate although OpenSSL refused it. The two CAs of an
-    /// organisation may have the same subject. If a certificate does not identify the key of its issuer
-    /// (`authorityKeyIdentifier`), OpenSSL tries only one of them.
+    /// Decides in TLS' verify callback whether to accept a certificate although OpenSSL refused it.
+    /// The two CAs of an organisation may have the same subject. If a certificate does not identify
+    /// the key of its issuer (`authorityKeyIdentifier`), OpenSSL tries only one of them.
     pub fn overrules(&self, context: &mut X509StoreContextRef, purpose: Purpose) -> bool {
         if context.error().as_raw() != NOT_SIGNED_BY_THAT_CA {
             return false;
         }
-        let believed = context.chain().and_then(Chain::new).is_some_and(|chain| self.check(chain, purpose).is_ok());
+        let believed = context
+            .chain()
+            .and_then(Chain::new)
+            .is_some_and(|chain| self.check(chain, purpose).is_ok());
         if believed {
             context.set_error(X509VerifyResult::OK);
         }
@@ -311,8 +353,8 @@ impl Authority {
         self.cas.iter().flat_map(|(name, cas)| cas.both().map(move |(which, ca)| (name, which, ca)))
     }
 
-    /// The names of all CAs. They tell a client with several certificates which one to send. `None` if they exceed
-    /// [`MAX_NAMES_BYTES`]; the client must then choose by itself.
+    /// The names of all CAs. They tell a client with several certificates which one to send. `None`
+    /// if they exceed [`MAX_NAMES_BYTES`]; the client must then choose by itself.
     pub fn names(&self) -> Result<Option<Stack<X509Name>>, ErrorStack> {
         let (mut names, mut bytes) = (Stack::<X509Name>::new()?, 0);
         for ca in self.all() {
@@ -325,19 +367,25 @@ impl Authority {
 }
 
 /// Refuses a member's certificate if the ledger has revoked it.
-pub fn check_revocation(chain: &Chain, member: &Identity, registry: &Registry) -> Result<(), Refusal> {
+pub fn check_revocation(
+    chain: &Chain,
+    member: &Identity,
+    registry: &Registry,
+) -> Result<(), Refusal> {
     let is_revoked = registry.revocations(member).is_some_and(|revoked| chain.is_revoked(revoked));
     if is_revoked { Err(Refusal::Revoked(member.clone())) } else { Ok(()) }
 }
 
-/// Why a certificate cannot be used for a purpose, whichever CA issued it. Ignores the validity period.
+/// Why a certificate cannot be used for a purpose, whichever CA issued it. Ignores the validity
+/// period.
 pub fn unfit_for(certificate: &X509Ref, purpose: Purpose) -> Option<String> {
     let objection = ca::own_objection(certificate, purpose);
     drop(ErrorStack::get());
     objection
 }
 
-/// The member that a certificate names. Each part must occur once: other programs could read another one of several.
+/// The member that a certificate names. Each part must occur once: other programs could read
+/// another one of several.
 pub fn subject(certificate: &X509Ref) -> Result<Identity, Refusal> {
     let subject = certificate.subject_name();
     let name = only(subject, Nid::COMMONNAME).ok_or(Refusal::Subject("CN"))?;
@@ -379,7 +427,9 @@ impl CaOwners {
                 return Err(wrong(CaFault::KeyOf(owner.clone(), *place)));
             }
         }
-        if let Some((other, which)) = self.subjects.get(&subject).filter(|(other, _)| other != organisation) {
+        if let Some((other, which)) =
+            self.subjects.get(&subject).filter(|(other, _)| other != organisation)
+        {
             return Err(wrong(CaFault::SubjectOf(other.clone(), *which)));
         }
         self.keys.insert(key, (organisation.clone(), which, ca.certificate.clone()));
@@ -388,9 +438,11 @@ impl CaOwners {
     }
 }
 
-/// Whether `new` has the subject of `old`, and lasts at least a day longer. There is no other reason to keep a CA's key.
+/// Whether `new` has the subject of `old`, and lasts at least a day longer. There is no other
+/// reason to keep a CA's key.
 fn extends(new: &X509Ref, old: &X509Ref) -> bool {
-    let has_same_subject = new.subject_name().try_cmp(old.subject_name()).is_ok_and(|order| order.is_eq());
+    let has_same_subject =
+        new.subject_name().try_cmp(old.subject_name()).is_ok_and(|order| order.is_eq());
     has_same_subject && old.not_after().diff(new.not_after()).is_ok_and(|gain| gain.days > 0)
 }
 
@@ -402,9 +454,14 @@ struct Cas {
 
 impl Cas {
     /// Returns `None` if no CA is usable. Adds errors to `bad`.
-    fn read(organisation: &Organisation, taken: &mut CaOwners, bad: &mut Vec<BadCa>) -> Option<Self> {
+    fn read(
+        organisation: &Organisation,
+        taken: &mut CaOwners,
+        bad: &mut Vec<BadCa>,
+    ) -> Option<Self> {
         let Organisation { name, ca, former_ca, .. } = organisation;
-        let mut read = |which, pem| taken.read(name, which, pem).map_err(|fault| bad.push(fault)).ok();
+        let mut read =
+            |which, pem| taken.read(name, which, pem).map_err(|fault| bad.push(fault)).ok();
         let current = read(Which::Current, ca);
         let former = former_ca.as_ref().and_then(|ca| read(Which::Former, ca));
         match current {
@@ -414,20 +471,25 @@ impl Cas {
     }
 
     fn same_as(&self, other: &Self) -> bool {
-        let der =
-            |cas: &Self| -> Option<Vec<_>> { cas.both().map(|(which, ca)| Some((which, ca.to_der().ok()?))).collect() };
+        let der = |cas: &Self| -> Option<Vec<_>> {
+            cas.both().map(|(which, ca)| Some((which, ca.to_der().ok()?))).collect()
+        };
         der(self).is_some_and(|own| der(other) == Some(own))
     }
 
-    /// The CA that issued the certificate. If neither did, the first one, which then gives the reason for refusing it.
+    /// The CA that issued the certificate. If neither did, the first one, which then gives the
+    /// reason for refusing it.
     fn issuer_of(&self, certificate: &Chain) -> &Ca {
-        let former =
-            self.former.as_ref().filter(|former| former.signed(certificate) && !self.first.1.signed(certificate));
+        let former = self
+            .former
+            .as_ref()
+            .filter(|former| former.signed(certificate) && !self.first.1.signed(certificate));
         former.unwrap_or(&self.first.1)
     }
 
     fn signed(&self, certificate: &Chain) -> bool {
-        self.first.1.signed(certificate) || self.former.as_ref().is_some_and(|former| former.signed(certificate))
+        self.first.1.signed(certificate)
+            || self.former.as_ref().is_some_and(|former| former.signed(certificate))
     }
 
     fn both(&self) -> impl Iterator<Item = (Which, &X509Ref)> {

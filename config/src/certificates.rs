@@ -1,5 +1,5 @@
-//! X.509 certificates (RFC 5280): each organisation's CA, and what it issues. Keys are of P-256, which every TLS 1.3
-//! implementation and browser supports.
+//! X.509 certificates (RFC 5280): each organisation's CA, and what it issues. Keys are of P-256,
+//! which every TLS 1.3 implementation and browser supports.
 
 use std::{net::IpAddr, time::UNIX_EPOCH};
 
@@ -16,10 +16,11 @@ use openssl::{
     rand::rand_bytes,
     stack::Stack,
     x509::{
-        X509, X509Builder, X509Name, X509NameBuilder, X509NameRef, X509Ref, X509Req, X509ReqBuilder,
+        X509, X509Builder, X509Name, X509NameBuilder, X509NameRef, X509Ref, X509Req,
+        X509ReqBuilder,
         extension::{
-            AuthorityKeyIdentifier, BasicConstraints, ExtendedKeyUsage, KeyUsage, SubjectAlternativeName,
-            SubjectKeyIdentifier,
+            AuthorityKeyIdentifier, BasicConstraints, ExtendedKeyUsage, KeyUsage,
+            SubjectAlternativeName, SubjectKeyIdentifier,
         },
     },
 };
@@ -73,7 +74,12 @@ impl Authority {
         let identifier = SubjectKeyIdentifier::new().build(&builder.x509v3_context(None, None))?;
         builder.append_extension(identifier)?;
         builder.sign(&key, MessageDigest::sha256())?;
-        Ok(Self { organisation: organisation.clone(), certificate: builder.build(), above: Vec::new(), key })
+        Ok(Self {
+            organisation: organisation.clone(),
+            certificate: builder.build(),
+            above: Vec::new(),
+            key,
+        })
     }
 
     pub fn organisation(&self) -> &Name {
@@ -104,11 +110,20 @@ impl Authority {
     }
 
     /// Issues a certificate with a new key.
-    pub fn issue(&self, member: &Identity, purpose: &Purpose<'_>) -> Result<Credential, ErrorStack> {
+    pub fn issue(
+        &self,
+        member: &Identity,
+        purpose: &Purpose<'_>,
+    ) -> Result<Credential, ErrorStack> {
         self.issue_for(member, purpose, LEAF_DAYS)
     }
 
-    pub fn issue_for(&self, member: &Identity, purpose: &Purpose<'_>, days: u16) -> Result<Credential, ErrorStack> {
+    pub fn issue_for(
+        &self,
+        member: &Identity,
+        purpose: &Purpose<'_>,
+        days: u16,
+    ) -> Result<Credential, ErrorStack> {
         let name = subject(member.name.as_str(), &member.organisation)?;
         let (names, is_server) = match purpose {
             Purpose::Node { host } => (Some(alternative_names(host)), true),
@@ -117,9 +132,14 @@ impl Authority {
         self.certify(&name, names, is_server, days)
     }
 
-    /// Issues a certificate with the same names, a new key and new dates. If `is_server`, it is also valid for a
-    /// server.
-    pub fn renew(&self, old: &X509Ref, is_server: bool, days: u16) -> Result<Credential, ErrorStack> {
+    /// Issues a certificate with the same names, a new key and new dates. If `is_server`, it is
+    /// also valid for a server.
+    pub fn renew(
+        &self,
+        old: &X509Ref,
+        is_server: bool,
+        days: u16,
+    ) -> Result<Credential, ErrorStack> {
         self.certify(old.subject_name(), names_of(old), is_server, days)
     }
 
@@ -139,9 +159,20 @@ impl Authority {
     }
 
     /// Issues a certificate for the key of a request: a node's if there are hosts, else a user's.
-    pub fn answer(&self, name: &str, hosts: &[String], key: &PKey<Public>, days: u16) -> Result<Chain, ErrorStack> {
+    pub fn answer(
+        &self,
+        name: &str,
+        hosts: &[String],
+        key: &PKey<Public>,
+        days: u16,
+    ) -> Result<Chain, ErrorStack> {
         let names = (!hosts.is_empty()).then(|| names(hosts.iter().map(String::as_str)));
-        Ok(self.chain(&self.sign((&*subject(name, &self.organisation)?, key), names, !hosts.is_empty(), days)?))
+        Ok(self.chain(&self.sign(
+            (&*subject(name, &self.organisation)?, key),
+            names,
+            !hosts.is_empty(),
+            days,
+        )?))
     }
 
     fn sign(
@@ -152,7 +183,8 @@ impl Authority {
         days: u16,
     ) -> Result<X509, ErrorStack> {
         let mut builder = builder(name, self.certificate.subject_name(), key, i64::from(days))?;
-        // Nobody trusts it after the end of its CA. So warnings before its end come in time for that, too.
+        // Nobody trusts it after the end of its CA. So warnings before its end come in time for
+        // that, too.
         let ends = Asn1Time::days_from_now(u32::from(days))?;
         if self.certificate.not_after() < ends {
             builder.set_not_after(self.certificate.not_after())?;
@@ -174,10 +206,17 @@ impl Authority {
         Ok(builder.build())
     }
 
-    fn append_identifiers(&self, builder: &mut X509Builder, issuer: &X509Ref) -> Result<(), ErrorStack> {
-        let subject = SubjectKeyIdentifier::new().build(&builder.x509v3_context(Some(issuer), None))?;
+    fn append_identifiers(
+        &self,
+        builder: &mut X509Builder,
+        issuer: &X509Ref,
+    ) -> Result<(), ErrorStack> {
+        let subject =
+            SubjectKeyIdentifier::new().build(&builder.x509v3_context(Some(issuer), None))?;
         builder.append_extension(subject)?;
-        let authority = AuthorityKeyIdentifier::new().keyid(true).build(&builder.x509v3_context(Some(issuer), None))?;
+        let authority = AuthorityKeyIdentifier::new()
+            .keyid(true)
+            .build(&builder.x509v3_context(Some(issuer), None))?;
         builder.append_extension(authority)
     }
 }
@@ -208,17 +247,24 @@ impl Credential {
         self.key.private_key_to_pem_pkcs8()
     }
 
-    /// Certificate, key and CA in one file, as browsers import it. The algorithms are old, because Windows Server 2016
-    /// and macOS report a wrong password for those that OpenSSL chooses today. They do not protect the key, which is
-    /// also beside this file without encryption. The file's mode does.
+    /// Certificate, key and CA in one file, as browsers import it. The algorithms are old, because
+    /// Windows Server 2016 and macOS report a wrong password for those that OpenSSL chooses today.
+    /// They do not protect the key, which is also beside this file without encryption. The file's
+    /// mode does.
     pub fn pkcs12(&self, name: &str, password: &str) -> Result<Vec<u8>, ErrorStack> {
         let mut authorities = Stack::new()?;
         let root = self.authority.iter().filter(|_| self.chain.intermediates.is_empty());
-        self.chain.intermediates.iter().chain(root).try_for_each(|authority| authorities.push(authority.clone()))?;
+        self.chain
+            .intermediates
+            .iter()
+            .chain(root)
+            .try_for_each(|authority| authorities.push(authority.clone()))?;
         let mut bundle = Pkcs12::builder();
         bundle.name(name).pkey(&self.key).cert(&self.chain.leaf).ca(authorities);
         bundle.key_algorithm(Nid::PBE_WITHSHA1AND3_KEY_TRIPLEDES_CBC);
-        bundle.cert_algorithm(Nid::PBE_WITHSHA1AND3_KEY_TRIPLEDES_CBC).mac_md(MessageDigest::sha1());
+        bundle
+            .cert_algorithm(Nid::PBE_WITHSHA1AND3_KEY_TRIPLEDES_CBC)
+            .mac_md(MessageDigest::sha1());
         bundle.build2(password)?.to_der()
     }
 }
@@ -245,7 +291,8 @@ fn builder(
     rand_bytes(&mut random)?;
     let serial = BigNum::from_slice(&[&now.as_millis().to_be_bytes()[..], &random].concat())?;
     let start = now.as_secs().cast_signed() - BACKDATED_SECONDS;
-    let (not_before, not_after) = (Asn1Time::from_unix(start)?, Asn1Time::from_unix(start + days * DAY_SECONDS)?);
+    let (not_before, not_after) =
+        (Asn1Time::from_unix(start)?, Asn1Time::from_unix(start + days * DAY_SECONDS)?);
     let serial: Asn1Integer = serial.to_asn1_integer()?;
     let mut builder = X509::builder()?;
     builder.set_version(VERSION_3)?;
@@ -281,7 +328,8 @@ fn names<'a>(hosts: impl Iterator<Item = &'a str>) -> SubjectAlternativeName {
     names
 }
 
-/// A request to a CA that is elsewhere, for the certificate that [`Authority::renew`] would issue, and its new key.
+/// A request to a CA that is elsewhere, for the certificate that [`Authority::renew`] would issue,
+/// and its new key.
 pub fn request(old: &X509Ref) -> Result<(X509Req, PKey<Private>), ErrorStack> {
     request_with(old.subject_name(), names_of(old))
 }

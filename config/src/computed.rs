@@ -1,6 +1,7 @@
 //! `computed` in a type file: from formulas to checks, and back.
 //!
-//! The checks follow the type's own, each after those of its inputs. A step that sets an input also sets the result.
+//! The checks follow the type's own, each after those of its inputs. A step that sets an input also
+//! sets the result.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +18,9 @@ pub type Formulas = BTreeMap<String, String>;
 /// YAML would drop a leading `!` as a tag, which would invert a formula.
 pub(crate) fn read(written: Mapping) -> Result<Formulas, String> {
     if written.len() > MAX_TYPE_CHECKS {
-        return Err(format!("a type has at most {MAX_TYPE_CHECKS} checks and computed fields; remove some"));
+        return Err(format!(
+            "a type has at most {MAX_TYPE_CHECKS} checks and computed fields; remove some"
+        ));
     }
     let entry = |entry| match entry {
         (Value::String(field), Value::String(formula)) => Ok((field, formula)),
@@ -28,19 +31,34 @@ pub(crate) fn read(written: Mapping) -> Result<Formulas, String> {
 }
 
 /// Wrong formulas become checks, too, so that all their [`mistakes`] can be reported.
-pub(crate) fn expand(formulas: &Formulas, schema: &Content, keyed: &mut Option<KeyRules>) -> Vec<Check> {
+pub(crate) fn expand(
+    formulas: &Formulas,
+    schema: &Content,
+    keyed: &mut Option<KeyRules>,
+) -> Vec<Check> {
     let fields = Fields::of(&schema.to_json().unwrap_or_default());
     let of_steps = keyed.iter().flat_map(KeyRules::steps).flat_map(|step| &step.fields);
-    let may_be_empty = |name: &&String| !fields.get(name).is_required || fields.get(name).shape.is_nullable();
-    let mut later_fields =
-        BTreeSet::from_iter(of_steps.filter(may_be_empty).filter(|name| !formulas.contains_key(*name)).cloned());
+    let may_be_empty =
+        |name: &&String| !fields.get(name).is_required || fields.get(name).shape.is_nullable();
+    let mut later_fields = BTreeSet::from_iter(
+        of_steps.filter(may_be_empty).filter(|name| !formulas.contains_key(*name)).cloned(),
+    );
     let mut checks = Vec::new();
     for name in in_order(formulas) {
         let inputs = ComputedField::new(name, &formulas[name], None).inputs().unwrap_or_default();
         let test = |input: &String| {
-            format!("has({})", ComputedField::access(if inputs.refs.contains(input) { "refs" } else { "self" }, input))
+            format!(
+                "has({})",
+                ComputedField::access(
+                    if inputs.refs.contains(input) { "refs" } else { "self" },
+                    input
+                )
+            )
         };
-        let awaited = inputs.fields.difference(&inputs.optional).filter(|input| later_fields.contains(*input));
+        let awaited = inputs
+            .fields
+            .difference(&inputs.optional)
+            .filter(|input| later_fields.contains(*input));
         let condition = awaited.map(test).reduce(|all, next| format!("{all} && {next}"));
         later_fields.extend(condition.is_some().then(|| name.clone()));
         checks.push(ComputedField::new(name, &formulas[name], condition.as_deref()).to_check());
@@ -61,26 +79,35 @@ pub fn extract(checks: &mut Vec<Check>, schema: &Content, keyed: &Option<KeyRule
 }
 
 /// Each with its field. The rules of the ledger check the names and types within a formula.
-pub(crate) fn mistakes<'a>(checks: &'a [Check], fields: &Fields, keyed: Option<&KeyRules>) -> Vec<(&'a str, String)> {
+pub(crate) fn mistakes<'a>(
+    checks: &'a [Check],
+    fields: &Fields,
+    keyed: Option<&KeyRules>,
+) -> Vec<(&'a str, String)> {
     let dependencies = dependencies(&formulas_in(checks));
     let mistake = |computed: ComputedField<'a>| {
         let cause = check_field(computed.name, fields, keyed).err();
         let cause = cause.or_else(|| Some(computed.inputs().err()?.to_string()));
         let is_cyclic = dependencies[computed.name].contains(computed.name);
-        let cause = cause.or_else(|| is_cyclic.then(|| describe_cycle(computed.name, &dependencies)));
+        let cause =
+            cause.or_else(|| is_cyclic.then(|| describe_cycle(computed.name, &dependencies)));
         Some((computed.name, cause?))
     };
     ComputedField::all(checks).filter_map(mistake).collect()
 }
 
 fn formulas_in(checks: &[Check]) -> Formulas {
-    ComputedField::all(checks).map(|computed| (computed.name.into(), computed.formula.into())).collect()
+    ComputedField::all(checks)
+        .map(|computed| (computed.name.into(), computed.formula.into()))
+        .collect()
 }
 
 fn add_to_steps(name: &String, inputs: &BTreeSet<String>, keyed: &mut Option<KeyRules>) {
     let Some(states) = keyed.as_mut().and_then(|rules| rules.states.as_mut()) else { return };
     for step in &mut states.steps {
-        if step.fields.iter().chain([&states.field]).any(|set| inputs.contains(set)) && !step.fields.contains(name) {
+        if step.fields.iter().chain([&states.field]).any(|set| inputs.contains(set))
+            && !step.fields.contains(name)
+        {
             step.fields.push(name.clone());
         }
     }
@@ -93,11 +120,16 @@ fn dependencies(formulas: &Formulas) -> Dependencies {
     let mut all = Dependencies::new();
     for (name, formula) in formulas {
         let inputs = ComputedField::new(name, formula, None).inputs().unwrap_or_default().fields;
-        all.insert(name.clone(), inputs.into_iter().filter(|input| formulas.contains_key(input)).collect());
+        all.insert(
+            name.clone(),
+            inputs.into_iter().filter(|input| formulas.contains_key(input)).collect(),
+        );
     }
     for name in formulas.keys() {
         let further = all[name].clone();
-        all.values_mut().filter(|inputs| inputs.contains(name)).for_each(|inputs| inputs.extend(further.clone()));
+        all.values_mut()
+            .filter(|inputs| inputs.contains(name))
+            .for_each(|inputs| inputs.extend(further.clone()));
     }
     all
 }
@@ -111,7 +143,9 @@ fn in_order(formulas: &Formulas) -> Vec<&String> {
 }
 
 fn describe_cycle(name: &str, dependencies: &Dependencies) -> String {
-    let others = dependencies[name].iter().filter(|other| *other != name && dependencies[*other].contains(name));
+    let others = dependencies[name]
+        .iter()
+        .filter(|other| *other != name && dependencies[*other].contains(name));
     match Vec::from_iter(others.map(String::as_str)).join(", ").as_str() {
         "" => "it depends on itself; compute it from other fields".into(),
         others => format!("it depends on itself through {others}; remove one of these formulas"),
@@ -122,11 +156,20 @@ fn check_field(name: &str, fields: &Fields, keyed: Option<&KeyRules>) -> Result<
     fields.check_path(name)?;
     let cause = if !fields.names().iter().any(|known| known == name) {
         "only a field at the top level of the schema can be computed; declare it there"
-    } else if fields.get(name).shape.types.iter().any(|kind| matches!(kind, Type::List | Type::Object)) {
+    } else if fields
+        .get(name)
+        .shape
+        .types
+        .iter()
+        .any(|kind| matches!(kind, Type::List | Type::Object))
+    {
         "give the field the type number, integer, string or boolean in the schema"
     } else if keyed.is_some_and(|rules| rules.key.iter().any(|field| field == name)) {
         "a key cannot be computed, because it finds the record; put the inputs into the key"
-    } else if keyed.and_then(|rules| rules.states.as_ref()).is_some_and(|states| states.field == name) {
+    } else if keyed
+        .and_then(|rules| rules.states.as_ref())
+        .is_some_and(|states| states.field == name)
+    {
         "the state cannot be computed; give its steps checks instead"
     } else {
         return Ok(());

@@ -7,7 +7,8 @@ use minidlt_protocol::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// Lets an account pay this much more than it has. A value is a constant, or a field such as `/limit`.
+/// Lets an account pay this much more than it has. A value is a constant, or a field such as
+/// `/limit`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Limit {

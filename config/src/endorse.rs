@@ -1,4 +1,5 @@
-//! What a peer endorses automatically. The operator can restrict it further than the network's rules do.
+//! What a peer endorses automatically. The operator can restrict it further than the network's
+//! rules do.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +15,8 @@ pub enum Endorse {
     /// Everything for which a policy on the ledger asks.
     Everything,
     Nothing,
-    /// Only records of these types and calls of these contracts. Includes calls that ask for the endorsement
-    /// themselves.
+    /// Only records of these types and calls of these contracts. Includes calls that ask for the
+    /// endorsement themselves.
     Listed(BTreeSet<EntryKey>),
 }
 

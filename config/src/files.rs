@@ -32,18 +32,21 @@ const NOT_ITS_OWNER: u32 = 0o077;
 /// Set-group-ID, and all permissions for the group.
 const GROUP_DIRECTORY: u32 = 0o2070;
 
-/// Whether the file belongs to root, and only root and the file's group may read it. Secrets are mounted like this for
-/// programs that run as another user. The members of the group can read the file, but not change it.
+/// Whether the file belongs to root, and only root and the file's group may read it. Secrets are
+/// mounted like this for programs that run as another user. The members of the group can read the
+/// file, but not change it.
 pub(crate) fn is_shared_by_root(file: &Metadata) -> bool {
     file.uid() == ROOT && file.mode() & NOT_ITS_OWNER == GROUP_READS
 }
 
-/// Whether the file's directory was handed over to the file's group, as Kubernetes' `fsGroup` does at every mount of a
-/// volume. The group can replace the settings and keys there, whatever their modes are.
+/// Whether the file's directory was handed over to the file's group, as Kubernetes' `fsGroup` does
+/// at every mount of a volume. The group can replace the settings and keys there, whatever their
+/// modes are.
 pub(crate) fn is_in_group_directory(path: &Path, file: &Metadata) -> bool {
     let directory = path.canonicalize().ok().and_then(|path| path.parent()?.metadata().ok());
-    directory
-        .is_some_and(|directory| directory.gid() == file.gid() && directory.mode() & GROUP_DIRECTORY == GROUP_DIRECTORY)
+    directory.is_some_and(|directory| {
+        directory.gid() == file.gid() && directory.mode() & GROUP_DIRECTORY == GROUP_DIRECTORY
+    })
 }
 
 pub(crate) fn is_private(path: &Path, file: &Metadata) -> bool {
@@ -54,8 +57,8 @@ pub(crate) fn is_private(path: &Path, file: &Metadata) -> bool {
     }
 }
 
-/// Reads a private key. Refuses a file that others than its owner can read, except as in [`is_shared_by_root`] and
-/// [`is_in_group_directory`].
+/// Reads a private key. Refuses a file that others than its owner can read, except as in
+/// [`is_shared_by_root`] and [`is_in_group_directory`].
 pub fn read_private(path: &Path) -> Result<Vec<u8>, Problem> {
     let file = path.metadata().map_err(|error| match is_key_itself(path) {
         true => Problem::KeyItself,
@@ -76,10 +79,13 @@ fn is_key_itself(path: &Path) -> bool {
 /// Reads a text file. Accepts a byte order mark and UTF-16, because some editors write them.
 pub(crate) fn read_text(path: &Path, limit: usize) -> Result<String, ConfigError> {
     let bytes = read(path, limit).map_err(|problem| match problem {
-        Problem::UnreadablePath { error, .. } => ConfigError::file(path, Problem::Unreadable(error)),
+        Problem::UnreadablePath { error, .. } => {
+            ConfigError::file(path, Problem::Unreadable(error))
+        }
         other => ConfigError::file(path, other),
     })?;
-    String::from_utf8(as_utf_8(&bytes).into_owned()).map_err(|_| ConfigError::file(path, Problem::NotText))
+    String::from_utf8(as_utf_8(&bytes).into_owned())
+        .map_err(|_| ConfigError::file(path, Problem::NotText))
 }
 
 /// Reads a file of settings or definitions, as text.

@@ -96,13 +96,16 @@ pub fn certificate(kind: Kind<'_>, key: &PKey<Private>, issuer: Option<&Authorit
     name.append_entry_by_nid(Nid::ORGANIZATIONNAME, kind.organisation).unwrap();
     let name = name.build();
     let day = |days: i64| {
-        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_secs();
+        let now =
+            std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_secs();
         Asn1Time::from_unix(i64::try_from(now).unwrap() + days * 86_400).unwrap()
     };
     let mut builder = X509::builder().unwrap();
     builder.set_version(2).unwrap();
     builder.set_subject_name(&name).unwrap();
-    builder.set_issuer_name(issuer.map_or(&*name, |issuer| issuer.certificate.subject_name())).unwrap();
+    builder
+        .set_issuer_name(issuer.map_or(&*name, |issuer| issuer.certificate.subject_name()))
+        .unwrap();
     builder.set_not_before(&day(kind.from)).unwrap();
     builder.set_not_after(&day(kind.to)).unwrap();
     builder.set_pubkey(key).unwrap();
@@ -123,7 +126,8 @@ pub fn certificate(kind: Kind<'_>, key: &PKey<Private>, issuer: Option<&Authorit
     builder.build()
 }
 
-/// `genesis.yaml`, `node0/` and `users/admin/` in a temporary directory, which is deleted with this value.
+/// `genesis.yaml`, `node0/` and `users/admin/` in a temporary directory, which is deleted with this
+/// value.
 pub struct Fixture {
     pub directory: TempDir,
     pub authority: Authority,
@@ -140,9 +144,19 @@ impl Fixture {
         let identity = |text: &str| text.parse().unwrap();
         let ca = String::from_utf8(authority.certificate.to_pem().unwrap()).unwrap();
         let roles = BTreeSet::from([NodeRole::Peer, NodeRole::Orderer]);
-        let node = Node::new(identity("node0@Org01"), node_key.public_key, roles, "127.0.0.1:3402".to_owned());
+        let node = Node::new(
+            identity("node0@Org01"),
+            node_key.public_key,
+            roles,
+            "127.0.0.1:3402".to_owned(),
+        );
         let gateways = BTreeSet::from([node.identity()]);
-        let user = User::new(identity("admin@Org01"), user_key.public_key, BTreeSet::from([Role::Admin]), gateways);
+        let user = User::new(
+            identity("admin@Org01"),
+            user_key.public_key,
+            BTreeSet::from([Role::Admin]),
+            gateways,
+        );
         let genesis = Genesis {
             network: "test".parse().unwrap(),
             created: Timestamp::from_millis(1),
@@ -189,7 +203,10 @@ impl Fixture {
     /// Issues a new certificate and key for the member in directory `at`.
     pub fn issue(&self, at: &str, kind: Kind<'_>) {
         let key = tls_key();
-        self.write(&format!("{at}/tls.crt"), certificate(kind, &key, Some(&self.authority)).to_pem().unwrap());
+        self.write(
+            &format!("{at}/tls.crt"),
+            certificate(kind, &key, Some(&self.authority)).to_pem().unwrap(),
+        );
         self.write_private(&format!("{at}/tls.key"), key.private_key_to_pem_pkcs8().unwrap());
     }
 }

@@ -1,6 +1,6 @@
-//! The file that an organisation gives to the others when they found a network together: its CA, and the public keys of
-//! its members. It contains no secrets. Which members there are, and their roles, is in the network file, which all
-//! organisations share.
+//! The file that an organisation gives to the others when they found a network together: its CA,
+//! and the public keys of its members. It contains no secrets. Which members there are, and their
+//! roles, is in the network file, which all organisations share.
 
 use std::{collections::BTreeMap, path::Path};
 

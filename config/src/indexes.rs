@@ -12,10 +12,17 @@ impl RawIndexes {
             Self::Text(text) => items_of(&text),
         };
         if fields.len() > MAX_INDEXES {
-            return Err(Problem::Bound { value: fields.len() as u64, least: 0, most: MAX_INDEXES as u64 });
+            return Err(Problem::Bound {
+                value: fields.len() as u64,
+                least: 0,
+                most: MAX_INDEXES as u64,
+            });
         }
         for (at, field) in fields.iter().enumerate() {
-            if field.is_empty() || field.len() > MAX_FIELD_BYTES || field.chars().any(char::is_control) {
+            if field.is_empty()
+                || field.len() > MAX_FIELD_BYTES
+                || field.chars().any(char::is_control)
+            {
                 return Err(Problem::Field(field.chars().take(MAX_FIELD_BYTES).collect()));
             }
             if fields[..at].contains(field) {
@@ -32,8 +39,13 @@ mod tests {
 
     #[test]
     fn indexed_fields_have_limits_and_no_repeats() {
-        let fields = |list: &[&str]| RawIndexes::Fields(list.iter().map(|field| (*field).to_owned()).collect()).check();
-        assert_eq!(fields(&["ISIN", "seller.name", "a,b"]).unwrap(), ["ISIN", "seller.name", "a,b"]);
+        let fields = |list: &[&str]| {
+            RawIndexes::Fields(list.iter().map(|field| (*field).to_owned()).collect()).check()
+        };
+        assert_eq!(
+            fields(&["ISIN", "seller.name", "a,b"]).unwrap(),
+            ["ISIN", "seller.name", "a,b"]
+        );
         assert_eq!(RawIndexes::Text("ISIN, seller".into()).check().unwrap(), ["ISIN", "seller"]);
         assert!(RawIndexes::Text(String::new()).check().unwrap().is_empty());
         let long = "x".repeat(MAX_FIELD_BYTES + 1);

@@ -1,4 +1,5 @@
-//! Signing keys, of any kind, in files that only their owner can read. A file has PKCS#8 PEM, or the URI of a key in a token.
+//! Signing keys, of any kind, in files that only their owner can read. A file has PKCS#8 PEM, or
+//! the URI of a key in a token.
 
 use std::{
     ffi::OsString,
@@ -40,8 +41,8 @@ pub struct NewKey {
     pub public_key: PublicKey,
 }
 
-/// The files of a node's signing key. While the key is replaced, the new one is in a file ending in `.next`.
-/// Afterwards, the old one is in a file ending in `.former`.
+/// The files of a node's signing key. While the key is replaced, the new one is in a file ending in
+/// `.next`. Afterwards, the old one is in a file ending in `.former`.
 #[derive(Clone)]
 pub struct KeyFiles {
     path: PathBuf,
@@ -61,7 +62,8 @@ impl KeyFiles {
         Self { path: key, uri: None }
     }
 
-    /// `path` is the setting as a path. If it is a URI, the files of other keys are named after `usual`.
+    /// `path` is the setting as a path. If it is a URI, the files of other keys are named after
+    /// `usual`.
     pub(crate) fn of_setting(setting: &str, path: PathBuf, usual: PathBuf) -> Self {
         if setting.starts_with(token::SCHEME) {
             Self { path: usual, uri: Some(Secret::new(setting.into())) }
@@ -76,7 +78,9 @@ impl KeyFiles {
             || read_signing_key(&self.path),
             |uri| match in_token(uri, &self.path) {
                 // The key was replaced by the one in the file, and destroyed.
-                Err(Problem::Token(token::TokenError::Matches { count: 0, .. })) if self.path.exists() => {
+                Err(Problem::Token(token::TokenError::Matches { count: 0, .. }))
+                    if self.path.exists() =>
+                {
                     read_signing_key(&self.path)
                 }
                 found => found,
@@ -115,8 +119,8 @@ impl KeyFiles {
         }
     }
 
-    /// Makes the next key the current one, and keeps the old one as the former. If this is interrupted at any point,
-    /// the current key is one of the two.
+    /// Makes the next key the current one, and keeps the old one as the former. If this is
+    /// interrupted at any point, the current key is one of the two.
     pub fn take_up_next(&self) -> io::Result<()> {
         let former = self.former();
         // The file may have been written without a sync.
@@ -127,8 +131,9 @@ impl KeyFiles {
         }
         // Not every file system has hard links.
         if self.path.exists() {
-            fs::hard_link(&self.path, &former)
-                .or_else(|_| fs::copy(&self.path, &former).and_then(|_| File::open(&former)?.sync_all()))?;
+            fs::hard_link(&self.path, &former).or_else(|_| {
+                fs::copy(&self.path, &former).and_then(|_| File::open(&former)?.sync_all())
+            })?;
         }
         fs::rename(self.next(), &self.path)?;
         sync_parent(&self.path)
@@ -147,9 +152,13 @@ pub fn generate_key_of(kind: KeyKind) -> Result<NewKey, ErrorStack> {
             Some(curve) => PKey::from_ec_key(EcKey::generate(&*EcGroup::from_curve_name(curve)?)?)?,
             None => PKey::generate_ed25519()?,
         };
-        // OpenSSL should never generate a key that is refused here. If it does, another one is generated.
+        // OpenSSL should never generate a key that is refused here. If it does, another one is
+        // generated.
         if let Some(secret) = secret_of(&key)? {
-            return Ok(NewKey { pem: key.private_key_to_pem_pkcs8()?, public_key: secret.public_key() });
+            return Ok(NewKey {
+                pem: key.private_key_to_pem_pkcs8()?,
+                public_key: secret.public_key(),
+            });
         }
     }
 }
@@ -172,8 +181,8 @@ fn kind_of<T: HasPublic>(key: &PKeyRef<T>) -> Option<KeyKind> {
     })
 }
 
-/// Reads a public key from PEM. If it is a private key, only its public part leaves this function. `None` if members
-/// cannot have such a key.
+/// Reads a public key from PEM. If it is a private key, only its public part leaves this function.
+/// `None` if members cannot have such a key.
 pub fn public_key_in(pem: &[u8]) -> Result<Option<PublicKey>, ErrorStack> {
     match pkcs8::with_passphrase(pem, None) {
         Some(found) => public_key_of(&found.key),
@@ -217,13 +226,18 @@ pub(crate) fn read_signing_key(path: &Path) -> Result<SecretKey, Problem> {
     secret_of(&key)?.ok_or_else(not_a_key)
 }
 
-/// Returns a warning if a member's key differs from the one in the genesis. This may be correct: the ledger may have a
-/// newer key, which only a node can tell.
-pub(crate) fn doubt_key(path: &Path, identity: &Identity, found: PublicKey, expected: PublicKey) -> Option<String> {
+/// Returns a warning if a member's key differs from the one in the genesis. This may be correct:
+/// the ledger may have a newer key, which only a node can tell.
+pub(crate) fn doubt_key(
+    path: &Path,
+    identity: &Identity,
+    found: PublicKey,
+    expected: PublicKey,
+) -> Option<String> {
     (found != expected).then(|| {
         format!(
-            "{} has the public key {found}, but the genesis gives {identity} the key {expected}; unless the key has \
-             since been replaced on the ledger, its signatures will be refused",
+            "{} has the public key {found}, but the genesis gives {identity} the key {expected}; \
+             unless the key has since been replaced on the ledger, its signatures will be refused",
             path.display()
         )
     })
@@ -245,13 +259,24 @@ fn secret_of(key: &PKey<Private>) -> Result<Option<SecretKey>, ErrorStack> {
         Some(_) => key.ec_key()?.private_key().to_vec_padded(SECRET_BYTES as i32)?,
         None => key.raw_private_key()?,
     });
-    Ok(<&[u8; SECRET_BYTES]>::try_from(&bytes[..]).ok().and_then(|bytes| SecretKey::of_kind(kind, bytes).ok()))
+    Ok(<&[u8; SECRET_BYTES]>::try_from(&bytes[..])
+        .ok()
+        .and_then(|bytes| SecretKey::of_kind(kind, bytes).ok()))
 }
 
-/// Refuses a signing key that is the key for TLS, too. Whoever may renew certificates should not be able to sign.
-pub(crate) fn check_apart(path: &Path, key: &SecretKey, certificate: &X509Ref) -> Result<(), Problem> {
+/// Refuses a signing key that is the key for TLS, too. Whoever may renew certificates should not be
+/// able to sign.
+pub(crate) fn check_apart(
+    path: &Path,
+    key: &SecretKey,
+    certificate: &X509Ref,
+) -> Result<(), Problem> {
     let of_tls = certificate.public_key().and_then(|key| public_key_of(&key)).ok().flatten();
-    if of_tls == Some(key.public_key()) { Err(Problem::KeyOfTls { path: path.to_owned() }) } else { Ok(()) }
+    if of_tls == Some(key.public_key()) {
+        Err(Problem::KeyOfTls { path: path.to_owned() })
+    } else {
+        Ok(())
+    }
 }
 
 #[cfg(test)]
@@ -263,7 +288,13 @@ mod tests {
     fn write(path: &Path) -> PublicKey {
         use std::io::Write;
         let made = generate_key().unwrap();
-        let mut file = fs::OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(path).unwrap();
+        let mut file = fs::OpenOptions::new()
+            .create(true)
+            .truncate(true)
+            .write(true)
+            .mode(0o600)
+            .open(path)
+            .unwrap();
         file.write_all(&made.pem).unwrap();
         made.public_key
     }

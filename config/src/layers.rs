@@ -1,5 +1,5 @@
-//! The layers of a node's configuration, the lowest first: defaults, file, environment, flags. Each value remembers its
-//! layer, so that errors can name its source.
+//! The layers of a node's configuration, the lowest first: defaults, file, environment, flags. Each
+//! value remembers its layer, so that errors can name its source.
 
 use std::path::{Path, PathBuf};
 
@@ -18,10 +18,11 @@ use crate::{
     secrets::PASSPHRASE_VARIABLE,
 };
 
-/// Each key of the node file has a variable: `MINIDLT_` and the key in capitals, with `__` for a dot, such as
-/// `MINIDLT_TLS__KEY`. Lists are written with commas. Paths in variables and flags are relative to the working
-/// directory. An unknown variable with this prefix is refused, except `MINIDLT_AS`, which selects the user of
-/// commands, `MINIDLT_PASSPHRASE_FILE`, and those that Kubernetes sets for a Service named `minidlt`.
+/// Each key of the node file has a variable: `MINIDLT_` and the key in capitals, with `__` for a
+/// dot, such as `MINIDLT_TLS__KEY`. Lists are written with commas. Paths in variables and flags are
+/// relative to the working directory. An unknown variable with this prefix is refused, except
+/// `MINIDLT_AS`, which selects the user of commands, `MINIDLT_PASSPHRASE_FILE`, and those that
+/// Kubernetes sets for a Service named `minidlt`.
 pub const ENVIRONMENT_PREFIX: &str = "MINIDLT_";
 /// Selects the user of commands. Nodes ignore it.
 pub const USER_VARIABLE: &str = "MINIDLT_AS";
@@ -31,7 +32,8 @@ const FILE: &str = "file";
 const ENVIRONMENT: &str = "environment";
 const FLAGS: &str = "flags";
 
-/// The settings that have a flag, such as `--data-dir` for `data_dir`. `None` keeps the value of the lower layers.
+/// The settings that have a flag, such as `--data-dir` for `data_dir`. `None` keeps the value of
+/// the lower layers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Flags {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -53,7 +55,11 @@ pub struct Flags {
 impl Flags {
     /// The flag that overrides a setting.
     pub fn name(key: &str) -> String {
-        if key == "introduction" { "--membership-proof".into() } else { format!("--{}", key.replace(['_', '.'], "-")) }
+        if key == "introduction" {
+            "--membership-proof".into()
+        } else {
+            format!("--{}", key.replace(['_', '.'], "-"))
+        }
     }
 }
 
@@ -86,9 +92,10 @@ impl Layers {
         flags: &Flags,
     ) -> Result<Self, ConfigError> {
         let text = read_text(file, MAX_FILE_BYTES)?;
-        let figment = Figment::from(Layer { name: DEFAULTS, values: dictionary(&Defaults::default()) })
-            .merge(Layer { name: FILE, values: file_values(file, &text)? })
-            .merge(Layer { name: ENVIRONMENT, values: Dict::new() });
+        let figment =
+            Figment::from(Layer { name: DEFAULTS, values: dictionary(&Defaults::default()) })
+                .merge(Layer { name: FILE, values: file_values(file, &text)? })
+                .merge(Layer { name: ENVIRONMENT, values: Dict::new() });
         let figment = environment_values(environment)
             .into_iter()
             .fold(figment, |figment, values| figment.merge(Layer { name: ENVIRONMENT, values }))
@@ -117,10 +124,11 @@ impl Layers {
 
     fn explain(&self, error: figment::Error) -> ConfigError {
         let path = error.path.join(".");
-        let within = |name: &str| if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
+        let within =
+            |name: &str| if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
         match error.kind {
-            // The path ends in the unknown key. The source comes from the error itself. A search by key could find
-            // another setting, if the unknown key contains a dot.
+            // The path ends in the unknown key. The source comes from the error itself. A search by
+            // key could find another setting, if the unknown key contains a dot.
             Kind::UnknownField(name, expected) => {
                 let origin = self.named(error.metadata.as_ref(), &path);
                 if name.split_once('.').is_some_and(|(first, _)| expected.contains(&first)) {
@@ -134,8 +142,16 @@ impl Layers {
             }
             Kind::InvalidType(found, expected) | Kind::InvalidValue(found, expected) => {
                 let origin = self.origin(&path);
-                let expected = if expected.starts_with("struct") { "keys below it".to_owned() } else { expected };
-                ConfigError::key(path, origin, Problem::WrongType { found: found.to_string(), expected })
+                let expected = if expected.starts_with("struct") {
+                    "keys below it".to_owned()
+                } else {
+                    expected
+                };
+                ConfigError::key(
+                    path,
+                    origin,
+                    Problem::WrongType { found: found.to_string(), expected },
+                )
             }
             other => {
                 let origin = self.origin(&path);
@@ -159,21 +175,24 @@ fn file_values(file: &Path, text: &str) -> Result<Dict, ConfigError> {
 
 /// One dictionary for each variable. Each `__` in its name opens a nested level.
 fn environment_values(variables: impl Iterator<Item = (String, String)>) -> Vec<Dict> {
-    let variables = variables.filter(|(name, _)| name != USER_VARIABLE && name != PASSPHRASE_VARIABLE);
-    let named = variables.filter_map(|(name, text)| Some((name.strip_prefix(ENVIRONMENT_PREFIX)?.to_owned(), text)));
+    let variables =
+        variables.filter(|(name, _)| name != USER_VARIABLE && name != PASSPHRASE_VARIABLE);
+    let named = variables
+        .filter_map(|(name, text)| Some((name.strip_prefix(ENVIRONMENT_PREFIX)?.to_owned(), text)));
     let named = named.filter(|(name, text)| !is_service_link(name, text));
     let nested = named.map(|(name, text)| {
         let key = name.to_lowercase().replace("__", ".");
-        // Only limits are numbers. Other values stay text, because an organisation may be named `007`.
+        // Only limits are numbers. Other values stay text, because an organisation may be named
+        // `007`.
         let number = key.starts_with("limits.").then(|| text.parse::<u64>().ok()).flatten();
         figment::util::nest(&key, number.map_or_else(|| Value::from(text), Value::from))
     });
     nested.filter_map(Value::into_dict).collect()
 }
 
-/// Whether Kubernetes has set this variable for a Service named `minidlt` or `minidlt-…`. It does so in every pod
-/// beside the Service, and operators cannot remove these variables. Any other variable that ends in `_PORT` is a
-/// misspelt setting, and thus an error.
+/// Whether Kubernetes has set this variable for a Service named `minidlt` or `minidlt-…`. It does
+/// so in every pod beside the Service, and operators cannot remove these variables. Any other
+/// variable that ends in `_PORT` is a misspelt setting, and thus an error.
 fn is_service_link(name: &str, value: &str) -> bool {
     let words: Vec<&str> = name.split('_').collect();
     (0..words.len()).any(|at| match &words[at..] {

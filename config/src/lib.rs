@@ -1,9 +1,10 @@
 //! Reads and validates the settings of nodes and users.
 //!
-//! A node's settings come from several layers: defaults, the node file, the environment, and flags. [`raw`] has them as
-//! they are written. [`Settings`] exist only if every value, path, key and certificate is valid. Otherwise, there is an
-//! error of one line: the key, where its value came from, what is wrong, and what to do. The comments on the keys
-//! become `node/docs/reference/settings.md`.
+//! A node's settings come from several layers: defaults, the node file, the environment, and flags.
+//! [`raw`] has them as they are written. [`Settings`] exist only if every value, path, key and
+//! certificate is valid. Otherwise, there is an error of one line: the key, where its value came
+//! from, what is wrong, and what to do. The comments on the keys become
+//! `node/docs/reference/settings.md`.
 
 #![deny(unsafe_code)]
 
@@ -50,7 +51,10 @@ pub use error::{ConfigError, Origin, Problem};
 pub use files::{read_file, read_private, sync_parent};
 pub use founder::Founder;
 pub use genesis::{load_genesis, load_unsigned_genesis};
-pub use keys::{KeyFiles, NewKey, generate_key, generate_key_of, public_key_alone, public_key_in, read_key, uri_in};
+pub use keys::{
+    KeyFiles, NewKey, generate_key, generate_key_of, public_key_alone, public_key_in, read_key,
+    uri_in,
+};
 pub use layers::{ENVIRONMENT_PREFIX, Flags, USER_VARIABLE};
 pub use limits::{Limits, PrivateLimits};
 pub use lock::Lock;

@@ -1,7 +1,10 @@
 //! Limits that an operator may choose, and the bounds of each.
 
 use minidlt_protocol::{
-    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_MEMBERS, MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
+    limits::{
+        MAX_BULK_TRANSACTION_BYTES, MAX_MEMBERS, MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS,
+        MEMPOOL_USER_SHARE,
+    },
     mempool::Bounds,
 };
 
@@ -12,17 +15,19 @@ use crate::{
 
 /// Highest value of `limits.sessions`. It is enough for any genesis.
 pub const MAX_SESSIONS: u64 = 16_384;
-/// The connections that must be possible in addition to one for each other node of the genesis. New connections need
-/// them for handshakes, and one source may use a quarter of them.
+/// The connections that must be possible in addition to one for each other node of the genesis. New
+/// connections need them for handshakes, and one source may use a quarter of them.
 pub const MIN_HANDSHAKES: u64 = 16;
 /// Highest value of `limits.requests`.
 pub const MAX_REQUESTS: u64 = 65_536;
 /// Highest value of `limits.subscribers`.
 pub const MAX_SUBSCRIBERS: u64 = 16_384;
-/// Lowest value of `limits.mempool.bytes`: one user's share must have room for the largest transaction.
+/// Lowest value of `limits.mempool.bytes`: one user's share must have room for the largest
+/// transaction.
 pub const MIN_MEMPOOL_BYTES: u64 = (MAX_BULK_TRANSACTION_BYTES * MEMPOOL_USER_SHARE) as u64;
 
-/// Highest and lowest value of `limits.private.organisation_bytes`: from one record to more than any disk.
+/// Highest and lowest value of `limits.private.organisation_bytes`: from one record to more than
+/// any disk.
 pub const MAX_ORGANISATION_BYTES: u64 = 1 << 50;
 pub const MIN_ORGANISATION_BYTES: u64 = 2 * MAX_BULK_TRANSACTION_BYTES as u64;
 /// Highest value of `limits.private.attachment_bytes`.
@@ -61,15 +66,18 @@ impl Default for RawLimits {
             sessions: 256,
             requests: 1_024,
             subscribers: 256,
-            mempool: RawMempool { transactions: MEMPOOL_TRANSACTIONS as u64, bytes: MEMPOOL_BYTES as u64 },
+            mempool: RawMempool {
+                transactions: MEMPOOL_TRANSACTIONS as u64,
+                bytes: MEMPOOL_BYTES as u64,
+            },
             private: RawPrivateLimits { organisation_bytes: 64 << 30, attachment_bytes: 256 << 20 },
         }
     }
 }
 
 impl RawLimits {
-    /// Checks the limits. An error names the key that is out of bounds. `peers` is the number of other nodes in the
-    /// genesis.
+    /// Checks the limits. An error names the key that is out of bounds. `peers` is the number of
+    /// other nodes in the genesis.
     pub(crate) fn check(&self, peers: usize) -> Result<Limits, (&'static str, Problem)> {
         let least_sessions = peers as u64 + MIN_HANDSHAKES;
         let limits = Limits {
@@ -83,7 +91,12 @@ impl RawLimits {
                     1,
                     MEMPOOL_TRANSACTIONS as u64,
                 )?,
-                bytes: within("limits.mempool.bytes", self.mempool.bytes, MIN_MEMPOOL_BYTES, MEMPOOL_BYTES as u64)?,
+                bytes: within(
+                    "limits.mempool.bytes",
+                    self.mempool.bytes,
+                    MIN_MEMPOOL_BYTES,
+                    MEMPOOL_BYTES as u64,
+                )?,
             },
             private: PrivateLimits {
                 organisation_bytes: checked(
@@ -101,17 +114,36 @@ impl RawLimits {
             },
         };
         if self.sessions < least_sessions {
-            let problem = Problem::FewSessions { value: self.sessions, peers: peers as u64, least: least_sessions };
+            let problem = Problem::FewSessions {
+                value: self.sessions,
+                peers: peers as u64,
+                least: least_sessions,
+            };
             return Err(("limits.sessions", problem));
         }
         Ok(limits)
     }
 }
 
-fn within(key: &'static str, value: u64, least: u64, most: u64) -> Result<usize, (&'static str, Problem)> {
-    usize::try_from(checked(key, value, least, most)?).map_err(|_| (key, Problem::Bound { value, least, most }))
+fn within(
+    key: &'static str,
+    value: u64,
+    least: u64,
+    most: u64,
+) -> Result<usize, (&'static str, Problem)> {
+    usize::try_from(checked(key, value, least, most)?)
+        .map_err(|_| (key, Problem::Bound { value, least, most }))
 }
 
-fn checked(key: &'static str, value: u64, least: u64, most: u64) -> Result<u64, (&'static str, Problem)> {
-    if (least..=most).contains(&value) { Ok(value) } else { Err((key, Problem::Bound { value, least, most })) }
+fn checked(
+    key: &'static str,
+    value: u64,
+    least: u64,
+    most: u64,
+) -> Result<u64, (&'static str, Problem)> {
+    if (least..=most).contains(&value) {
+        Ok(value)
+    } else {
+        Err((key, Problem::Bound { value, least, most }))
+    }
 }

@@ -5,8 +5,8 @@ use std::{
     ops::Deref,
 };
 
-/// A locked file. Closing it is not enough to give the lock back, because a process that is just being started has a copy
-/// of each open file for a moment.
+/// A locked file. Closing it is not enough to give the lock back, because a process that is just
+/// being started has a copy of each open file for a moment.
 #[derive(Debug)]
 pub struct Lock(File);
 

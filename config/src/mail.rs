@@ -50,13 +50,23 @@ pub struct MailLogin {
 
 impl RawMail {
     /// `path` resolves the path under a key.
-    pub(crate) fn check(self, url: &str, path: impl Fn(&str, &str) -> PathBuf) -> Result<Mail, Fault> {
+    pub(crate) fn check(
+        self,
+        url: &str,
+        path: impl Fn(&str, &str) -> PathBuf,
+    ) -> Result<Mail, Fault> {
         let Self { server, from, user, password_file, ca } = self;
         // The text is not repeated: it may have a password.
-        let no_server = || wrong("sign_in.mail.server", "write smtps://HOST or smtp://HOST:PORT, without a login");
-        let server = Url::parse(&server).ok().filter(|url| !url.authority().contains('@')).ok_or_else(no_server)?;
+        let no_server = || {
+            wrong("sign_in.mail.server", "write smtps://HOST or smtp://HOST:PORT, without a login")
+        };
+        let server = Url::parse(&server)
+            .ok()
+            .filter(|url| !url.authority().contains('@'))
+            .ok_or_else(no_server)?;
         let host = server.host_str().ok_or_else(no_server)?.trim_matches(['[', ']']);
-        let is_loopback = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
+        let is_loopback = host == "localhost"
+            || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
         let security = match server.scheme() {
             "smtps" => MailSecurity::Tls,
             "smtp" if is_loopback && user.is_none() => MailSecurity::Loopback,
@@ -68,14 +78,18 @@ impl RawMail {
         }
         let login = match (user, password_file) {
             (Some(user), Some(file)) => {
-                let password = read_secret(&path(PASSWORD, &file)).map_err(|problem| (PASSWORD, problem))?;
+                let password =
+                    read_secret(&path(PASSWORD, &file)).map_err(|problem| (PASSWORD, problem))?;
                 Some(MailLogin { user, password })
             }
             (Some(_), None) => return Err((PASSWORD, Problem::Missing)),
             (None, Some(_)) => return Err(("sign_in.mail.user", Problem::Missing)),
             (None, None) => None,
         };
-        let authorities = ca.map(|file| certificates(&path(CA, &file))).transpose().map_err(|problem| (CA, problem))?;
+        let authorities = ca
+            .map(|file| certificates(&path(CA, &file)))
+            .transpose()
+            .map_err(|problem| (CA, problem))?;
         Ok(Mail {
             host: host.into(),
             port: server.port().unwrap_or(if security == MailSecurity::Tls { 465 } else { 587 }),
@@ -101,8 +115,11 @@ mod tests {
     #[test]
     fn only_loopback_goes_without_encryption() {
         let server = |server: &str| {
-            let raw: RawMail = yaml_serde::from_str(&format!("{{server: '{server}', from: a@b}}")).unwrap();
-            raw.check("https://c", |_, path| path.into()).ok().map(|mail| (mail.security, mail.port))
+            let raw: RawMail =
+                yaml_serde::from_str(&format!("{{server: '{server}', from: a@b}}")).unwrap();
+            raw.check("https://c", |_, path| path.into())
+                .ok()
+                .map(|mail| (mail.security, mail.port))
         };
         assert_eq!(server("smtps://mail.example"), Some((MailSecurity::Tls, 465)));
         assert_eq!(server("smtp://mail.example"), Some((MailSecurity::StartTls, 587)));

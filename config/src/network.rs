@@ -1,5 +1,5 @@
-//! The network file, which describes the network that `minidlt init` creates. For a network on one machine, no file is
-//! needed: [`Network::local`] makes N organisations with one node each.
+//! The network file, which describes the network that `minidlt init` creates. For a network on one
+//! machine, no file is needed: [`Network::local`] makes N organisations with one node each.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,8 +32,14 @@ pub const PORT_STRIDE: u16 = 10;
 const DEFAULT_NAME: &str = "minidlt";
 const ADMIN: &str = "admin";
 const TRADER: &str = "trader";
-const ADMIN_ROLES: [Role; 6] =
-    [Role::Admin, Role::UserInvoker, Role::NodeInvoker, Role::PolicyInvoker, Role::ContractInvoker, Role::Submitter];
+const ADMIN_ROLES: [Role; 6] = [
+    Role::Admin,
+    Role::UserInvoker,
+    Role::NodeInvoker,
+    Role::PolicyInvoker,
+    Role::ContractInvoker,
+    Role::Submitter,
+];
 
 /// The network that `minidlt init --network FILE` creates.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -43,26 +49,28 @@ pub struct NetworkFile {
     network: Option<Name>,
     /// `bft` or `full-consent`. The flag of `init` overrides it.
     consensus: Option<ConsensusMode>,
-    /// How many validators must confirm a node's last block before it votes after a start: `any`, `quorum` or `all`.
-    /// With `all`, it waits until all validators are connected.
+    /// How many validators must confirm a node's last block before it votes after a start: `any`,
+    /// `quorum` or `all`. With `all`, it waits until all validators are connected.
     #[serde(default)]
     synchronise: Synchronise,
     /// The names of the organisations.
     organisations: Vec<Name>,
     /// A list. Default names and ports count up in its order, also for nodes on different hosts.
     nodes: Vec<RawNode>,
-    /// A list. Each organisation needs a user with the role `admin`. By default each gets one with all roles but
-    /// `auditor`, and the first also a `trader` who may only submit.
+    /// A list. Each organisation needs a user with the role `admin`. By default each gets one with
+    /// all roles but `auditor`, and the first also a `trader` who may only submit.
     #[serde(default)]
     users: Vec<RawUser>,
-    /// The record types with which the network begins: each name with the path of its type file, relative to this file.
+    /// The record types with which the network begins: each name with the path of its type file,
+    /// relative to this file.
     #[serde(default)]
     pub record_types: BTreeMap<Name, PathBuf>,
-    /// The books with which the network begins: each name with the path of its book file, relative to this file.
+    /// The books with which the network begins: each name with the path of its book file, relative
+    /// to this file.
     #[serde(default)]
     pub books: BTreeMap<Name, PathBuf>,
-    /// The policies with which the network begins, by name. By default `orderers`, `organisations` and `policies` need
-    /// admins of a majority.
+    /// The policies with which the network begins, by name. By default `orderers`, `organisations`
+    /// and `policies` need admins of a majority.
     #[serde(default)]
     pub policies: BTreeMap<Name, Policy>,
 }
@@ -74,15 +82,15 @@ struct RawNode {
     name: Option<Name>,
     /// Its organisation.
     organisation: Name,
-    /// A name or an IP address, IPv6 with or without brackets. A node with a loopback address or `localhost` listens
-    /// only there. Any other listens on all interfaces: for IPv4 only if this is an IPv4 address, otherwise for IPv6
-    /// and IPv4.
+    /// A name or an IP address, IPv6 with or without brackets. A node with a loopback address or
+    /// `localhost` listens only there. Any other listens on all interfaces: for IPv4 only if this
+    /// is an IPv4 address, otherwise for IPv6 and IPv4.
     #[serde(default = "local_host")]
     host: String,
     /// A `peer` endorses, an `orderer` is a validator.
     roles: Option<BTreeSet<NodeRole>>,
-    /// The port of the API. The next two are for other nodes and for health. By default [`PORT_STRIDE`] more for each
-    /// node.
+    /// The port of the API. The next two are for other nodes and for health. By default
+    /// [`PORT_STRIDE`] more for each node.
     port: Option<u16>,
 }
 
@@ -93,8 +101,9 @@ struct RawUser {
     name: Name,
     /// Its organisation.
     organisation: Name,
-    /// Its roles. `admin` alone does not allow enrolling nodes (`nodeinvoker`), or setting policies and record types
-    /// (`policyinvoker`). An admin can add these roles later, with `minidlt user change`.
+    /// Its roles. `admin` alone does not allow enrolling nodes (`nodeinvoker`), or setting policies
+    /// and record types (`policyinvoker`). An admin can add these roles later, with
+    /// `minidlt user change`.
     roles: BTreeSet<Role>,
     /// The nodes through which it submits. By default those of its organisation.
     gateways: Option<Vec<Name>>,
@@ -164,9 +173,9 @@ impl NetworkNode {
         self.listens_at().is_loopback()
     }
 
-    /// The address to listen at: all interfaces, unless the host is a loopback address. The host itself may be an
-    /// address outside this machine, such as that of a router. A name may stand for IPv4 and IPv6 addresses; `::`
-    /// accepts both.
+    /// The address to listen at: all interfaces, unless the host is a loopback address. The host
+    /// itself may be an address outside this machine, such as that of a router. A name may stand
+    /// for IPv4 and IPv6 addresses; `::` accepts both.
     pub fn listens_at(&self) -> IpAddr {
         match self.host.parse::<IpAddr>() {
             Ok(address) if address.is_loopback() => address,
@@ -200,8 +209,12 @@ pub struct Newcomer {
 impl Network {
     /// Makes the files for a new organisation: one node and one admin.
     pub fn joining(joining: Newcomer) -> Result<Self, ConfigError> {
-        let flag = |name: &str, problem| ConfigError::key(name, Origin::Flag(format!("--{name}")), problem);
-        let name = |text: String| text.parse::<Name>().map_err(|error| flag("organisation", Problem::Name(error)));
+        let flag = |name: &str, problem| {
+            ConfigError::key(name, Origin::Flag(format!("--{name}")), problem)
+        };
+        let name = |text: String| {
+            text.parse::<Name>().map_err(|error| flag("organisation", Problem::Name(error)))
+        };
         let Newcomer { network, nodes, organisation, host, base_port } = joining;
         let node = RawNode {
             name: Some(name(format!("node{nodes}"))?),
@@ -236,9 +249,12 @@ impl Network {
 
     /// `Org01` with `node0`, `Org02` with `node1`, and so on, all on this machine.
     pub fn local(local: Local) -> Result<Self, ConfigError> {
-        let flag = |name: &str, problem| ConfigError::key(name, Origin::Flag(format!("--{name}")), problem);
+        let flag = |name: &str, problem| {
+            ConfigError::key(name, Origin::Flag(format!("--{name}")), problem)
+        };
         if !(1..=MAX_VALIDATORS).contains(&local.nodes) {
-            let problem = Problem::Bound { value: local.nodes as u64, least: 1, most: MAX_VALIDATORS as u64 };
+            let problem =
+                Problem::Bound { value: local.nodes as u64, least: 1, most: MAX_VALIDATORS as u64 };
             return Err(flag("nodes", problem));
         }
         let names = (1..=local.nodes).map(|number| format!("Org{number:02}").parse());
@@ -269,13 +285,23 @@ impl Network {
         Ok(Self { administrators: Administrators::All, ..network })
     }
 
-    /// Reads a network file. `consensus` overrides the file. `base_port` applies to nodes without a `port`.
-    pub fn load(path: &Path, consensus: Option<ConsensusMode>, base_port: u16) -> Result<Self, ConfigError> {
+    /// Reads a network file. `consensus` overrides the file. `base_port` applies to nodes without a
+    /// `port`.
+    pub fn load(
+        path: &Path,
+        consensus: Option<ConsensusMode>,
+        base_port: u16,
+    ) -> Result<Self, ConfigError> {
         let file = NetworkFile::parse(path, &read_file(path)?)?;
         let file = NetworkFile { consensus: consensus.or(file.consensus), ..file };
-        let load = |(name, file): (&Name, &PathBuf)| Ok((name.clone(), TypeFile::load(&path.with_file_name(file))?));
-        let record_types = file.record_types.iter().map(load).collect::<Result<_, ConfigError>>()?;
-        let load = |(name, file): (&Name, &PathBuf)| Ok((name.clone(), load_book(&path.with_file_name(file))?));
+        let load = |(name, file): (&Name, &PathBuf)| {
+            Ok((name.clone(), TypeFile::load(&path.with_file_name(file))?))
+        };
+        let record_types =
+            file.record_types.iter().map(load).collect::<Result<_, ConfigError>>()?;
+        let load = |(name, file): (&Name, &PathBuf)| {
+            Ok((name.clone(), load_book(&path.with_file_name(file))?))
+        };
         let books = file.books.iter().map(load).collect::<Result<_, ConfigError>>()?;
         Ok(Self { record_types, books, ..file.members(path, base_port)? })
     }
@@ -288,13 +314,22 @@ impl NetworkFile {
 
     /// The network without its books and types.
     pub fn members(self, path: &Path, base_port: u16) -> Result<Network, ConfigError> {
-        self.check(base_port, |key, problem| ConfigError::key(key, Origin::File(path.to_owned()), problem))
+        self.check(base_port, |key, problem| {
+            ConfigError::key(key, Origin::File(path.to_owned()), problem)
+        })
     }
 
-    fn check(self, base_port: u16, wrong: impl Fn(&str, Problem) -> ConfigError) -> Result<Network, ConfigError> {
-        for (list, count) in [("organisations", self.organisations.len()), ("nodes", self.nodes.len())] {
+    fn check(
+        self,
+        base_port: u16,
+        wrong: impl Fn(&str, Problem) -> ConfigError,
+    ) -> Result<Network, ConfigError> {
+        for (list, count) in
+            [("organisations", self.organisations.len()), ("nodes", self.nodes.len())]
+        {
             if !(1..=MAX_MEMBERS).contains(&count) {
-                let problem = Problem::Bound { value: count as u64, least: 1, most: MAX_MEMBERS as u64 };
+                let problem =
+                    Problem::Bound { value: count as u64, least: 1, most: MAX_MEMBERS as u64 };
                 return Err(wrong(list, problem));
             }
         }
@@ -302,7 +337,8 @@ impl NetworkFile {
             Some(name) => name,
             None => DEFAULT_NAME.parse().map_err(|error| wrong("network", Problem::Name(error)))?,
         };
-        repeated("organisations", self.organisations.iter()).map_err(|key| wrong(&key, Problem::Twice))?;
+        repeated("organisations", self.organisations.iter())
+            .map_err(|key| wrong(&key, Problem::Twice))?;
         let check = Check { organisations: &self.organisations, wrong };
         let nodes = check.nodes(self.nodes, base_port)?;
         let users = match self.users {
@@ -338,7 +374,10 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
             let key = |part: &str| format!("nodes.{at}.{part}");
             self.listed(&key("organisation"), &node.organisation)?;
             let Some(host) = host(&node.host) else {
-                let problem = Problem::Wrong(format!("{:?} is neither a host name nor an IP address", node.host));
+                let problem = Problem::Wrong(format!(
+                    "{:?} is neither a host name nor an IP address",
+                    node.host
+                ));
                 return Err((self.wrong)(&key("host"), problem));
             };
             let port = node.port.map_or_else(|| nth_port(base_port, at), Some);
@@ -349,14 +388,16 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
             };
             let name = match node.name {
                 Some(name) => name,
-                None => {
-                    format!("node{at}").parse().map_err(|error| (self.wrong)(&key("name"), Problem::Name(error)))?
-                }
+                None => format!("node{at}")
+                    .parse()
+                    .map_err(|error| (self.wrong)(&key("name"), Problem::Name(error)))?,
             };
-            let roles = node.roles.unwrap_or_else(|| BTreeSet::from([NodeRole::Peer, NodeRole::Orderer]));
+            let roles =
+                node.roles.unwrap_or_else(|| BTreeSet::from([NodeRole::Peer, NodeRole::Orderer]));
             nodes.push(NetworkNode { name, organisation: node.organisation, host, roles, port });
         }
-        repeated("nodes", nodes.iter().map(|node| &node.name)).map_err(|key| (self.wrong)(&key, Problem::Twice))?;
+        repeated("nodes", nodes.iter().map(|node| &node.name))
+            .map_err(|key| (self.wrong)(&key, Problem::Twice))?;
         self.ports_apart(&nodes)?;
         Ok(nodes)
     }
@@ -378,28 +419,46 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
         Ok(())
     }
 
-    fn users(&self, raw: Vec<RawUser>, nodes: &[NetworkNode]) -> Result<Vec<NetworkUser>, ConfigError> {
-        repeated("users", raw.iter().map(|user| &user.name)).map_err(|key| (self.wrong)(&key, Problem::Twice))?;
+    fn users(
+        &self,
+        raw: Vec<RawUser>,
+        nodes: &[NetworkNode],
+    ) -> Result<Vec<NetworkUser>, ConfigError> {
+        repeated("users", raw.iter().map(|user| &user.name))
+            .map_err(|key| (self.wrong)(&key, Problem::Twice))?;
         let mut users = Vec::with_capacity(raw.len());
         for (at, user) in raw.into_iter().enumerate() {
             self.listed(&format!("users.{at}.organisation"), &user.organisation)?;
             let gateways = match user.gateways {
                 None => nodes_of(&user.organisation, nodes),
-                Some(names) => names.iter().map(|name| self.gateway(at, name, nodes)).collect::<Result<_, _>>()?,
+                Some(names) => names
+                    .iter()
+                    .map(|name| self.gateway(at, name, nodes))
+                    .collect::<Result<_, _>>()?,
             };
-            users.push(NetworkUser { name: user.name, organisation: user.organisation, roles: user.roles, gateways });
+            users.push(NetworkUser {
+                name: user.name,
+                organisation: user.organisation,
+                roles: user.roles,
+                gateways,
+            });
         }
         self.governed(&users)?;
         Ok(users)
     }
 
-    /// Checks that each organisation has an admin. The default policy needs admins of most organisations.
+    /// Checks that each organisation has an admin. The default policy needs admins of most
+    /// organisations.
     fn governed(&self, users: &[NetworkUser]) -> Result<(), ConfigError> {
         let has_admin = |organisation: &Name| {
-            users.iter().any(|user| user.organisation == *organisation && user.roles.contains(&Role::Admin))
+            users
+                .iter()
+                .any(|user| user.organisation == *organisation && user.roles.contains(&Role::Admin))
         };
         match self.organisations.iter().find(|organisation| !has_admin(organisation)) {
-            Some(organisation) => Err((self.wrong)("users", Problem::NoAdmin(organisation.clone()))),
+            Some(organisation) => {
+                Err((self.wrong)("users", Problem::NoAdmin(organisation.clone())))
+            }
             None => Ok(()),
         }
     }
@@ -410,12 +469,18 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
         for (at, organisation) in self.organisations.iter().enumerate() {
             let name = if at == 0 { ADMIN.to_owned() } else { format!("{ADMIN}-{organisation}") };
             let gateways = nodes_of(organisation, nodes);
-            users.push(self.default_user(name, organisation, BTreeSet::from(ADMIN_ROLES), gateways)?);
+            users.push(self.default_user(
+                name,
+                organisation,
+                BTreeSet::from(ADMIN_ROLES),
+                gateways,
+            )?);
         }
         let submitter = BTreeSet::from([Role::Submitter]);
         if let Some(first) = self.organisations.first() {
             let mut gateways: Vec<usize> = (0..nodes.len()).collect();
-            // The sort is stable: first the nodes of the user's own organisation, then the others, each in order.
+            // The sort is stable: first the nodes of the user's own organisation, then the others,
+            // each in order.
             gateways.sort_by_key(|at| nodes[*at].organisation != *first);
             gateways.truncate(MAX_GATEWAYS);
             users.push(self.default_user(TRADER.to_owned(), first, submitter, gateways)?);
@@ -445,7 +510,8 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
         if self.organisations.contains(organisation) {
             return Ok(());
         }
-        let problem = Problem::Unlisted { what: "the organisation", name: organisation.to_string() };
+        let problem =
+            Problem::Unlisted { what: "the organisation", name: organisation.to_string() };
         Err((self.wrong)(key, problem))
     }
 }
@@ -460,7 +526,10 @@ fn nth_port(base_port: u16, at: usize) -> Option<u16> {
 
 /// The gateways of a user for whom the file names none.
 fn nodes_of(organisation: &Name, nodes: &[NetworkNode]) -> Vec<usize> {
-    (0..nodes.len()).filter(|at| nodes[*at].organisation == *organisation).take(MAX_GATEWAYS).collect()
+    (0..nodes.len())
+        .filter(|at| nodes[*at].organisation == *organisation)
+        .take(MAX_GATEWAYS)
+        .collect()
 }
 
 /// Finds a repeated name. The error is its key.
@@ -472,7 +541,8 @@ fn repeated<'a>(list: &str, names: impl Iterator<Item = &'a Name>) -> Result<(),
     }
 }
 
-/// Checks a host: an IP address, with or without brackets if it is IPv6, or a DNS name (RFC 1123, 2.1).
+/// Checks a host: an IP address, with or without brackets if it is IPv6, or a DNS name (RFC 1123,
+/// 2.1).
 fn host(text: &str) -> Option<String> {
     let label = |label: &str| {
         let edges = label.starts_with(|c: char| c.is_ascii_alphanumeric())
@@ -486,9 +556,12 @@ fn host(text: &str) -> Option<String> {
         Ok(address) => Some(address.to_string()),
         Err(_) => {
             // No DNS name ends in a number: this is a mistyped address.
-            let ends_in_number =
-                text.rsplit('.').next().is_some_and(|last| last.bytes().all(|byte| byte.is_ascii_digit()));
-            (!ends_in_number && text.len() <= 253 && text.split('.').all(label)).then(|| text.to_owned())
+            let ends_in_number = text
+                .rsplit('.')
+                .next()
+                .is_some_and(|last| last.bytes().all(|byte| byte.is_ascii_digit()));
+            (!ends_in_number && text.len() <= 253 && text.split('.').all(label))
+                .then(|| text.to_owned())
         }
     }
 }

@@ -14,13 +14,21 @@ impl RawOrigins {
             Self::Text(text) => items_of(&text),
         };
         if origins.len() > MAX_ORIGINS {
-            return Err(Problem::Bound { value: origins.len() as u64, least: 0, most: MAX_ORIGINS as u64 });
+            return Err(Problem::Bound {
+                value: origins.len() as u64,
+                least: 0,
+                most: MAX_ORIGINS as u64,
+            });
         }
-        origins.into_iter().map(|origin| as_browsers_write_it(&origin).ok_or(Problem::WebOrigin(origin))).collect()
+        origins
+            .into_iter()
+            .map(|origin| as_browsers_write_it(&origin).ok_or(Problem::WebOrigin(origin)))
+            .collect()
     }
 }
 
-/// The origin as browsers write it in the header `Origin`: in lower case, without the scheme's usual port.
+/// The origin as browsers write it in the header `Origin`: in lower case, without the scheme's
+/// usual port.
 pub(crate) fn as_browsers_write_it(text: &str) -> Option<String> {
     let url = Url::parse(text).ok().filter(is_protected)?;
     let origin = url.origin().ascii_serialization();
@@ -28,7 +36,8 @@ pub(crate) fn as_browsers_write_it(text: &str) -> Option<String> {
     (url.as_str() == format!("{origin}/")).then_some(origin)
 }
 
-/// Whoever is on the way can read and change what comes over http, so only what is on the same machine may.
+/// Whoever is on the way can read and change what comes over http, so only what is on the same
+/// machine may.
 pub fn is_protected(url: &Url) -> bool {
     let is_local = url.host().is_some_and(|host| match host {
         Host::Domain(name) => name == "localhost",
@@ -48,7 +57,8 @@ mod tests {
         assert!(origins("").unwrap().is_empty());
         let expected = ["https://app.example", "https://b.example:8443", "http://localhost:5173"];
         assert_eq!(
-            origins("https://App.example:443/, https://b.example:8443, http://localhost:5173").unwrap(),
+            origins("https://App.example:443/, https://b.example:8443, http://localhost:5173")
+                .unwrap(),
             expected
         );
         for bad in [

@@ -31,13 +31,21 @@ pub enum Readers {
 const EVERYBODY: &str = "everybody";
 
 impl RawPrivate {
-    /// Checks the settings. An error names the key that is wrong. `path` resolves the path under a key.
-    pub(crate) fn check(self, path: impl Fn(&str, &str) -> PathBuf) -> Result<PrivateReading, (&'static str, Problem)> {
+    /// Checks the settings. An error names the key that is wrong. `path` resolves the path under a
+    /// key.
+    pub(crate) fn check(
+        self,
+        path: impl Fn(&str, &str) -> PathBuf,
+    ) -> Result<PrivateReading, (&'static str, Problem)> {
         let readers = self.readers.check().map_err(|problem| ("private.readers", problem))?;
         let log_reads = self.log_reads.check().map_err(|problem| ("private.log_reads", problem))?;
         let key = "private.archive_to";
         let archive_to = self.archive_to.map(|text| Recipient::read(&path(key, &text))).transpose();
-        Ok(PrivateReading { readers, log_reads, archive_to: archive_to.map_err(|problem| (key, problem))? })
+        Ok(PrivateReading {
+            readers,
+            log_reads,
+            archive_to: archive_to.map_err(|problem| (key, problem))?,
+        })
     }
 }
 
@@ -46,11 +54,15 @@ impl RawReaders {
         let roles = match self {
             Self::Text(text) if text == EVERYBODY => return Ok(Readers::Everybody),
             // An environment variable has the list as text, with or without brackets.
-            Self::Text(text) => text.trim_matches(['[', ']']).split(',').map(|one| one.trim().to_owned()).collect(),
+            Self::Text(text) => {
+                text.trim_matches(['[', ']']).split(',').map(|one| one.trim().to_owned()).collect()
+            }
             Self::Roles(roles) => roles,
         };
         // A role of the network's own grants nothing.
-        let role = |text: String| text.parse().ok().filter(|role: &Role| !role.is_own()).ok_or(Problem::Reader(text));
+        let role = |text: String| {
+            text.parse().ok().filter(|role: &Role| !role.is_own()).ok_or(Problem::Reader(text))
+        };
         let roles = roles.into_iter().map(role).collect::<Result<BTreeSet<Role>, Problem>>()?;
         if roles.is_empty() { Err(Problem::Reader("[]".into())) } else { Ok(Readers::With(roles)) }
     }
@@ -75,7 +87,10 @@ mod tests {
         assert_eq!(text("everybody").unwrap(), Readers::Everybody);
         let both = Readers::With([Role::Admin, Role::Auditor].into());
         assert_eq!(text("[auditor, admin]").unwrap(), both);
-        assert_eq!(RawReaders::Roles(vec!["admin".into(), "auditor".into()]).check().unwrap(), both);
+        assert_eq!(
+            RawReaders::Roles(vec!["admin".into(), "auditor".into()]).check().unwrap(),
+            both
+        );
         for bad in ["nobody", "", "auditor,reader", "peer"] {
             assert!(matches!(text(bad), Err(Problem::Reader(_))), "{bad}");
         }

@@ -15,7 +15,8 @@ impl RawSeconds {
             Self::Text(text) => text,
             Self::Seconds(seconds) => seconds.to_string(),
         };
-        let seconds = text.parse().ok().filter(|seconds| (1..=MAX_PRUNE_AFTER_SECONDS).contains(seconds));
+        let seconds =
+            text.parse().ok().filter(|seconds| (1..=MAX_PRUNE_AFTER_SECONDS).contains(seconds));
         seconds.map(|seconds| Some(Duration::from_secs(seconds))).ok_or(Problem::PruneAfter(text))
     }
 }
@@ -30,6 +31,10 @@ mod tests {
         assert_eq!(text("never").unwrap(), None);
         assert_eq!(text("5").unwrap(), Some(Duration::from_secs(5)));
         assert!(text("5s").is_err());
-        assert!([0, MAX_PRUNE_AFTER_SECONDS + 1].iter().all(|wrong| RawSeconds::Seconds(*wrong).check().is_err()));
+        assert!(
+            [0, MAX_PRUNE_AFTER_SECONDS + 1]
+                .iter()
+                .all(|wrong| RawSeconds::Seconds(*wrong).check().is_err())
+        );
     }
 }

@@ -13,65 +13,70 @@ pub const MAX_FIELD_BYTES: usize = 128;
 /// Longest wait before pruning, in seconds. It begins anew with each start of the node.
 pub const MAX_PRUNE_AFTER_SECONDS: u64 = 86_400;
 
-/// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The ports must differ.
-/// Files are limited to [`crate::files::MAX_FILE_BYTES`], unless stated otherwise.
+/// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The
+/// ports must differ. Files are limited to [`crate::files::MAX_FILE_BYTES`], unless stated
+/// otherwise.
 ///
-/// This is its content after all layers were merged. The comments on the fields are the reference of the manual.
+/// This is its content after all layers were merged. The comments on the fields are the reference
+/// of the manual.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeFile {
     pub identity: RawIdentity,
     /// The network's genesis file, up to [`minidlt_protocol::limits::MAX_GENESIS_BYTES`].
     pub genesis: String,
-    /// A file from `minidlt membership-proof`, for a node that knows only former members. It can stay in place
-    /// afterwards. Up to [`minidlt_protocol::membership::MAX_MEMBERSHIP_FILE_BYTES`].
+    /// A file from `minidlt membership-proof`, for a node that knows only former members. It can
+    /// stay in place afterwards. Up to [`minidlt_protocol::membership::MAX_MEMBERSHIP_FILE_BYTES`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub introduction: Option<String>,
-    /// The signing key: a file in PKCS#8 PEM, a file with a `pkcs11:` URI, or such a URI. During a rotation, the new key is
-    /// `node.key.next` and the previous one `node.key.former`.
+    /// The signing key: a file in PKCS#8 PEM, a file with a `pkcs11:` URI, or such a URI. During a
+    /// rotation, the new key is `node.key.next` and the previous one `node.key.former`.
     pub key: String,
-    /// The ledger and the vote log (`signer-*.log`). To change it, move the whole directory: without its vote log, a
-    /// node does not vote.
+    /// The ledger and the vote log (`signer-*.log`). To change it, move the whole directory:
+    /// without its vote log, a node does not vote.
     pub data_dir: String,
     /// IP address and port for other nodes.
     pub peers_listen: String,
     /// IP address and port of the API.
     pub api_listen: String,
-    /// Up to [`MAX_ORIGINS`] web applications whose pages may use the API with the certificates of their users, such as
-    /// `[https://app.example]`. They can do whatever the user may: name only sites that you trust.
+    /// Up to [`MAX_ORIGINS`] web applications whose pages may use the API with the certificates of
+    /// their users, such as `[https://app.example]`. They can do whatever the user may: name only
+    /// sites that you trust.
     pub api_origins: RawOrigins,
-    /// Whose users with the role `admin` may administer this node, for example stop it: those of `all` organisations,
-    /// or only of its `own`. `init --network` and `init --join` write `own`.
+    /// Whose users with the role `admin` may administer this node, for example stop it: those of
+    /// `all` organisations, or only of its `own`. `init --network` and `init --join` write `own`.
     pub administrators: String,
     /// A loopback address and port for health and metrics.
     pub health_listen: String,
-    /// A second address for the console and the API, at which users of the node's organisation sign in without a
-    /// certificate.
+    /// A second address for the console and the API, at which users of the node's organisation sign
+    /// in without a certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sign_in: Option<RawSignIn>,
     pub tls: RawTls,
-    /// `off`, `error`, `warn`, `info`, `debug` or `trace`. `info` also shows connections, catching up, and users whose
-    /// certificates were refused.
+    /// `off`, `error`, `warn`, `info`, `debug` or `trace`. `info` also shows connections, catching
+    /// up, and users whose certificates were refused.
     pub log_level: String,
     /// `text`, or `json` for one object per line, with named fields.
     pub log_format: String,
-    /// Whether the system may dump the node's memory, with its keys and private records, and debuggers of its user may
-    /// read it. With `true`, `ulimit -c` or `LimitCORE=` decides.
+    /// Whether the system may dump the node's memory, with its keys and private records, and
+    /// debuggers of its user may read it. With `true`, `ulimit -c` or `LimitCORE=` decides.
     pub core_dumps: RawFlag,
-    /// Whether to skip most turns of a validator that keeps proposing late. With `false` on all nodes, blocks keep to its
-    /// pace, so it does not fall behind.
+    /// Whether to skip most turns of a validator that keeps proposing late. With `false` on all
+    /// nodes, blocks keep to its pace, so it does not fall behind.
     pub skip_slow_validators: RawFlag,
     /// What a node with the role `peer` signs automatically: `everything`, `nothing`, or up to
-    /// [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. A private record or a
-    /// document that needs this node is refused unless it is allowed here, and a list excludes records without a type.
-    /// If only a call's `--needs` asks for the node, its contract must be listed. The setting does not restrict purges,
-    /// or the organisation's own restatements. No node signs a change of a contract.
+    /// [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. A
+    /// private record or a document that needs this node is refused unless it is allowed here, and
+    /// a list excludes records without a type. If only a call's `--needs` asks for the node, its
+    /// contract must be listed. The setting does not restrict purges, or the organisation's own
+    /// restatements. No node signs a change of a contract.
     pub endorse: RawEndorse,
-    /// Up to [`MAX_INDEXES`] record fields to index, such as `[ISIN, seller.name]`, each of up to [`MAX_FIELD_BYTES`].
+    /// Up to [`MAX_INDEXES`] record fields to index, such as `[ISIN, seller.name]`, each of up to
+    /// [`MAX_FIELD_BYTES`].
     pub indexes: RawIndexes,
-    /// How long the full tree of an old state version is kept: 1 to [`MAX_PRUNE_AFTER_SECONDS`], or `never` to prune
-    /// nothing. Old values, histories and receipts are always kept. A proof at the head fails if making it takes
-    /// longer.
+    /// How long the full tree of an old state version is kept: 1 to [`MAX_PRUNE_AFTER_SECONDS`], or
+    /// `never` to prune nothing. Old values, histories and receipts are always kept. A proof at the
+    /// head fails if making it takes longer.
     pub prune_after_seconds: RawSeconds,
     pub private: RawPrivate,
     pub limits: RawLimits,
@@ -82,17 +87,18 @@ pub struct NodeFile {
 pub struct RawSignIn {
     /// IP address and port. Without a certificate it speaks plain HTTP, and must be on loopback.
     pub address: String,
-    /// The public URL, such as `https://ledger.example`. Passkeys are bound to its host. Without a certificate, the
-    /// default is `http://localhost:PORT`.
+    /// The public URL, such as `https://ledger.example`. Passkeys are bound to its host. Without a
+    /// certificate, the default is `http://localhost:PORT`.
     pub url: Option<String>,
-    /// An ordinary server certificate for that host, followed by its intermediate ones, as PEM. A renewed certificate
-    /// is loaded automatically.
+    /// An ordinary server certificate for that host, followed by its intermediate ones, as PEM. A
+    /// renewed certificate is loaded automatically.
     pub certificate: Option<String>,
     /// Its key, as PEM.
     pub key: Option<String>,
     /// The company's OpenID Connect provider. Setting it disables sign-in with passkeys.
     pub provider: Option<RawProvider>,
-    /// An SMTP server. With it, users can ask for mail that links to `url` when something waits for them.
+    /// An SMTP server. With it, users can ask for mail that links to `url` when something waits for
+    /// them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mail: Option<RawMail>,
 }
@@ -100,8 +106,8 @@ pub struct RawSignIn {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawMail {
-    /// `smtps://HOST` for TLS on port 465, or `smtp://HOST` for STARTTLS on port 587; either may add `:PORT`. Only
-    /// `smtp://` on loopback, without a user, is not encrypted.
+    /// `smtps://HOST` for TLS on port 465, or `smtp://HOST` for STARTTLS on port 587; either may
+    /// add `:PORT`. Only `smtp://` on loopback, without a user, is not encrypted.
     pub server: String,
     /// The sender, such as `Ledger <ledger@example.com>`.
     pub from: String,
@@ -116,8 +122,8 @@ pub struct RawMail {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawProvider {
-    /// The issuer URL, exactly as the provider publishes it. Its certificate must be from a CA of the system, or of
-    /// `SSL_CERT_FILE`.
+    /// The issuer URL, exactly as the provider publishes it. Its certificate must be from a CA of
+    /// the system, or of `SSL_CERT_FILE`.
     pub issuer: String,
     /// The node's client id there. Its redirect address is `URL/v1/sign-in/callback`.
     pub client: String,
@@ -125,7 +131,8 @@ pub struct RawProvider {
     pub secret_file: Option<String>,
     /// The expected `aud` of bearer tokens. By default the client id.
     pub audience: Option<String>,
-    /// Another `iss` that bearer tokens may have, such as `https://sts.windows.net/TENANT/` for version 1 tokens of Entra ID.
+    /// Another `iss` that bearer tokens may have, such as `https://sts.windows.net/TENANT/` for
+    /// version 1 tokens of Entra ID.
     pub access_token_issuer: Option<String>,
     /// Subjects that need no invitation, such as those of programs, each with the name of its user.
     pub users: Option<BTreeMap<String, String>>,
@@ -133,7 +140,11 @@ pub struct RawProvider {
 
 /// The items of a list that an environment variable has as one text, with commas between them.
 pub fn items_of(text: &str) -> Vec<String> {
-    if text.is_empty() { Vec::new() } else { text.split(',').map(|item| item.trim().to_owned()).collect() }
+    if text.is_empty() {
+        Vec::new()
+    } else {
+        text.split(',').map(|item| item.trim().to_owned()).collect()
+    }
 }
 
 /// Either one word, or a list of record types and contracts.
@@ -163,16 +174,18 @@ pub enum RawIndexes {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawPrivate {
-    /// Who in the node's organisation may read private records at this node: `everybody`, or the users with one of
-    /// these roles, such as `[admin, auditor]`.
+    /// Who in the node's organisation may read private records at this node: `everybody`, or the
+    /// users with one of these roles, such as `[admin, auditor]`.
     pub readers: RawReaders,
     /// Whether to log who reads which private record.
     pub log_reads: RawFlag,
-    /// The certificate passed to `minidlt archive --private`. Logins, the records of hosted members, and the secrets
-    /// that hide the keys of private records are archived only encrypted to it.
+    /// The certificate passed to `minidlt archive --private`. Logins, the records of hosted
+    /// members, and the secrets that hide the keys of private records are archived only encrypted
+    /// to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_to: Option<String>,
-    /// A file outside `data_dir` with 64 random hexadecimal digits. It encrypts the keys of private records.
+    /// A file outside `data_dir` with 64 random hexadecimal digits. It encrypts the keys of private
+    /// records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wrapping_key: Option<String>,
     /// The previous `wrapping_key`. It is needed for one start after that was changed or removed.
@@ -221,8 +234,9 @@ pub struct RawTls {
     pub certificate: String,
     /// The certificate's key, as PEM. It may be in the same file as the certificate.
     pub key: String,
-    /// A shell command that renews the certificate after two thirds of its life. It runs in the node's directory, reads a
-    /// signing request, and prints the certificate and any intermediate CAs, all in PEM.
+    /// A shell command that renews the certificate after two thirds of its life. It runs in the
+    /// node's directory, reads a signing request, and prints the certificate and any intermediate
+    /// CAs, all in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renew_command: Option<String>,
 }
@@ -230,8 +244,8 @@ pub struct RawTls {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawLimits {
-    /// Connections with other nodes, up to [`crate::limits::MAX_SESSIONS`]; at least [`crate::limits::MIN_HANDSHAKES`]
-    /// more than the genesis has other nodes.
+    /// Connections with other nodes, up to [`crate::limits::MAX_SESSIONS`]; at least
+    /// [`crate::limits::MIN_HANDSHAKES`] more than the genesis has other nodes.
     pub sessions: u64,
     /// Concurrent API requests, 1 to [`crate::limits::MAX_REQUESTS`]. One caller may use a quarter.
     pub requests: u64,
@@ -244,22 +258,23 @@ pub struct RawLimits {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawMempool {
-    /// Pending transactions, at most the default. One user may use a quarter, and one organisation three quarters of
-    /// what the others leave free.
+    /// Pending transactions, at most the default. One user may use a quarter, and one organisation
+    /// three quarters of what the others leave free.
     pub transactions: u64,
-    /// Their size, from [`crate::limits::MIN_MEMPOOL_BYTES`] to the default, shared in the same way.
+    /// Their size, from [`crate::limits::MIN_MEMPOOL_BYTES`] to the default, shared in the same
+    /// way.
     pub bytes: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawPrivateLimits {
-    /// The disk quota for one organisation's private records, including attachments and documents; from
-    /// [`crate::limits::MIN_ORGANISATION_BYTES`]. Beyond it, new ones get 429, and are not endorsed. Committed records
-    /// are always stored.
+    /// The disk quota for one organisation's private records, including attachments and documents;
+    /// from [`crate::limits::MIN_ORGANISATION_BYTES`]. Beyond it, new ones get 429, and are not
+    /// endorsed. Committed records are always stored.
     pub organisation_bytes: u64,
-    /// The largest attachment or document, up to [`crate::limits::MAX_ATTACHMENT_BYTES`]. A larger one gets
-    /// 413, and is not endorsed.
+    /// The largest attachment or document, up to [`crate::limits::MAX_ATTACHMENT_BYTES`]. A larger
+    /// one gets 413, and is not endorsed.
     pub attachment_bytes: u64,
 }
 
@@ -297,7 +312,11 @@ impl Default for Defaults {
             administrators: "all",
             peers_listen: "127.0.0.1:3402",
             health_listen: "127.0.0.1:3403",
-            tls: RawTls { certificate: "tls.crt".into(), key: "tls.key".into(), renew_command: None },
+            tls: RawTls {
+                certificate: "tls.crt".into(),
+                key: "tls.key".into(),
+                renew_command: None,
+            },
             log_level: "info",
             log_format: "text",
             core_dumps: false,

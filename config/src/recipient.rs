@@ -1,5 +1,6 @@
-//! The key pair to which private records are encrypted in archives. Messages are CMS `AuthEnvelopedData` (RFC 5083) with
-//! AES-256-GCM, in DER, so that `openssl cms -decrypt` reads them.
+//! The key pair to which private records are encrypted in archives. Messages are CMS
+//! `AuthEnvelopedData` (RFC 5083) with AES-256-GCM, in DER, so that `openssl cms -decrypt` reads
+//! them.
 
 use std::path::Path;
 
@@ -65,7 +66,8 @@ impl Recipient {
     pub fn encrypt(&self, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {
         let mut recipients = Stack::new()?;
         recipients.push(self.certificate.clone())?;
-        CmsContentInfo::encrypt(&recipients, plain, Cipher::aes_256_gcm(), CMSOptions::BINARY)?.to_der()
+        CmsContentInfo::encrypt(&recipients, plain, Cipher::aes_256_gcm(), CMSOptions::BINARY)?
+            .to_der()
     }
 }
 
@@ -81,6 +83,8 @@ impl RecipientKey {
 
     /// `None` if the message was changed, or is for another key.
     pub fn decrypt(&self, message: &[u8]) -> Option<Vec<u8>> {
-        CmsContentInfo::from_der(message).and_then(|message| message.decrypt_without_cert_check(&self.key)).ok()
+        CmsContentInfo::from_der(message)
+            .and_then(|message| message.decrypt_without_cert_check(&self.key))
+            .ok()
     }
 }

@@ -26,14 +26,18 @@ pub fn allow_prompts(allowed: bool) {
 
 /// `None` if nobody can be asked, or the answer is empty.
 pub fn prompt(question: &str) -> Option<Secret> {
-    let answer = MAY_PROMPT.load(Ordering::Relaxed).then(|| rpassword::prompt_password(format!("{question}: ")))?;
+    let answer = MAY_PROMPT
+        .load(Ordering::Relaxed)
+        .then(|| rpassword::prompt_password(format!("{question}: ")))?;
     answer.ok().map(Secret::new).filter(|answer| !answer.is_empty())
 }
 
 /// The first line of a file.
 pub fn read_secret(path: &Path) -> Result<Secret, Problem> {
     let bytes = Zeroizing::new(read(path, MAX_SECRET_BYTES)?);
-    let line = str::from_utf8(&bytes).ok().and_then(|text| text.trim_start_matches('\u{feff}').lines().next());
+    let line = str::from_utf8(&bytes)
+        .ok()
+        .and_then(|text| text.trim_start_matches('\u{feff}').lines().next());
     line.filter(|line| !line.is_empty())
         .map(|line| Secret::new(line.into()))
         .ok_or_else(|| Problem::NoSecret(path.into()))

@@ -49,7 +49,8 @@ pub struct Settings {
     pub identity: Identity,
     pub genesis: Genesis,
     pub genesis_path: PathBuf,
-    /// A membership proof, verified against the genesis, for a node whose ledger knows only former members.
+    /// A membership proof, verified against the genesis, for a node whose ledger knows only former
+    /// members.
     pub introduction: Option<MembershipProof>,
     /// The id of the network, computed from the genesis.
     pub network: Hash,
@@ -68,13 +69,15 @@ pub struct Settings {
     pub administrators: Administrators,
     pub health_listen: SocketAddr,
     pub sign_in: Option<SignIn>,
-    /// The certificate and its key. The certificate may have expired, and its CA may be missing in the genesis.
+    /// The certificate and its key. The certificate may have expired, and its CA may be missing in
+    /// the genesis.
     pub tls: Tls,
     pub renew_command: Option<String>,
     pub wrapping: WrappingKeys,
     pub log_level: LevelFilter,
     pub log_format: LogFormat,
-    /// Whether the system may write the node's memory, with its keys and private records, to a file.
+    /// Whether the system may write the node's memory, with its keys and private records, to a
+    /// file.
     pub core_dumps: bool,
     pub skip_slow_validators: bool,
     /// What the node endorses automatically if it is a peer.
@@ -110,14 +113,15 @@ pub(crate) fn load_with(
     check.settings(raw)
 }
 
-/// The paths of a node's certificate and its key. Does not check other settings, so that `renew` works even if they are
-/// wrong.
+/// The paths of a node's certificate and its key. Does not check other settings, so that `renew`
+/// works even if they are wrong.
 pub fn tls_files(path: &Path) -> Result<TlsFiles, ConfigError> {
     let (check, raw) = Check::read(path, environment(), &Flags::default())?;
     Ok(check.tls_files(&check.identity(&raw.identity)?, &raw.tls))
 }
 
-/// The CAs in the genesis that a node's settings name. Does not check other settings, as [`tls_files`].
+/// The CAs in the genesis that a node's settings name. Does not check other settings, as
+/// [`tls_files`].
 pub fn authority_of(path: &Path) -> Result<Authority, ConfigError> {
     let (check, raw) = Check::read(path, environment(), &Flags::default())?;
     Ok(check.genesis(&check.path("genesis", &raw.genesis))?.1)
@@ -153,51 +157,71 @@ impl Check {
 
     fn settings(self, raw: NodeFile) -> Result<Settings, ConfigError> {
         let identity = self.identity(&raw.identity)?;
-        let log_level = raw.log_level.parse().map_err(|_| self.wrong("log_level", Problem::Level(raw.log_level)))?;
+        let log_level = raw
+            .log_level
+            .parse()
+            .map_err(|_| self.wrong("log_level", Problem::Level(raw.log_level)))?;
         let log_format = match raw.log_format.as_str() {
             "text" => LogFormat::Text,
             "json" => LogFormat::Json,
             _ => return Err(self.wrong("log_format", Problem::LogFormat(raw.log_format))),
         };
-        let core_dumps = raw.core_dumps.check().map_err(|problem| self.wrong("core_dumps", problem))?;
-        let skip_slow_validators =
-            raw.skip_slow_validators.check().map_err(|problem| self.wrong("skip_slow_validators", problem))?;
+        let core_dumps =
+            raw.core_dumps.check().map_err(|problem| self.wrong("core_dumps", problem))?;
+        let skip_slow_validators = raw
+            .skip_slow_validators
+            .check()
+            .map_err(|problem| self.wrong("skip_slow_validators", problem))?;
         let endorse = raw.endorse.check().map_err(|problem| self.wrong("endorse", problem))?;
         let indexes = raw.indexes.check().map_err(|problem| self.wrong("indexes", problem))?;
-        let prune_after =
-            raw.prune_after_seconds.check().map_err(|problem| self.wrong("prune_after_seconds", problem))?;
+        let prune_after = raw
+            .prune_after_seconds
+            .check()
+            .map_err(|problem| self.wrong("prune_after_seconds", problem))?;
         let wrapping = self.wrapping(&raw.private, &raw.data_dir)?;
         let private = raw.private.check(|key, text| self.path(key, text));
         let private = private.map_err(|(key, problem)| self.wrong(key, problem))?;
         let api_listen = self.address("api_listen", &raw.api_listen)?;
-        let api_origins = raw.api_origins.check().map_err(|problem| self.wrong("api_origins", problem))?;
-        let administrators =
-            Administrators::check(raw.administrators).map_err(|problem| self.wrong("administrators", problem))?;
+        let api_origins =
+            raw.api_origins.check().map_err(|problem| self.wrong("api_origins", problem))?;
+        let administrators = Administrators::check(raw.administrators)
+            .map_err(|problem| self.wrong("administrators", problem))?;
         let peers_listen = self.address("peers_listen", &raw.peers_listen)?;
         let health_listen = self.address("health_listen", &raw.health_listen)?;
         if !health_listen.ip().is_loopback() {
             return Err(self.wrong("health_listen", Problem::NotLoopback(raw.health_listen)));
         }
         let sign_in = raw.sign_in.map(|raw| self.sign_in(raw)).transpose()?;
-        let mut listeners =
-            vec![("api_listen", api_listen), ("peers_listen", peers_listen), ("health_listen", health_listen)];
+        let mut listeners = vec![
+            ("api_listen", api_listen),
+            ("peers_listen", peers_listen),
+            ("health_listen", health_listen),
+        ];
         listeners.extend(sign_in.as_ref().map(|sign_in| ("sign_in.address", sign_in.address)));
         self.distinct_ports(&listeners)?;
 
         let genesis_path = self.path("genesis", &raw.genesis);
         let (genesis, authority) = self.genesis(&genesis_path)?;
-        let introduction = raw.introduction.map(|path| self.introduction(&path, &genesis)).transpose()?.flatten();
+        let introduction =
+            raw.introduction.map(|path| self.introduction(&path, &genesis)).transpose()?.flatten();
         let peers = genesis.nodes.iter().filter(|node| node.identity() != identity).count();
         let limits = raw.limits.check(peers).map_err(|(key, problem)| self.wrong(key, problem))?;
 
-        let key_files = KeyFiles::of_setting(&raw.key, self.path("key", &raw.key), self.directory.join("node.key"));
+        let key_files = KeyFiles::of_setting(
+            &raw.key,
+            self.path("key", &raw.key),
+            self.directory.join("node.key"),
+        );
         let key_path = key_files.name().to_owned();
         let key = key_files.first().map_err(|problem| self.wrong("key", problem))?;
         let mut warnings = Vec::new();
         warnings.extend(self.check_key(&key_path, &identity, key.public_key(), &genesis)?);
-        let tls =
-            self.tls_files(&identity, &raw.tls).read().map_err(|fault| self.wrong(fault.part.key(), fault.problem))?;
-        check_apart(&key_path, &key, &tls.certificate).map_err(|problem| self.wrong("key", problem))?;
+        let tls = self
+            .tls_files(&identity, &raw.tls)
+            .read()
+            .map_err(|fault| self.wrong(fault.part.key(), fault.problem))?;
+        check_apart(&key_path, &key, &tls.certificate)
+            .map_err(|problem| self.wrong("key", problem))?;
         warnings.extend(tls.doubts(&authority, NODE));
 
         Ok(Settings {
@@ -235,8 +259,9 @@ impl Check {
 
     fn wrapping(&self, raw: &RawPrivate, data_dir: &str) -> Result<WrappingKeys, ConfigError> {
         let read = |key, file: &Option<String>| {
-            let read =
-                file.as_ref().map(|file| wrapping::read(&self.path(key, file), &self.path("data_dir", data_dir)));
+            let read = file.as_ref().map(|file| {
+                wrapping::read(&self.path(key, file), &self.path("data_dir", data_dir))
+            });
             read.transpose().map_err(|problem| self.wrong(key, problem))
         };
         Ok(WrappingKeys {
@@ -249,8 +274,8 @@ impl Check {
         ConfigError::key(key, self.layers.origin(key), problem)
     }
 
-    /// Resolves a path. Paths from the file and the defaults are relative to the file's directory, those from the
-    /// environment and flags to the current one.
+    /// Resolves a path. Paths from the file and the defaults are relative to the file's directory,
+    /// those from the environment and flags to the current one.
     fn path(&self, key: &str, value: &str) -> PathBuf {
         match self.layers.origin(key) {
             Origin::Default | Origin::File(_) => self.directory.join(value),
@@ -259,24 +284,37 @@ impl Check {
     }
 
     fn identity(&self, raw: &RawIdentity) -> Result<Identity, ConfigError> {
-        let name = |key: &str, text: &str| text.parse().map_err(|error| self.wrong(key, Problem::Name(error)));
-        Ok(Identity::new(name("identity.name", &raw.name)?, name("identity.organisation", &raw.organisation)?))
+        let name = |key: &str, text: &str| {
+            text.parse().map_err(|error| self.wrong(key, Problem::Name(error)))
+        };
+        Ok(Identity::new(
+            name("identity.name", &raw.name)?,
+            name("identity.organisation", &raw.organisation)?,
+        ))
     }
 
     fn address(&self, key: &str, text: &str) -> Result<SocketAddr, ConfigError> {
-        let address: SocketAddr = text.parse().map_err(|_| self.wrong(key, Problem::Address(text.to_owned())))?;
-        if address.port() == 0 { Err(self.wrong(key, Problem::PortZero(text.to_owned()))) } else { Ok(address) }
+        let address: SocketAddr =
+            text.parse().map_err(|_| self.wrong(key, Problem::Address(text.to_owned())))?;
+        if address.port() == 0 {
+            Err(self.wrong(key, Problem::PortZero(text.to_owned())))
+        } else {
+            Ok(address)
+        }
     }
 
     fn sign_in(&self, raw: RawSignIn) -> Result<SignIn, ConfigError> {
         let address = self.address("sign_in.address", &raw.address)?;
-        raw.check(address, |key, text| self.path(key, text)).map_err(|(key, problem)| self.wrong(key, problem))
+        raw.check(address, |key, text| self.path(key, text))
+            .map_err(|(key, problem)| self.wrong(key, problem))
     }
 
     fn distinct_ports(&self, listeners: &[(&'static str, SocketAddr)]) -> Result<(), ConfigError> {
         for (at, (key, address)) in listeners.iter().enumerate() {
             let port = address.port();
-            if let Some((other, _)) = listeners[..at].iter().find(|(_, earlier)| earlier.port() == port) {
+            if let Some((other, _)) =
+                listeners[..at].iter().find(|(_, earlier)| earlier.port() == port)
+            {
                 return Err(self.wrong(key, Problem::SamePort { port, other }));
             }
         }
@@ -291,7 +329,9 @@ impl Check {
     fn unreadable(&self, key: &str, error: ConfigError) -> ConfigError {
         match error {
             ConfigError::File { path, problem } => match *problem {
-                Problem::Unreadable(error) => self.wrong(key, Problem::UnreadablePath { path, error }),
+                Problem::Unreadable(error) => {
+                    self.wrong(key, Problem::UnreadablePath { path, error })
+                }
                 _ => ConfigError::File { path, problem },
             },
             other => other,
@@ -299,10 +339,14 @@ impl Check {
     }
 
     /// `None` for a proof of a network that this genesis carries on: nobody needs it any more.
-    fn introduction(&self, path: &str, genesis: &Genesis) -> Result<Option<MembershipProof>, ConfigError> {
+    fn introduction(
+        &self,
+        path: &str,
+        genesis: &Genesis,
+    ) -> Result<Option<MembershipProof>, ConfigError> {
         let path = self.path("introduction", path);
-        let text =
-            read_text(&path, MAX_MEMBERSHIP_FILE_BYTES).map_err(|error| self.unreadable("introduction", error))?;
+        let text = read_text(&path, MAX_MEMBERSHIP_FILE_BYTES)
+            .map_err(|error| self.unreadable("introduction", error))?;
         let holds = |introduction: MembershipProof| {
             let before = genesis.predecessor.as_ref().map(|before| &before.genesis);
             if before.is_some_and(|before| before.of_network(&introduction.network).is_some()) {
@@ -310,13 +354,16 @@ impl Check {
             }
             introduction.verify(&genesis.id(), &genesis.registry()).map(|_| Some(introduction))
         };
-        let wrong = |reason| self.wrong("introduction", Problem::MembershipProof { path, reason: Box::new(reason) });
+        let wrong = |reason| {
+            self.wrong("introduction", Problem::MembershipProof { path, reason: Box::new(reason) })
+        };
         MembershipProof::from_text(&text).and_then(holds).map_err(wrong)
     }
 
-    /// Checks that the signing key is not that of another node in the genesis. Returns a warning if it differs from
-    /// this node's key in the genesis, or if the node is not in the genesis. Both may be correct, because the ledger
-    /// may have changed since. A misspelt name is detected later, by the subject of the certificate.
+    /// Checks that the signing key is not that of another node in the genesis. Returns a warning if
+    /// it differs from this node's key in the genesis, or if the node is not in the genesis. Both
+    /// may be correct, because the ledger may have changed since. A misspelt name is detected
+    /// later, by the subject of the certificate.
     fn check_key(
         &self,
         path: &Path,
@@ -331,9 +378,10 @@ impl Check {
         }
         Ok(match genesis.nodes.iter().find(|node| node.identity() == *identity) {
             Some(node) => doubt_key(path, identity, found, node.public_key),
-            None => {
-                Some(format!("{identity} is not in the genesis; peers accept it once a transaction has enrolled it"))
-            }
+            None => Some(format!(
+                "{identity} is not in the genesis; peers accept it once a transaction has enrolled \
+                 it"
+            )),
         })
     }
 
@@ -344,7 +392,10 @@ impl Check {
         let seen = if seen.as_os_str().is_empty() { Path::new(".") } else { seen };
         match seen.read_dir() {
             Ok(_) => Ok(path),
-            Err(error) => Err(self.wrong("data_dir", Problem::UnreadablePath { path: seen.to_owned(), error })),
+            Err(error) => {
+                Err(self
+                    .wrong("data_dir", Problem::UnreadablePath { path: seen.to_owned(), error }))
+            }
         }
     }
 }

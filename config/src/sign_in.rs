@@ -55,13 +55,16 @@ const URL: &str = "sign_in.url";
 impl SiteCertificate {
     /// The certificate with those that follow it in its file, and its key.
     pub fn read(&self) -> Result<(Vec<X509>, PKey<Private>), Fault> {
-        let pem = read(&self.certificate, MAX_FILE_BYTES).map_err(|problem| (CERTIFICATE, problem))?;
+        let pem =
+            read(&self.certificate, MAX_FILE_BYTES).map_err(|problem| (CERTIFICATE, problem))?;
         let chain = X509::stack_from_pem(&pem).unwrap_or_default();
         let public = chain.first().and_then(|own| own.public_key().ok());
-        let public =
-            public.ok_or_else(|| (CERTIFICATE, Problem::NotACertificate { path: self.certificate.clone() }))?;
-        let keys =
-            read_private(&self.key).and_then(|pem| private_keys(&pem, &self.key)).map_err(|problem| (KEY, problem))?;
+        let public = public.ok_or_else(|| {
+            (CERTIFICATE, Problem::NotACertificate { path: self.certificate.clone() })
+        })?;
+        let keys = read_private(&self.key)
+            .and_then(|pem| private_keys(&pem, &self.key))
+            .map_err(|problem| (KEY, problem))?;
         let keys = Vec::from_iter(keys.into_iter().map(|found| found.key));
         let key = keys.into_iter().find(|key| key.public_eq(&public));
         let why = "its file has no unencrypted key of the first certificate in sign_in.certificate";
@@ -71,11 +74,16 @@ impl SiteCertificate {
 
 impl RawSignIn {
     /// `address` is already checked. `path` resolves the path under a key.
-    pub(crate) fn check(self, address: SocketAddr, path: impl Fn(&str, &str) -> PathBuf) -> Result<SignIn, Fault> {
+    pub(crate) fn check(
+        self,
+        address: SocketAddr,
+        path: impl Fn(&str, &str) -> PathBuf,
+    ) -> Result<SignIn, Fault> {
         let certificate = match (self.certificate, self.key) {
-            (Some(certificate), Some(key)) => {
-                Some(SiteCertificate { certificate: path(CERTIFICATE, &certificate), key: path(KEY, &key) })
-            }
+            (Some(certificate), Some(key)) => Some(SiteCertificate {
+                certificate: path(CERTIFICATE, &certificate),
+                key: path(KEY, &key),
+            }),
             (Some(_), None) => return Err((KEY, Problem::Missing)),
             (None, None) if address.ip().is_loopback() => None,
             (None, None) => return Err(("sign_in.address", Problem::PlainHttp(address))),
@@ -102,10 +110,14 @@ impl RawProvider {
         const SECRET: &str = "sign_in.provider.secret_file";
         let Self { issuer, client, secret_file, audience, access_token_issuer, users } = self;
         if !Url::parse(&issuer).is_ok_and(|url| is_protected(&url)) {
-            return Err(wrong("sign_in.provider.issuer", "it is not an https URL; http is only for localhost"));
+            return Err(wrong(
+                "sign_in.provider.issuer",
+                "it is not an https URL; http is only for localhost",
+            ));
         }
         let secret = secret_file.map(|file| read_secret(&path(SECRET, &file))).transpose();
-        let user = |(subject, name): (String, String)| Ok((subject, name.parse().map_err(Problem::Name)?));
+        let user =
+            |(subject, name): (String, String)| Ok((subject, name.parse().map_err(Problem::Name)?));
         let users = users.unwrap_or_default().into_iter().map(user).collect::<Result<_, Problem>>();
         Ok(Provider {
             issuer,
@@ -138,7 +150,10 @@ mod tests {
             ("{address: 127.0.0.1:3404, url: 'http://127.0.0.1:3404'}", URL),
             ("{address: 0.0.0.0:3404, certificate: a.crt}", KEY),
             ("{address: 0.0.0.0:3404, certificate: none.crt, key: none.key}", CERTIFICATE),
-            ("{address: 127.0.0.1:1, provider: {issuer: 'http://id.example', client: a}}", "sign_in.provider.issuer"),
+            (
+                "{address: 127.0.0.1:1, provider: {issuer: 'http://id.example', client: a}}",
+                "sign_in.provider.issuer",
+            ),
         ] {
             assert_eq!(check(yaml).err().map(|(key, _)| key), Some(key), "{yaml}");
         }

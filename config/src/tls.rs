@@ -1,9 +1,10 @@
-//! The TLS certificate of a node or user, and its private key. They are in two files, which are read and replaced
-//! together ([`TlsFiles::replace`]).
+//! The TLS certificate of a node or user, and its private key. They are in two files, which are
+//! read and replaced together ([`TlsFiles::replace`]).
 //!
-//! Errors that cannot become right are refused: a key that does not belong to the certificate, a subject of another
-//! member, and a start of validity in the future. Two others do not prevent a node from starting: an expired
-//! certificate can be renewed while the node runs, and an unknown issuer may be a newer CA on the ledger.
+//! Errors that cannot become right are refused: a key that does not belong to the certificate, a
+//! subject of another member, and a start of validity in the future. Two others do not prevent a
+//! node from starting: an expired certificate can be renewed while the node runs, and an unknown
+//! issuer may be a newer CA on the ledger.
 
 pub mod fitness;
 mod replace;
@@ -111,11 +112,12 @@ impl TlsFiles {
         self.parse(&self.bytes()?)
     }
 
-    /// Reads both files as they were at one moment. If the certificate is the same before and after the key was read,
-    /// the key belongs to it, because [`TlsFiles::replace`] keeps both keys in the file while it changes the
-    /// certificate.
+    /// Reads both files as they were at one moment. If the certificate is the same before and after
+    /// the key was read, the key belongs to it, because [`TlsFiles::replace`] keeps both keys in
+    /// the file while it changes the certificate.
     pub fn bytes(&self) -> Result<TlsBytes, TlsFault> {
-        let certificate = || read(&self.certificate, MAX_FILE_BYTES).map_err(Part::Certificate.fault());
+        let certificate =
+            || read(&self.certificate, MAX_FILE_BYTES).map_err(Part::Certificate.fault());
         let mut before = certificate()?;
         let mut key = Vec::new();
         for _ in 0..READS {
@@ -139,7 +141,9 @@ impl TlsFiles {
         if keys.is_empty() {
             return Err(of_key(Problem::NotATlsKey { path: self.key.clone() }));
         }
-        let Some(PrivateKey { key, passphrase }) = keys.into_iter().find(|found| fits(&certificate, &found.key)) else {
+        let Some(PrivateKey { key, passphrase }) =
+            keys.into_iter().find(|found| fits(&certificate, &found.key))
+        else {
             return Err(of_key(Problem::NotAPair { key: self.key.clone(), certificate: path() }));
         };
         self.check_subject(&certificate).map_err(&of_certificate)?;
@@ -162,7 +166,11 @@ impl TlsFiles {
             return Ok(());
         }
         let subject = format!("{:?}", certificate.subject_name());
-        Err(Problem::WrongSubject { path: self.certificate.clone(), subject, identity: self.identity.clone() })
+        Err(Problem::WrongSubject {
+            path: self.certificate.clone(),
+            subject,
+            identity: self.identity.clone(),
+        })
     }
 
     /// The command that renews the certificate, for messages.
@@ -171,7 +179,10 @@ impl TlsFiles {
             Some(ca) => self.renewal_by(&ca),
             None => {
                 let (ca, organisation) = ("ORGANISATION", &self.identity.organisation);
-                format!("{}, where {ca} has the ca.crt and ca.key of {organisation}", self.renewal_by(Path::new(ca)))
+                format!(
+                    "{}, where {ca} has the ca.crt and ca.key of {organisation}",
+                    self.renewal_by(Path::new(ca))
+                )
             }
         }
     }
@@ -181,20 +192,27 @@ impl TlsFiles {
         format!("minidlt renew {} --ca {}", typed(&self.directory), typed(ca))
     }
 
-    /// The same for a member who knows the CAs of its organisation. The directory that `init` made may still have the CA
-    /// before.
+    /// The same for a member who knows the CAs of its organisation. The directory that `init` made
+    /// may still have the CA before.
     pub fn renewal_from(&self, authority: &Authority) -> String {
         let organisation = authority.host_of(&self.identity.organisation);
         let Some((_, ca)) = authority.of(organisation).next() else { return self.renewal() };
         self.renewal_with(ca, self.directories_of_cas(), &format!("{organisation}'s CA"))
     }
 
-    /// The same with this CA, if one of these directories has it. Otherwise, it is named by `what` and its fingerprint.
-    pub fn renewal_with(&self, ca: &X509Ref, mut directories: impl Iterator<Item = PathBuf>, what: &str) -> String {
+    /// The same with this CA, if one of these directories has it. Otherwise, it is named by `what`
+    /// and its fingerprint.
+    pub fn renewal_with(
+        &self,
+        ca: &X509Ref,
+        mut directories: impl Iterator<Item = PathBuf>,
+        what: &str,
+    ) -> String {
         match directories.find(|directory| holds(directory, ca)) {
             Some(directory) => self.renewal_by(&directory),
             None => format!(
-                "{}, where DIRECTORY has the ca.crt and ca.key of {what}; the SHA-256 fingerprint of its ca.crt is {}",
+                "{}, where DIRECTORY has the ca.crt and ca.key of {what}; the SHA-256 fingerprint \
+                 of its ca.crt is {}",
                 self.renewal_by(Path::new("DIRECTORY")),
                 fingerprint(ca)
             ),
@@ -204,16 +222,20 @@ impl TlsFiles {
     /// All directories with a CA's key beside the one that `init` made, and that one first.
     fn directories_of_cas(&self) -> impl Iterator<Item = PathBuf> {
         let above = self.directory.ancestors().skip(1).take(2);
-        let listed = above.filter_map(|above| fs::read_dir(above.join("organisations")).ok()).flatten();
+        let listed =
+            above.filter_map(|above| fs::read_dir(above.join("organisations")).ok()).flatten();
         let others = listed.take(MAX_DIRECTORIES).filter_map(|entry| Some(entry.ok()?.path()));
-        self.authorities_beside().chain(others).filter(|directory| directory.join("ca.key").exists())
+        self.authorities_beside()
+            .chain(others)
+            .filter(|directory| directory.join("ca.key").exists())
     }
 
     /// The directories with a CA's key where `init` creates that of the organisation.
     pub fn authorities_beside(&self) -> impl Iterator<Item = PathBuf> {
         // A node's directory is in that of the network, a user's directory in its `users`.
         let above = self.directory.ancestors().skip(1).take(2);
-        let cas = above.map(|above| above.join("organisations").join(self.identity.organisation.as_str()));
+        let cas = above
+            .map(|above| above.join("organisations").join(self.identity.organisation.as_str()));
         cas.filter(|ca| ca.join("ca.key").exists())
     }
 }
@@ -230,7 +252,8 @@ impl Tls {
     /// When the first certificate of its chain expires.
     pub fn end(&self) -> String {
         let ends = self.intermediates.iter().map(|one| one.not_after());
-        ends.fold(self.certificate.not_after(), |first, end| if end < first { end } else { first }).to_string()
+        ends.fold(self.certificate.not_after(), |first, end| if end < first { end } else { first })
+            .to_string()
     }
 
     /// The message about the end of validity, if it is near or past.
@@ -251,18 +274,20 @@ impl Tls {
         }))
     }
 
-    /// A warning if a node's certificate names no host. Then no client can tell whom it has reached.
+    /// A warning if a node's certificate names no host. Then no client can tell whom it has
+    /// reached.
     pub fn without_hosts(&self) -> Option<String> {
         hosts(&self.certificate).is_empty().then(|| {
             format!(
-                "{} names no host, so clients refuse this node; have one issued with the names and addresses at which \
-                 they reach it",
+                "{} names no host, so clients refuse this node; have one issued with the names and \
+                 addresses at which they reach it",
                 self.files.certificate.display()
             )
         })
     }
 
-    /// Checks that the certificate has not expired, and that a CA in `authority` issued it for these purposes.
+    /// Checks that the certificate has not expired, and that a CA in `authority` issued it for
+    /// these purposes.
     pub fn check(&self, authority: &Authority, purposes: &[Purpose]) -> Result<(), TlsFault> {
         let fault = Part::Certificate.fault();
         if self.validity().map_err(&fault)?.is_over() {
@@ -276,27 +301,32 @@ impl Tls {
         Problem::Expired { path: self.files.certificate.clone(), when, renewal }
     }
 
-    /// The command that renews a user's certificate. If no CA of the user's files issued it, the ledger has another one.
+    /// The command that renews a user's certificate. If no CA of the user's files issued it, the
+    /// ledger has another one.
     pub(crate) fn renewal_from(&self, authority: &Authority) -> String {
         let home = authority.host_of(&self.files.identity.organisation);
-        if self.check_issuer(authority, USER).is_ok() && authority.issuer(self.chain()) == Some(home) {
+        if self.check_issuer(authority, USER).is_ok()
+            && authority.issuer(self.chain()) == Some(home)
+        {
             return self.files.renewal_from(authority);
         }
         let (directory, organisation) = (Path::new("DIRECTORY"), &self.files.identity.organisation);
         format!(
-            "{}, where DIRECTORY has the ca.crt and ca.key of the CA that the ledger has for {organisation}",
+            "{}, where DIRECTORY has the ca.crt and ca.key of the CA that the ledger has for \
+             {organisation}",
             self.files.renewal_by(directory)
         )
     }
 
-    /// A warning if its organisation's former CA issued it. That is right only while the organisation replaces its CA.
+    /// A warning if its organisation's former CA issued it. That is right only while the
+    /// organisation replaces its CA.
     pub(crate) fn of_former_ca(&self, authority: &Authority) -> Option<String> {
         let organisation = &self.files.identity.organisation;
         let issuer = authority.of(organisation).find(|(_, ca)| self.chain().descends_from(ca));
         issuer.filter(|(which, _)| *which == Which::Former).map(|_| {
             format!(
-                "{} is from the former CA of {organisation}: nodes refuse it as soon as the ledger has dropped this CA. \
-                 Once the ledger has the newer one, and not before, {}",
+                "{} is from the former CA of {organisation}: nodes refuse it as soon as the ledger \
+                 has dropped this CA. Once the ledger has the newer one, and not before, {}",
                 self.files.certificate.display(),
                 self.renewal_from(authority)
             )
@@ -307,20 +337,25 @@ impl Tls {
     fn check_issuer(&self, authority: &Authority, purposes: &[Purpose]) -> Result<(), Problem> {
         for purpose in purposes {
             let checked = authority.check_undated(self.chain(), *purpose);
-            checked.map_err(|refusal| Problem::Certificate { path: self.files.certificate.clone(), refusal })?;
+            checked.map_err(|refusal| Problem::Certificate {
+                path: self.files.certificate.clone(),
+                refusal,
+            })?;
         }
         Ok(())
     }
 
-    /// A warning if no CA of the genesis issued it. The ledger may have newer CAs. An organisation that is not in the
-    /// genesis may have joined later, so there is no warning for it.
+    /// A warning if no CA of the genesis issued it. The ledger may have newer CAs. An organisation
+    /// that is not in the genesis may have joined later, so there is no warning for it.
     pub(crate) fn doubts(&self, genesis: &Authority, purposes: &[Purpose]) -> Option<String> {
         let problem = self.check_issuer(genesis, purposes).err()?;
         if let Problem::Certificate { refusal: Refusal::UnknownOrganisation(_), .. } = &problem {
             return None;
         }
         let organisation = &self.files.identity.organisation;
-        Some(format!("{problem}; ignore this if the CA of {organisation} has changed since the genesis"))
+        Some(format!(
+            "{problem}; ignore this if the CA of {organisation} has changed since the genesis"
+        ))
     }
 }
 
@@ -359,8 +394,12 @@ pub(crate) fn private_keys(pem: &[u8], path: &Path) -> Result<Vec<PrivateKey>, P
     const BEGIN: &str = "-----BEGIN ";
     let text = String::from_utf8_lossy(pem);
     let starts = || text.match_indices(BEGIN).map(|(at, _)| at);
-    let blocks = starts().zip(starts().skip(1).chain([text.len()])).map(|(from, to)| &text[from..to]);
-    blocks.filter_map(|block| pkcs8::decode(block.as_bytes(), path).transpose()).take(MAX_KEYS).collect()
+    let blocks =
+        starts().zip(starts().skip(1).chain([text.len()])).map(|(from, to)| &text[from..to]);
+    blocks
+        .filter_map(|block| pkcs8::decode(block.as_bytes(), path).transpose())
+        .take(MAX_KEYS)
+        .collect()
 }
 
 #[cfg(test)]

@@ -5,7 +5,10 @@ use thiserror::Error;
 
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TokenError {
-    #[error("the pkcs11: URI {0}; write it as pkcs11:token=LABEL;object=LABEL?module-path=FILE&pin-source=FILE")]
+    #[error(
+        "the pkcs11: URI {0}; write it as \
+         pkcs11:token=LABEL;object=LABEL?module-path=FILE&pin-source=FILE"
+    )]
     Uri(String),
     #[error("the PKCS#11 module cannot be loaded: {0}; check module-path")]
     Module(String),
@@ -19,30 +22,39 @@ pub enum TokenError {
     Matches { count: usize, what: &'static str },
     #[error("the token has such a key already; choose another object and id")]
     Exists,
-    #[error("the token's key is not secp256k1, ed25519 or p256; create one with minidlt keygen --token")]
+    #[error(
+        "the token's key is not secp256k1, ed25519 or p256; create one with minidlt keygen --token"
+    )]
     Kind,
     #[error(
-        "the token needs a PIN; add pin-source=FILE to the URI, load the systemd credential 'pin', or use a terminal"
+        "the token needs a PIN; add pin-source=FILE to the URI, load the systemd credential 'pin', \
+         or use a terminal"
     )]
     NoPin,
     #[error("the token's PIN: {0}")]
     PinFile(String),
     #[error("the token has refused the PIN, which is not tried again; correct it")]
     WrongPin,
-    #[error("one more wrong PIN would lock the token, so none is tried; log in once with the token's own tool")]
+    #[error(
+        "one more wrong PIN would lock the token, so none is tried; log in once with the token's \
+         own tool"
+    )]
     LastAttempt,
     #[error("the token's PIN is locked or has expired; have its security officer reset it")]
     Locked,
     #[error(
-        "the token does not generate such a key ({0}); choose another --kind, or create the key with the token's own tool and write its URI into the key file"
+        "the token does not generate such a key ({0}); choose another --kind, or create the key \
+         with the token's own tool and write its URI into the key file"
     )]
     NotGenerated(String),
     #[error(
-        "the token does not sign long transactions with Ed25519; use a key from minidlt keygen --kind p256 --token"
+        "the token does not sign long transactions with Ed25519; use a key from minidlt keygen \
+         --kind p256 --token"
     )]
     TooLong,
     #[error(
-        "this key needs its PIN for each signature, which fails through a proxy module; name the token's own module in module-path"
+        "this key needs its PIN for each signature, which fails through a proxy module; name the \
+         token's own module in module-path"
     )]
     Proxy,
 }

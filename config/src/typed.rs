@@ -16,7 +16,17 @@ mod tests {
     #[test]
     fn path_for_a_shell_is_quoted_as_one_word() {
         assert_eq!(typed(Path::new("/srv/ledger/node0")), "/srv/ledger/node0");
-        for odd in ["/srv/my ledger", "it's here", "$HOME/`x`", "a;b&c", "*", "~", "dir\\x", "new\nline", "Zürich"] {
+        for odd in [
+            "/srv/my ledger",
+            "it's here",
+            "$HOME/`x`",
+            "a;b&c",
+            "*",
+            "~",
+            "dir\\x",
+            "new\nline",
+            "Zürich",
+        ] {
             assert_eq!(shlex::split(&typed(Path::new(odd))), Some(vec![odd.to_owned()]));
         }
     }

@@ -36,7 +36,8 @@ pub const USER_FILE: &str = "user.yaml";
 pub struct UserFile {
     /// The user's `name` and `organisation`.
     pub identity: Identity,
-    /// For a hosted member: the organisation whose nodes get its private records, and whose CA issues its certificate.
+    /// For a hosted member: the organisation whose nodes get its private records, and whose CA
+    /// issues its certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<Name>,
     /// The URLs of the nodes to use, as `https://host:port`, the preferred one first.
@@ -44,9 +45,10 @@ pub struct UserFile {
     /// The network's genesis file.
     #[serde(default = "default_genesis")]
     pub genesis: PathBuf,
-    /// A PEM file with CAs that the genesis does not have, because organisations joined later or replaced their CA.
-    /// They are trusted in addition to those in the genesis. One whose subject (`O`) names your organisation, or one of
-    /// the genesis, is trusted only for that organisation's nodes. `init --join` sets it. Release 0.1.0 refuses this key.
+    /// A PEM file with CAs that the genesis does not have, because organisations joined later or
+    /// replaced their CA. They are trusted in addition to those in the genesis. One whose subject
+    /// (`O`) names your organisation, or one of the genesis, is trusted only for that
+    /// organisation's nodes. `init --join` sets it. Release 0.1.0 refuses this key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
     /// The signing key, in the same forms as for a node. Commands that only read do not need it.
@@ -132,8 +134,8 @@ impl UserSettings {
         self.authority.host_of(&self.identity.organisation)
     }
 
-    /// Reads the signing key, and returns a doubt about it, too. Only what signs needs it: a user whose key is in a token has
-    /// no such file.
+    /// Reads the signing key, and returns a doubt about it, too. Only what signs needs it: a user
+    /// whose key is in a token has no such file.
     pub fn signing_key(&self) -> Result<(SecretKey, Option<String>), ConfigError> {
         let wrong = |problem| ConfigError::key("key", Origin::File(self.file.clone()), problem);
         let files = self.uri.clone().unwrap_or_else(|| KeyFiles::new(self.key.clone()));
@@ -145,13 +147,14 @@ impl UserSettings {
         })?;
         check_apart(files.name(), &key, &self.tls.certificate).map_err(wrong)?;
         let enrolled = self.genesis.users.iter().find(|user| user.identity() == self.identity);
-        let doubt =
-            enrolled.and_then(|user| doubt_key(files.name(), &self.identity, key.public_key(), user.public_key));
+        let doubt = enrolled.and_then(|user| {
+            doubt_key(files.name(), &self.identity, key.public_key(), user.public_key)
+        });
         Ok((key, doubt))
     }
 
-    /// A warning if the certificate comes from the organisation's former CA. Commands do not show it each time, because
-    /// it is right while the organisation replaces its CA.
+    /// A warning if the certificate comes from the organisation's former CA. Commands do not show
+    /// it each time, because it is right while the organisation replaces its CA.
     pub fn former_issuer(&self) -> Option<String> {
         self.tls.of_former_ca(&self.authority)
     }
@@ -164,19 +167,26 @@ fn read_file(path: &Path) -> Result<(PathBuf, PathBuf, UserFile), ConfigError> {
     Ok((file, directory, raw))
 }
 
-/// The paths of a user's certificate and its key. Does not check other settings, so that `renew` works even if they are
-/// wrong.
+/// The paths of a user's certificate and its key. Does not check other settings, so that `renew`
+/// works even if they are wrong.
 pub fn tls_files(path: &Path) -> Result<TlsFiles, ConfigError> {
     let (_, directory, raw) = read_file(path)?;
     Ok(tls_files_of(directory, &raw))
 }
 
-/// The CAs in the files that a user's settings name. Does not check other settings, as [`tls_files`].
+/// The CAs in the files that a user's settings name. Does not check other settings, as
+/// [`tls_files`].
 pub fn authority_of(path: &Path) -> Result<Authority, ConfigError> {
     let (_, directory, raw) = read_file(path)?;
     let (genesis, authority) = read_genesis(&directory.join(&raw.genesis))?;
-    let later = raw.ca.as_ref().map(|path| with_later_cas(&genesis, raw.home(), &directory.join(path))).transpose()?;
-    Ok(later.map_or(authority, |(all, _)| all).with_host(&raw.identity.organisation, raw.host.as_ref()))
+    let later = raw
+        .ca
+        .as_ref()
+        .map(|path| with_later_cas(&genesis, raw.home(), &directory.join(path)))
+        .transpose()?;
+    Ok(later
+        .map_or(authority, |(all, _)| all)
+        .with_host(&raw.identity.organisation, raw.host.as_ref()))
 }
 
 fn tls_files_of(directory: PathBuf, raw: &UserFile) -> TlsFiles {
@@ -202,19 +212,28 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
         None => (authority, BTreeSet::new()),
     };
     let authority = authority.with_host(&raw.identity.organisation, raw.host.as_ref());
-    let tls = tls_files_of(directory.clone(), &raw).read().map_err(|fault| wrong(fault.part.key(), fault.problem))?;
+    let tls = tls_files_of(directory.clone(), &raw)
+        .read()
+        .map_err(|fault| wrong(fault.part.key(), fault.problem))?;
     let mut renewal = tls.renewal_from(&authority);
     if tls.of_former_ca(&authority).is_some() {
         renewal.push_str(", once the ledger has that CA; until then, with the previous one");
     }
-    let lapse = match tls.lapse_with(&renewal).map_err(|problem| wrong("tls.certificate", problem))? {
+    let lapse = match tls
+        .lapse_with(&renewal)
+        .map_err(|problem| wrong("tls.certificate", problem))?
+    {
         // A node waits for a renewed certificate. A client can do nothing without a valid one.
         Some(ExpiryNotice::Over(_)) => return Err(wrong("tls.certificate", tls.expired(renewal))),
         Some(ExpiryNotice::Soon(warning)) => Some(warning),
         None => None,
     };
     let warnings = lapse.into_iter().chain(tls.doubts(&authority, USER)).collect();
-    let key = KeyFiles::of_setting(&raw.key.to_string_lossy(), directory.join(&raw.key), directory.join(default_key()));
+    let key = KeyFiles::of_setting(
+        &raw.key.to_string_lossy(),
+        directory.join(&raw.key),
+        directory.join(default_key()),
+    );
     Ok(UserSettings {
         key: key.current().into(),
         uri: Some(key).filter(|key| key.name() != key.current()),
@@ -233,20 +252,27 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
     })
 }
 
-/// The CAs of the genesis and those in a file, and the organisations of the latter. Each belongs to the organisation in
-/// its subject. A single one is that of the user's own organisation if it names none, or if the genesis does not have this
-/// organisation. The last one of an organisation is its current CA, and the one before is its former CA.
+/// The CAs of the genesis and those in a file, and the organisations of the latter. Each belongs to
+/// the organisation in its subject. A single one is that of the user's own organisation if it names
+/// none, or if the genesis does not have this organisation. The last one of an organisation is its
+/// current CA, and the one before is its former CA.
 ///
 /// A subject that names no known organisation may have a company's legal name, so such a CA is also
 /// [unassigned](Authority::unassigned).
-fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authority, BTreeSet<Name>), ConfigError> {
+fn with_later_cas(
+    genesis: &Genesis,
+    own: &Name,
+    path: &Path,
+) -> Result<(Authority, BTreeSet<Name>), ConfigError> {
     let wrong = |fault| ConfigError::file(path, Problem::OwnCa(fault));
     let found = read_pem(read_text(path, MAX_FILE_BYTES)?.as_bytes());
     if found.is_empty() {
         return Err(wrong(CaFault::None));
     }
-    let active = genesis.organisations.iter().filter(|one| one.standing.is_active() && one.host().is_none());
-    let mut organisations: BTreeMap<Name, Organisation> = active.map(|one| (one.name.clone(), one.clone())).collect();
+    let active =
+        genesis.organisations.iter().filter(|one| one.standing.is_active() && one.host().is_none());
+    let mut organisations: BTreeMap<Name, Organisation> =
+        active.map(|one| (one.name.clone(), one.clone())).collect();
     let (is_single, mut later) = (found.len() == 1, BTreeSet::new());
     let founders = organisations.clone();
     let mut unassigned = Vec::new();
@@ -256,7 +282,9 @@ fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authori
         let founder = founders.values().find(|founder| has_subject_of(&certificate, founder));
         let founder = founder.map(|founder| founder.name.clone());
         let in_subject = organisation_of(&certificate);
-        let is_known = |name: &Name| name == own || genesis.organisations.iter().any(|known| known.name == *name);
+        let is_known = |name: &Name| {
+            name == own || genesis.organisations.iter().any(|known| known.name == *name)
+        };
         if founder.is_none() && !in_subject.as_ref().is_some_and(is_known) {
             unassigned.push(ca.clone());
         }
@@ -271,10 +299,14 @@ fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authori
         later.insert(named);
     }
     // If two conflict, the first one is used. So the genesis comes first, and the file is wrong.
-    let (ours, others): (Vec<_>, Vec<_>) = organisations.values().partition(|one| later.contains(&one.name));
+    let (ours, others): (Vec<_>, Vec<_>) =
+        organisations.values().partition(|one| later.contains(&one.name));
     let (mut authority, bad) = Authority::of_those_that_hold(others.into_iter().chain(ours));
     unassigned.iter().try_for_each(|ca| authority.add_unassigned(ca)).map_err(wrong)?;
-    match bad.into_iter().find(|bad| later.contains(&bad.organisation) && bad.which == Which::Current) {
+    match bad
+        .into_iter()
+        .find(|bad| later.contains(&bad.organisation) && bad.which == Which::Current)
+    {
         Some(bad) => Err(wrong(bad.fault)),
         None => Ok((authority, later)),
     }
@@ -286,7 +318,8 @@ fn is_ca_of(certificate: &X509Ref, organisation: &Organisation) -> bool {
 
 /// CAs of different organisations never have the same subject.
 fn has_subject_of(certificate: &X509Ref, organisation: &Organisation) -> bool {
-    cas_of(organisation).any(|ca| ca.subject_name().to_der().ok() == certificate.subject_name().to_der().ok())
+    cas_of(organisation)
+        .any(|ca| ca.subject_name().to_der().ok() == certificate.subject_name().to_der().ok())
 }
 
 fn cas_of(organisation: &Organisation) -> impl Iterator<Item = X509> {
@@ -302,7 +335,10 @@ pub fn is_node_url(url: &str) -> bool {
         let ipv6 = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
         let clean = match ipv6 {
             Some(address) => address.parse::<Ipv6Addr>().is_ok(),
-            None => !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || "/?#@:[]".contains(c)),
+            None => {
+                !host.is_empty()
+                    && !host.contains(|c: char| c.is_whitespace() || "/?#@:[]".contains(c))
+            }
         };
         clean && port.parse::<u16>().is_ok_and(|port| port != 0)
     })
@@ -322,7 +358,10 @@ mod tests {
     fn renewal_by_a_newer_ca_is_advised_only_once_the_ledger_has_it() {
         let fixture = Fixture::new();
         fixture.write("users/admin/user.yaml", format!("{USER_FILE}ca: later.crt\n"));
-        fixture.write("users/admin/later.crt", crate::fixture::Authority::new("Org01").certificate.to_pem().unwrap());
+        fixture.write(
+            "users/admin/later.crt",
+            crate::fixture::Authority::new("Org01").certificate.to_pem().unwrap(),
+        );
         fixture.issue("users/admin", Kind { name: "admin", from: -9, to: 10, ..Kind::default() });
         let warnings = load(&fixture.path("users/admin")).unwrap().warnings;
         assert!(warnings[0].contains(", once the ledger has that CA"), "{warnings:?}");
@@ -333,7 +372,10 @@ mod tests {
         let fixture = Fixture::new();
         let at = fixture.path("users/admin");
         let user = load(&at).unwrap();
-        assert_eq!((user.identity.to_string().as_str(), user.network), ("admin@Org01", fixture.genesis.id()));
+        assert_eq!(
+            (user.identity.to_string().as_str(), user.network),
+            ("admin@Org01", fixture.genesis.id())
+        );
         let line = |text: String| {
             fixture.write("users/admin/user.yaml", text);
             let said = load(&at).err().expect("it must be refused").to_string();
@@ -350,33 +392,51 @@ mod tests {
         );
         assert!(line(format!("{USER_FILE}colour: red\n")).contains("unknown field `colour`"));
         assert_eq!(
-            line(USER_FILE.replace("identity: {name: admin, organisation: Org01}", "identity.name: admin")),
-            "identity.name in D/users/admin/user.yaml: is not known with a dot; write it as `identity:` and, indented \
-             below it, `name:`"
+            line(
+                USER_FILE.replace(
+                    "identity: {name: admin, organisation: Org01}",
+                    "identity.name: admin"
+                )
+            ),
+            "identity.name in D/users/admin/user.yaml: is not known with a dot; write it as \
+             `identity:` and, indented below it, `name:`"
         );
         let no_ca = line(format!("{USER_FILE}ca: user.key\n"));
-        assert!(no_ca.contains("users/admin/user.key") && no_ca.contains("your organisation's CA"), "{no_ca}");
+        assert!(
+            no_ca.contains("users/admin/user.key") && no_ca.contains("your organisation's CA"),
+            "{no_ca}"
+        );
         assert!(line(format!("{USER_FILE}ca: ca.crt\n")).contains("users/admin/ca.crt"));
         fixture.write("users/admin/user.yaml", USER_FILE);
         let admin = Kind { name: "admin", from: -9, ..Kind::default() };
         fixture.issue("users/admin", Kind { to: 10, ..admin });
         let [warning] = &load(&at).unwrap().warnings[..] else { panic!("one warning") };
-        assert!(warning.contains("tls.crt expires on ") && warning.contains("minidlt renew "), "{warning}");
+        assert!(
+            warning.contains("tls.crt expires on ") && warning.contains("minidlt renew "),
+            "{warning}"
+        );
         fixture.issue("users/admin", Kind { to: -1, ..admin });
         let said = load(&at).err().expect("it can do nothing").to_string();
-        assert!(said.contains("tls.crt expired on ") && said.contains("; renew it: minidlt renew "), "{said}");
+        assert!(
+            said.contains("tls.crt expired on ") && said.contains("; renew it: minidlt renew "),
+            "{said}"
+        );
         fixture.write_private("users/admin/user.key", generate_key().unwrap().pem);
         fixture.issue("users/admin", admin);
-        let (_, doubt) = load(&at).unwrap().signing_key().expect("it may have been replaced on the ledger");
+        let (_, doubt) =
+            load(&at).unwrap().signing_key().expect("it may have been replaced on the ledger");
         let doubt = doubt.expect("a doubt");
         assert!(doubt.contains("but the genesis gives admin@Org01 the key"), "{doubt}");
     }
 
     #[test]
-    #[ignore = "wrong result: it demands that a CA with a company's name is refused beside another CA"]
+    #[ignore = "wrong result: it demands that a CA with a company's name is refused beside another \
+                CA"]
     fn ca_in_a_users_settings_is_that_of_the_organisation_in_its_subject() {
         let fixture = Fixture::new();
-        let ca = |organisation: &str| crate::fixture::Authority::new(organisation).certificate.to_pem().unwrap();
+        let ca = |organisation: &str| {
+            crate::fixture::Authority::new(organisation).certificate.to_pem().unwrap()
+        };
         fixture.write("users/admin/user.yaml", format!("{USER_FILE}ca: later.crt\n"));
         for (name, expected) in [("Org05", "Org05"), ("Org01", "Org01"), ("Example AG", "Org01")] {
             fixture.write("users/admin/later.crt", ca(name));
@@ -391,7 +451,9 @@ mod tests {
     #[test]
     fn added_ca_belongs_to_the_organisation_in_its_subject_if_that_names_one() {
         let fixture = Fixture::new();
-        let ca = |organisation: &&str| crate::fixture::Authority::new(organisation).certificate.to_pem().unwrap();
+        let ca = |organisation: &&str| {
+            crate::fixture::Authority::new(organisation).certificate.to_pem().unwrap()
+        };
         fixture.write("users/admin/user.yaml", format!("{USER_FILE}ca: later.crt\n"));
         for (subjects, owner) in [
             (vec!["Org05"], "Org05"),
@@ -399,7 +461,8 @@ mod tests {
             (vec!["Example AG"], "Org01"),
             (vec!["Org05", "Example AG"], "Org05"),
         ] {
-            fixture.write("users/admin/later.crt", subjects.iter().flat_map(ca).collect::<Vec<u8>>());
+            fixture
+                .write("users/admin/later.crt", subjects.iter().flat_map(ca).collect::<Vec<u8>>());
             let user = load(&fixture.path("users/admin")).unwrap();
             assert_eq!(user.later, BTreeSet::from([owner.parse().unwrap()]), "{subjects:?}");
         }
@@ -411,7 +474,10 @@ mod tests {
         fs::remove_file(fixture.path("users/admin/user.key")).unwrap();
         let user = load(&fixture.path("users/admin")).expect("it can read the ledger");
         let said = user.signing_key().err().expect("it cannot sign").to_string();
-        assert!(said.contains("users/admin/user.key does not exist; put the signing key"), "{said}");
+        assert!(
+            said.contains("users/admin/user.key does not exist; put the signing key"),
+            "{said}"
+        );
         fixture.write("users/admin/user.key", "none");
         let said = user.signing_key().err().expect("others can read it").to_string();
         assert!(said.contains("chmod 600"), "{said}");
@@ -425,7 +491,14 @@ mod tests {
         for bad in ["https://::1:3401", "https://[::1]", "https://[a]:1", "https://[127.0.0.1]:1"] {
             assert!(!is_node_url(bad), "{bad}");
         }
-        for bad in ["http://a:1", "https://a", "https://:1", "https://a:0", "https://a:1/v1", "https://u@a:1"] {
+        for bad in [
+            "http://a:1",
+            "https://a",
+            "https://:1",
+            "https://a:0",
+            "https://a:1/v1",
+            "https://u@a:1",
+        ] {
             assert!(!is_node_url(bad), "{bad}");
         }
     }

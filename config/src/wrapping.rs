@@ -17,11 +17,17 @@ pub struct WrappingKeys {
 
 pub(crate) fn read(path: &Path, data_dir: &Path) -> Result<Key, Problem> {
     let bytes = Zeroizing::new(read_private(path)?);
-    if path.canonicalize().is_ok_and(|path| data_dir.canonicalize().is_ok_and(|data| path.starts_with(data))) {
+    if path
+        .canonicalize()
+        .is_ok_and(|path| data_dir.canonicalize().is_ok_and(|data| path.starts_with(data)))
+    {
         return Err(Problem::KeyBesideData(path.into()));
     }
     let key = match str::from_utf8(&bytes) {
-        Ok(text) => Zeroizing::new(text.trim().to_ascii_lowercase()).parse::<Hash>().ok().map(|key| *key.as_bytes()),
+        Ok(text) => Zeroizing::new(text.trim().to_ascii_lowercase())
+            .parse::<Hash>()
+            .ok()
+            .map(|key| *key.as_bytes()),
         // Random bytes are practically never text, and a password is too weak.
         Err(_) => bytes[..].try_into().ok(),
     };

@@ -24,7 +24,14 @@ impl Cluster {
     }
 
     /// Submits transactions in a body of this content type.
-    pub fn post(&self, node: usize, user: &str, query: &str, content_type: &str, body: &[u8]) -> Answer {
+    pub fn post(
+        &self,
+        node: usize,
+        user: &str,
+        query: &str,
+        content_type: &str,
+        body: &[u8],
+    ) -> Answer {
         let mut command = self.curl_as(node, user, &format!("/v1/transactions{query}"));
         command.args(["--header", &format!("content-type: {content_type}"), "--data-binary", "@-"]);
         exchange(&mut command, body)
@@ -77,8 +84,8 @@ impl Cluster {
         blocks
     }
 
-    /// Waits until every running node has the same head and no further block will follow by itself. A block with
-    /// transactions is always followed by an empty one, so the head must be empty.
+    /// Waits until every running node has the same head and no further block will follow by itself.
+    /// A block with transactions is always followed by an empty one, so the head must be empty.
     pub fn wait_agreed(&self) -> u64 {
         let nodes = self.running();
         let mut agreed = 0;
@@ -116,8 +123,8 @@ impl Cluster {
     }
 }
 
-/// Returns the heights of the blocks that hold a transaction. A height is repeated if its block holds it more than
-/// once.
+/// Returns the heights of the blocks that hold a transaction. A height is repeated if its block
+/// holds it more than once.
 pub fn heights_of(chain: &[Value], id: &str) -> Vec<u64> {
     let mut heights = Vec::new();
     for block in chain {

@@ -1,5 +1,5 @@
-//! Signs transactions as a user of a cluster, without the program under test. So a test also covers transactions that
-//! the program itself would never sign.
+//! Signs transactions as a user of a cluster, without the program under test. So a test also covers
+//! transactions that the program itself would never sign.
 
 use std::{
     fs,
@@ -34,7 +34,11 @@ impl Author {
         let text = fs::read_to_string(directory.join("user.yaml")).expect("a user's file");
         let settings: Value = yaml_serde::from_str(&text).expect("YAML");
         let identity = serde_json::from_value(settings["identity"].clone()).expect("an identity");
-        Self { identity, network: cluster.genesis().id(), key: secret_key(&directory.join("user.key")) }
+        Self {
+            identity,
+            network: cluster.genesis().id(),
+            key: secret_key(&directory.join("user.key")),
+        }
     }
 
     /// Returns a body with one record, created now.
@@ -52,8 +56,8 @@ impl Author {
 
     /// Returns a body with an operation that is given as JSON, created now.
     pub fn body_of(&self, nonce: u64, operation: &Value) -> Body {
-        let operation =
-            serde_json::from_value(operation.clone()).unwrap_or_else(|error| panic!("{operation}: {error}"));
+        let operation = serde_json::from_value(operation.clone())
+            .unwrap_or_else(|error| panic!("{operation}: {error}"));
         Body { operation, ..self.body(nonce, &Value::Null) }
     }
 
@@ -63,7 +67,11 @@ impl Author {
     }
 
     /// The same, with the endorsements of others.
-    pub fn sign_with<'a>(&self, body: &Body, endorsers: impl IntoIterator<Item = &'a Self>) -> Vec<u8> {
+    pub fn sign_with<'a>(
+        &self,
+        body: &Body,
+        endorsers: impl IntoIterator<Item = &'a Self>,
+    ) -> Vec<u8> {
         let mut signed = SignedTransaction::sign(body, &self.key);
         for Self { identity, network, key } in endorsers {
             let signature = key.sign(&statement_of(network, &signed.body));

@@ -1,8 +1,8 @@
-//! An HTTP client that keeps its connection. Loads and polls use it, since starting `curl` for each request would use
-//! most of the machine's time.
+//! An HTTP client that keeps its connection. Loads and polls use it, since starting `curl` for each
+//! request would use most of the machine's time.
 //!
-//! It implements only the part of HTTP/1.1 that the API uses. Each request has its own time limit, independent of the
-//! node's.
+//! It implements only the part of HTTP/1.1 that the API uses. Each request has its own time limit,
+//! independent of the node's.
 
 use std::{
     io::{self, BufReader, Write},
@@ -18,7 +18,8 @@ use crate::{Cluster, PATIENCE, http::read_answer};
 /// Time limit for connecting, and for each read and write of the TLS handshake.
 const CONNECT_WITHIN: Duration = Duration::from_secs(1);
 
-/// A user's connection to the API of one node. Its sockets belong to the network namespace of the thread that uses it.
+/// A user's connection to the API of one node. Its sockets belong to the network namespace of the
+/// thread that uses it.
 pub struct Client {
     /// The CAs that it trusts.
     authorities: PathBuf,
@@ -44,16 +45,24 @@ impl Client {
         }
     }
 
-    /// Lets connecting take as long as the machine needs. Otherwise the client soon gives up, to try another node.
+    /// Lets connecting take as long as the machine needs. Otherwise the client soon gives up, to
+    /// try another node.
     pub fn patient(self) -> Self {
         Self { connect_within: PATIENCE, ..self }
     }
 
-    /// Sends a request and returns the status and the body. Fails if no complete answer comes within the time limit.
-    pub fn request(&mut self, head: &str, body: &[u8], within: Duration) -> io::Result<(u16, String)> {
+    /// Sends a request and returns the status and the body. Fails if no complete answer comes
+    /// within the time limit.
+    pub fn request(
+        &mut self,
+        head: &str,
+        body: &[u8],
+        within: Duration,
+    ) -> io::Result<(u16, String)> {
         let answer = self.exchange(head, body, within);
         if answer.is_err() {
-            // An answer may still arrive on this connection. It must not be taken for the answer to the next request.
+            // An answer may still arrive on this connection. It must not be taken for the answer to
+            // the next request.
             self.stream = None;
         }
         answer
@@ -77,7 +86,8 @@ impl Client {
             None => self.connect()?,
         };
         stream.get_ref().get_ref().set_read_timeout(Some(within))?;
-        let request = format!("{head}host: {}\r\ncontent-length: {}\r\n\r\n", self.host, body.len());
+        let request =
+            format!("{head}host: {}\r\ncontent-length: {}\r\n\r\n", self.host, body.len());
         // A single write, so that the request is a single TLS record.
         stream.get_mut().write_all(&[request.as_bytes(), body].concat())?;
         let answer = read_answer(&mut stream)?;

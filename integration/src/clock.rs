@@ -8,8 +8,8 @@ use std::{
 
 use crate::{Cluster, process::program};
 
-/// A clock for nodes and commands, shifted by the preloaded library of `faketime`. The monotonic clock is not changed, as when
-/// an administrator sets a clock.
+/// A clock for nodes and commands, shifted by the preloaded library of `faketime`. The monotonic
+/// clock is not changed, as when an administrator sets a clock.
 pub struct Clock {
     file: PathBuf,
     words: Vec<String>,
@@ -25,7 +25,9 @@ impl Clock {
 
     /// The same without a cluster. The file gets the difference to the real time.
     pub fn in_file(file: PathBuf) -> Result<Self, String> {
-        let found = Command::new("faketime").args(["-m", "-f", "+0", "sh", "-c", r#"echo "$LD_PRELOAD""#]).output();
+        let found = Command::new("faketime")
+            .args(["-m", "-f", "+0", "sh", "-c", r#"echo "$LD_PRELOAD""#])
+            .output();
         let found = found.map_err(|error| format!("faketime: {error}"))?;
         let library = String::from_utf8_lossy(&found.stdout).trim().to_owned();
         if !found.status.success() || library.is_empty() {
@@ -44,11 +46,13 @@ impl Clock {
         Ok(clock)
     }
 
-    /// Sets the difference to the real time, in seconds, such as `-3600`. Renaming is atomic, so the library never
-    /// reads a partly written file.
+    /// Sets the difference to the real time, in seconds, such as `-3600`. Renaming is atomic, so
+    /// the library never reads a partly written file.
     pub fn set(&self, seconds: &str) {
         let new = self.file.with_extension("new");
-        fs::write(&new, seconds).and_then(|()| fs::rename(&new, &self.file)).expect("the clock's file is written");
+        fs::write(&new, seconds)
+            .and_then(|()| fs::rename(&new, &self.file))
+            .expect("the clock's file is written");
     }
 
     pub fn start(&mut self, cluster: &mut Cluster, node: usize) {

@@ -19,8 +19,8 @@ use crate::{
     process::{PATIENCE, command, ended, program, program_at, root, run, signal, until},
 };
 
-/// The range of ports for tests. It lies below the range that systems use for outgoing connections. Otherwise such a
-/// connection could occupy the port of a node that is being restarted.
+/// The range of ports for tests. It lies below the range that systems use for outgoing connections.
+/// Otherwise such a connection could occupy the port of a node that is being restarted.
 const FIRST_PORT: u16 = 21_000;
 const LAST_PORT: u16 = 32_000;
 /// Distance between the base ports of two nodes, and the number of ports that each node uses.
@@ -46,8 +46,8 @@ impl Mode {
     }
 }
 
-/// Finds a base port with free ports for this number of nodes. Each call continues after the previous one, so that
-/// parallel tests use different ports.
+/// Finds a base port with free ports for this number of nodes. Each call continues after the
+/// previous one, so that parallel tests use different ports.
 pub fn free_base_port(nodes: usize) -> u16 {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let width = PORTS_PER_NODE * u16::try_from(nodes).expect("few nodes");
@@ -55,9 +55,12 @@ pub fn free_base_port(nodes: usize) -> u16 {
 
     for _ in 0..span / u32::from(PORTS_PER_NODE) {
         // Parallel processes start at different ports.
-        let at = (std::process::id() % span * 10 + NEXT.fetch_add(u32::from(width), Ordering::Relaxed)) % span;
+        let at = (std::process::id() % span * 10
+            + NEXT.fetch_add(u32::from(width), Ordering::Relaxed))
+            % span;
         let base = FIRST_PORT + u16::try_from(at).expect("within the span");
-        let mut used = (base..base + width).filter(|port| (port - base) % PORTS_PER_NODE < PORTS_USED);
+        let mut used =
+            (base..base + width).filter(|port| (port - base) % PORTS_PER_NODE < PORTS_USED);
         if base + width <= LAST_PORT && used.all(is_free) {
             return base;
         }
@@ -65,8 +68,8 @@ pub fn free_base_port(nodes: usize) -> u16 {
     panic!("no free ports from {FIRST_PORT} to {LAST_PORT}")
 }
 
-/// Binds without listening. A process that another test is starting holds a copy of each socket for a moment, and the copy
-/// of a listener would keep the port.
+/// Binds without listening. A process that another test is starting holds a copy of each socket for
+/// a moment, and the copy of a listener would keep the port.
 fn is_free(port: u16) -> bool {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
     socket.set_reuse_address(true).expect("an option of every socket");
@@ -97,35 +100,42 @@ impl Cluster {
         })
     }
 
-    /// Creates the network that a network file describes, without starting it. `nodes` must be the number of nodes in
-    /// the file.
+    /// Creates the network that a network file describes, without starting it. `nodes` must be the
+    /// number of nodes in the file.
     pub fn init_from(file: &str, nodes: usize, mode: Mode) -> Self {
         Self::lay_out(nodes, mode, free_base_port(nodes), from_file(file))
     }
 
-    /// Creates a network, without starting it, in which each node has its own network namespace and address. Returns
-    /// the reason if this machine does not permit that.
+    /// Creates a network, without starting it, in which each node has its own network namespace and
+    /// address. Returns the reason if this machine does not permit that.
     pub fn init_apart(nodes: usize, mode: Mode) -> Result<Self, String> {
         let net = Net::new(nodes)?;
-        let mut file = "organisations: [".to_owned() + &organisations(nodes).join(", ") + "]\nnodes:\n";
+        let mut file =
+            "organisations: [".to_owned() + &organisations(nodes).join(", ") + "]\nnodes:\n";
         for (i, organisation) in organisations(nodes).iter().enumerate() {
             let host = Net::address(i);
-            file += &format!("  - {{organisation: {organisation}, host: {host}, port: {PORT_APART}}}\n");
+            file += &format!(
+                "  - {{organisation: {organisation}, host: {host}, port: {PORT_APART}}}\n"
+            );
         }
         let mut cluster = Self::lay_out(nodes, mode, PORT_APART, from_file(&file));
         cluster.net = Some(net);
         Ok(cluster)
     }
 
-    /// Unpacks a network from an archive, without starting it. `base_port` must be the port that its genesis names.
+    /// Unpacks a network from an archive, without starting it. `base_port` must be the port that
+    /// its genesis names.
     pub fn unpack(archive: &Path, nodes: usize, base_port: u16) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let mut cluster = Self { directory, base_port, nodes: Vec::new(), net: None, passphrase: None };
+        let mut cluster =
+            Self { directory, base_port, nodes: Vec::new(), net: None, passphrase: None };
         cluster.nodes.resize_with(nodes, || None);
         let network = cluster.network();
         fs::create_dir(&network).expect("a directory");
         let mut unpack = Command::new("tar");
-        unpack.args(["--extract", "--gzip", "--no-same-owner", "--strip-components=1", "--file"]).arg(archive);
+        unpack
+            .args(["--extract", "--gzip", "--no-same-owner", "--strip-components=1", "--file"])
+            .arg(archive);
         run(unpack.arg("--directory").arg(&network));
         cluster.passphrase = Some(network.join("secrets/passphrase")).filter(|file| file.exists());
         cluster
@@ -136,14 +146,32 @@ impl Cluster {
         Some(("MINIDLT_PASSPHRASE_FILE", self.passphrase.as_deref()?))
     }
 
-    fn lay_out(nodes: usize, mode: Mode, base_port: u16, what: impl FnOnce(&Path, &mut Command)) -> Self {
+    fn lay_out(
+        nodes: usize,
+        mode: Mode,
+        base_port: u16,
+        what: impl FnOnce(&Path, &mut Command),
+    ) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let mut init = program(&[]);
-        init.args(["init", "--consensus", mode.flag(), "--base-port", &base_port.to_string(), "--dir"]);
+        init.args([
+            "init",
+            "--consensus",
+            mode.flag(),
+            "--base-port",
+            &base_port.to_string(),
+            "--dir",
+        ]);
         init.arg(directory.path().join("network"));
         what(directory.path(), &mut init);
         run(&mut init);
-        Self { directory, base_port, nodes: (0..nodes).map(|_| None).collect(), net: None, passphrase: None }
+        Self {
+            directory,
+            base_port,
+            nodes: (0..nodes).map(|_| None).collect(),
+            net: None,
+            passphrase: None,
+        }
     }
 
     /// Creates a network, starts every node, and waits until all are ready.
@@ -183,7 +211,8 @@ impl Cluster {
         self.network().join(format!("node{i}"))
     }
 
-    /// The sample trades, in a file of this network's own: only one command at a time submits a file.
+    /// The sample trades, in a file of this network's own: only one command at a time submits a
+    /// file.
     pub fn trades(&self) -> PathBuf {
         let file = self.directory.path().join("trades.csv");
         fs::copy(root().join("node/samples/trades.csv"), &file).expect("copied");
@@ -194,7 +223,8 @@ impl Cluster {
     pub fn first_trades(&self, count: usize) -> PathBuf {
         let file = self.trades();
         let all = fs::read_to_string(&file).expect("the trades");
-        fs::write(&file, all.split_inclusive('\n').take(1 + count).collect::<String>()).expect("written");
+        fs::write(&file, all.split_inclusive('\n').take(1 + count).collect::<String>())
+            .expect("written");
         file
     }
 
@@ -203,7 +233,8 @@ impl Cluster {
     }
 
     pub fn genesis(&self) -> Genesis {
-        let text = fs::read_to_string(self.network().join("genesis.yaml")).expect("the genesis file");
+        let text =
+            fs::read_to_string(self.network().join("genesis.yaml")).expect("the genesis file");
         yaml_serde::from_str(&text).expect("a genesis")
     }
 
@@ -279,7 +310,8 @@ impl Cluster {
     /// Appends settings to a node's configuration file. They take effect at its next start.
     pub fn configure(&self, i: usize, yaml: &str) {
         let file = File::options().append(true).open(self.node(i).join("config.yaml"));
-        file.and_then(|mut file| file.write_all(yaml.as_bytes())).expect("the node's file is written");
+        file.and_then(|mut file| file.write_all(yaml.as_bytes()))
+            .expect("the node's file is written");
     }
 
     pub fn start_node(&mut self, i: usize) {
@@ -291,7 +323,8 @@ impl Cluster {
         self.spawn_node(i, program, &[], arguments);
     }
 
-    /// Starts a node through another command, such as `env` or `prlimit`, that ends by executing the node.
+    /// Starts a node through another command, such as `env` or `prlimit`, that ends by executing
+    /// the node.
     pub fn start_node_by(&mut self, i: usize, words: &[&str]) {
         self.spawn_node(i, program, words, &[]);
     }
@@ -301,15 +334,33 @@ impl Cluster {
         self.spawn_node(i, |words| program_at(words, binary), &[], &[]);
     }
 
-    fn spawn_node(&mut self, i: usize, program: impl Fn(&[&str]) -> Command, words: &[&str], arguments: &[&str]) {
-        let log = File::options().create(true).append(true).open(self.node(i).join("node.log")).expect("a log file");
+    fn spawn_node(
+        &mut self,
+        i: usize,
+        program: impl Fn(&[&str]) -> Command,
+        words: &[&str],
+        arguments: &[&str],
+    ) {
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(self.node(i).join("node.log"))
+            .expect("a log file");
         let errors = log.try_clone().expect("a second handle");
         let place = self.net.as_ref().map(|net| net.words(i)).unwrap_or_default();
-        let words: Vec<&str> = place.iter().map(String::as_str).chain(words.iter().copied()).collect();
+        let words: Vec<&str> =
+            place.iter().map(String::as_str).chain(words.iter().copied()).collect();
         let mut command = program(&words);
         command.envs(self.passphrase_variable());
-        command.arg("start").arg(self.node(i)).args(arguments).stdin(Stdio::null()).stdout(log).stderr(errors);
-        self.nodes[i] = Some(command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")));
+        command
+            .arg("start")
+            .arg(self.node(i))
+            .args(arguments)
+            .stdin(Stdio::null())
+            .stdout(log)
+            .stderr(errors);
+        self.nodes[i] =
+            Some(command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")));
     }
 
     pub fn pid(&self, i: usize) -> u32 {
@@ -377,13 +428,15 @@ impl Cluster {
         status.code()
     }
 
-    /// Tells whether a started node has ended. Unlike [`Self::has_ended`], it keeps the exit code for a later call.
+    /// Tells whether a started node has ended. Unlike [`Self::has_ended`], it keeps the exit code
+    /// for a later call.
     pub fn is_over(&mut self, i: usize) -> bool {
         let child = self.nodes[i].as_mut().expect("the node was started");
         child.try_wait().expect("a child can be asked").is_some()
     }
 
-    /// Asks a node's health port. Returns the status and the body, or none if the node does not answer.
+    /// Asks a node's health port. Returns the status and the body, or none if the node does not
+    /// answer.
     pub fn ask_health(&self, i: usize, path: &str) -> Option<(u16, String)> {
         if self.net.is_some() {
             let answer = exchange(self.command_at(i, "curl").arg(self.health(i) + path), &[]);
@@ -391,7 +444,9 @@ impl Cluster {
         }
         let mut stream = TcpStream::connect(("127.0.0.1", self.health_port(i))).ok()?;
         stream.set_read_timeout(Some(PATIENCE)).ok()?;
-        stream.write_all(format!("GET {path} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n").as_bytes()).ok()?;
+        stream
+            .write_all(format!("GET {path} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n").as_bytes())
+            .ok()?;
         read_answer(&mut BufReader::new(stream)).ok()
     }
 
@@ -403,12 +458,14 @@ impl Cluster {
         until(&format!("node {i} is ready"), || self.is_ready(i));
     }
 
-    /// Waits until a node has started, even if it does not vote yet. A node without its vote log becomes ready only
-    /// after some more blocks.
+    /// Waits until a node has started, even if it does not vote yet. A node without its vote log
+    /// becomes ready only after some more blocks.
     pub fn wait_started(&self, i: usize) {
         until(&format!("node {i} has started"), || {
-            serde_json::from_str::<serde_json::Value>(&self.ask_health(i, "/readyz").unwrap_or_default().1)
-                .is_ok_and(|status| status["ready"] == true || status["started"] == true)
+            serde_json::from_str::<serde_json::Value>(
+                &self.ask_health(i, "/readyz").unwrap_or_default().1,
+            )
+            .is_ok_and(|status| status["ready"] == true || status["started"] == true)
         });
     }
 

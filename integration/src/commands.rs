@@ -9,17 +9,23 @@ use crate::Cluster;
 /// Lines that begin with `waiting for` are left out, since they depend on the machine's speed.
 pub fn minidlt(cluster: &Cluster, user: &str, words: &[&str]) -> (i32, String) {
     let directory = cluster.user(user).display().to_string();
-    let Output { status, stdout, stderr } = cluster.minidlt(&[words, &["--as", &directory]].concat());
+    let Output { status, stdout, stderr } =
+        cluster.minidlt(&[words, &["--as", &directory]].concat());
     let said = [stdout, stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
-    let said = said.split_inclusive('\n').filter(|line| !line.starts_with("waiting for ")).collect();
+    let said =
+        said.split_inclusive('\n').filter(|line| !line.starts_with("waiting for ")).collect();
     (status.code().expect("it ends by itself"), said)
 }
 
-/// Runs a command line, which is split at its spaces. It must exit with this code, and print all these parts.
+/// Runs a command line, which is split at its spaces. It must exit with this code, and print all
+/// these parts.
 #[track_caller]
 pub fn expect(cluster: &Cluster, user: &str, line: &str, code: i32, parts: &[&str]) -> String {
     let (ended, said) = minidlt(cluster, user, &Vec::from_iter(line.split(' ')));
-    assert!(ended == code && parts.iter().all(|part| said.contains(part)), "{line}: {ended}, {parts:?}:\n{said}");
+    assert!(
+        ended == code && parts.iter().all(|part| said.contains(part)),
+        "{line}: {ended}, {parts:?}:\n{said}"
+    );
     said
 }
 
@@ -38,14 +44,26 @@ pub fn refused(cluster: &Cluster, user: &str, words: &[&str]) -> String {
     said
 }
 
-/// Has a change written to a file by its author, signed by the endorsers, and sent, all through one node. Returns the
-/// height of its block.
-pub fn agree(cluster: &Cluster, node: usize, words: &[&str], author: &str, endorsers: &[&str]) -> u64 {
+/// Has a change written to a file by its author, signed by the endorsers, and sent, all through one
+/// node. Returns the height of its block.
+pub fn agree(
+    cluster: &Cluster,
+    node: usize,
+    words: &[&str],
+    author: &str,
+    endorsers: &[&str],
+) -> u64 {
     agree_by(cluster, &["--node", &cluster.api(node)], words, author, endorsers)
 }
 
 /// Like [`agree`], with arguments that say how to connect.
-pub fn agree_by(cluster: &Cluster, through: &[&str], words: &[&str], author: &str, endorsers: &[&str]) -> u64 {
+pub fn agree_by(
+    cluster: &Cluster,
+    through: &[&str],
+    words: &[&str],
+    author: &str,
+    endorsers: &[&str],
+) -> u64 {
     let file = cluster.directory.path().join("change.json").display().to_string();
     let _of_before = fs::remove_file(&file);
     done(cluster, author, &[words, through, &["--out", &file]].concat());

@@ -47,8 +47,8 @@ pub fn examples() -> PathBuf {
 
 /// Deploys a module that is active at once and that Org01's submitters can call.
 ///
-/// Its policy is met by one admin or submitter of Org01 alone, so neither the deployment nor a call needs another
-/// organisation's consent.
+/// Its policy is met by one admin or submitter of Org01 alone, so neither the deployment nor a call
+/// needs another organisation's consent.
 pub fn deploy(cluster: &Cluster, name: &str, module: &[u8]) {
     let file = cluster.directory.path().join(name).with_extension("wasm");
     fs::write(&file, module).expect("written");

@@ -1,5 +1,6 @@
-//! Measured values of a test run. They are printed, and appended to the file that `TEST_FIGURES` names. `faults.sh`
-//! makes its table from that file. A figure with an [`Aim`] is only printed, beside that aim.
+//! Measured values of a test run. They are printed, and appended to the file that `TEST_FIGURES`
+//! names. `faults.sh` makes its table from that file. A figure with an [`Aim`] is only printed,
+//! beside that aim.
 
 #[path = "../../protocol/tests/common/aim.rs"]
 mod aim;
@@ -14,7 +15,8 @@ pub fn count(name: &str, number: impl Display) {
     if let Some(path) = std::env::var_os("TEST_FIGURES") {
         let file = File::options().create(true).append(true).open(&path);
         // A single write, so that lines of parallel tests do not mix.
-        let written = file.and_then(|mut file| file.write_all(format!("{name} {number}\n").as_bytes()));
+        let written =
+            file.and_then(|mut file| file.write_all(format!("{name} {number}\n").as_bytes()));
         written.unwrap_or_else(|error| panic!("TEST_FIGURES {}: {error}", path.display()));
     }
 }
@@ -24,7 +26,8 @@ pub fn time(name: &str, took: Duration) {
     count(&format!("{name}_ms"), took.as_millis());
 }
 
-/// Reads from an environment variable how much a test does. The long run sets it higher than the default.
+/// Reads from an environment variable how much a test does. The long run sets it higher than the
+/// default.
 pub fn knob(name: &str, ordinary: u64) -> u64 {
     let Ok(text) = std::env::var(name) else { return ordinary };
     text.parse().unwrap_or_else(|error| panic!("{name}={text}: {error}"))

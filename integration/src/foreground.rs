@@ -23,9 +23,13 @@ impl Foreground {
     pub fn start(mut command: Command) -> Self {
         // One pipe for both outputs, so that their lines stay in order.
         let (reader, writer) = pipe().expect("a pipe");
-        command.stdout(writer.try_clone().expect("a second handle")).stderr(writer).process_group(0);
+        command
+            .stdout(writer.try_clone().expect("a second handle"))
+            .stderr(writer)
+            .process_group(0);
         let child = command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-        // The `Command` holds further handles of the pipe. While they are open, the pipe does not end.
+        // The `Command` holds further handles of the pipe. While they are open, the pipe does not
+        // end.
         drop(command);
         Self { child, lines: lines_of(reader), seen: Vec::new() }
     }
@@ -37,7 +41,10 @@ impl Foreground {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.lines.recv_timeout(left) {
                 Ok(line) => self.seen.push(line),
-                Err(error) => panic!("{part:?} is not printed ({error}); printed was:\n{}", self.seen.join("\n")),
+                Err(error) => panic!(
+                    "{part:?} is not printed ({error}); printed was:\n{}",
+                    self.seen.join("\n")
+                ),
             }
             if self.seen.last().is_some_and(|line| line.contains(part)) {
                 return;

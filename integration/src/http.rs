@@ -37,23 +37,35 @@ impl Answer {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
-    /// Checks that the answer is a complete problem (RFC 9457) with a readable sentence. Returns its kind, which is its
-    /// `type` without the prefix.
+    /// Checks that the answer is a complete problem (RFC 9457) with a readable sentence. Returns
+    /// its kind, which is its `type` without the prefix.
     pub fn problem(&self) -> String {
         assert_eq!(self.header("content-type"), Some(PROBLEM), "{self:?}");
         let problem = self.json();
         assert_eq!(problem["status"], self.status, "{self:?}");
         for member in ["title", "detail"] {
-            assert!(problem[member].as_str().is_some_and(|text| !text.trim().is_empty()), "{member} of {self:?}");
+            assert!(
+                problem[member].as_str().is_some_and(|text| !text.trim().is_empty()),
+                "{member} of {self:?}"
+            );
         }
         let kind = problem["type"].as_str().and_then(|kind| kind.strip_prefix(PROBLEM_TYPE));
         kind.unwrap_or_else(|| panic!("a type of ours: {self:?}")).to_owned()
     }
 }
 
-/// Sends a request. `body` is the standard input of `command`, whose options must say that it is sent.
+/// Sends a request. `body` is the standard input of `command`, whose options must say that it is
+/// sent.
 pub(crate) fn exchange(command: &mut Command, body: &[u8]) -> Answer {
-    command.args(["--silent", "--show-error", "--include", "--max-time", "70", "--write-out", "\n%{http_code}"]);
+    command.args([
+        "--silent",
+        "--show-error",
+        "--include",
+        "--max-time",
+        "70",
+        "--write-out",
+        "\n%{http_code}",
+    ]);
     let output = curl(command, body);
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let (rest, status) = text.rsplit_once('\n').unwrap_or((&text, "0"));
@@ -70,13 +82,17 @@ pub(crate) fn exchange(command: &mut Command, body: &[u8]) -> Answer {
 
 /// Runs `curl` with this standard input.
 pub fn curl(command: &mut Command, input: &[u8]) -> Output {
-    let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let spawned =
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
     let mut child = match spawned {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => panic!("curl is missing: apt-get install curl"),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            panic!("curl is missing: apt-get install curl")
+        }
         child => child.expect("curl runs"),
     };
     if let Some(mut pipe) = child.stdin.take() {
-        // If `curl` does not read its input, it may have ended already. Its output shows what happened to the request.
+        // If `curl` does not read its input, it may have ended already. Its output shows what
+        // happened to the request.
         let _unread = pipe.write_all(input);
     }
     child.wait_with_output().expect("curl ends")
@@ -92,7 +108,11 @@ pub(crate) fn read_answer(stream: &mut impl BufRead) -> io::Result<(u16, String)
         }
     };
     let length = length.filter(|length| *length <= MAX_ANSWER_BYTES);
-    let mut body = vec![0; length.ok_or_else(|| io::Error::other("an answer without its length, or too long"))?];
+    let mut body =
+        vec![
+            0;
+            length.ok_or_else(|| io::Error::other("an answer without its length, or too long"))?
+        ];
     stream.read_exact(&mut body)?;
     String::from_utf8(body).map(|body| (status, body)).map_err(io::Error::other)
 }
@@ -106,7 +126,9 @@ fn read_head(stream: &mut impl BufRead) -> io::Result<(u16, Option<usize>)> {
         let header = line(stream)?;
         match header.split_once(':') {
             None => return Ok((status, length)),
-            Some((name, value)) if name.eq_ignore_ascii_case("content-length") => length = value.trim().parse().ok(),
+            Some((name, value)) if name.eq_ignore_ascii_case("content-length") => {
+                length = value.trim().parse().ok()
+            }
             Some(_) => {}
         }
     }

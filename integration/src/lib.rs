@@ -1,5 +1,5 @@
-//! Shared code of the tests of whole nodes. `minidlt init` creates the networks. Tests start the nodes as real
-//! processes, and use them through the command line and `curl`, as users do.
+//! Shared code of the tests of whole nodes. `minidlt init` creates the networks. Tests start the
+//! nodes as real processes, and use them through the command line and `curl`, as users do.
 //!
 //! | module | contents |
 //! |---|---|
@@ -72,8 +72,8 @@ pub use net::{Link, LinkState, Links, Net, PacketCounts, WayIn, alone};
 pub use postgres::Postgres;
 pub use private::{PrivateAuthor, PrivateRow};
 pub use process::{
-    PATIENCE, binary, command, ended, is_optimised, not_run, output_within, processes_of, program, program_at, root,
-    run, signal, target, until,
+    PATIENCE, binary, command, ended, is_optimised, not_run, output_within, processes_of, program,
+    program_at, root, run, signal, target, until,
 };
 pub use random::Random;
 pub use samples::{Samples, counted};

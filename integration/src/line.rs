@@ -1,7 +1,7 @@
 //! A session with a node, held by the test in the name of another node.
 //!
-//! A thread reads all messages from the node and passes them to the test. It sends heartbeats, and it writes the bytes
-//! that the test gives it, whether they are valid or not.
+//! A thread reads all messages from the node and passes them to the test. It sends heartbeats, and
+//! it writes the bytes that the test gives it, whether they are valid or not.
 
 use std::{
     io::{self, ErrorKind, Read, Write},
@@ -67,13 +67,14 @@ impl Route {
         self.stamped(&codec::encode(content), now())
     }
 
-    /// Encodes a signed message with these bytes as its content and this time. The bytes need not be a valid content.
+    /// Encodes a signed message with these bytes as its content and this time. The bytes need not
+    /// be a valid content.
     pub fn stamped(&self, content: &[u8], at: Timestamp) -> Vec<u8> {
         codec::encode(&self.voice.sign_message(&self.network, content, at))
     }
 
-    /// Opens a connection and sends this message first. A valid session begins with an `Alive` for the connection
-    /// instead.
+    /// Opens a connection and sends this message first. A valid session begins with an `Alive` for
+    /// the connection instead.
     pub fn connect_saying(&self, first: &[u8]) -> io::Result<Stream> {
         let mut stream = try_tls(self.port, &self.credentials)?;
         stream.write_all(&frame(first))?;
@@ -105,8 +106,8 @@ pub struct Line {
 }
 
 impl Line {
-    /// Opens a session, if the node can be reached. Its messages go to `heard`, even after a later session has replaced
-    /// this one.
+    /// Opens a session, if the node can be reached. Its messages go to `heard`, even after a later
+    /// session has replaced this one.
     pub fn open(route: &Arc<Route>, heard: &Sender<Delivery>) -> io::Result<Self> {
         let mut stream = try_tls(route.port, &route.credentials)?;
         let alive = route.voice.alive(&stream, &route.network);
@@ -117,7 +118,8 @@ impl Line {
         // The test does not need the reason for the end. It calls `is_over`.
         let thread = thread::spawn(move || {
             let _ended = hold(&mut stream, &to_be_said, |message| {
-                content_of(&message).is_none_or(|content| heard.send(Delivery { from, message, content }).is_ok())
+                content_of(&message)
+                    .is_none_or(|content| heard.send(Delivery { from, message, content }).is_ok())
             });
         });
         Ok(Self { route: route.clone(), first: alive[4..].to_vec(), words, thread })
@@ -132,7 +134,8 @@ impl Line {
         self.send(&self.route.message(content));
     }
 
-    /// Sends these bytes as one message, in a frame of the right length. They are lost if the session has ended.
+    /// Sends these bytes as one message, in a frame of the right length. They are lost if the
+    /// session has ended.
     pub fn send(&self, message: &[u8]) {
         self.send_over(message, Duration::ZERO);
     }
@@ -144,7 +147,11 @@ impl Line {
 }
 
 /// Reads, writes and sends heartbeats until the session ends or its messages are no longer wanted.
-fn hold(stream: &mut Stream, words: &Receiver<Words>, mut hand_on: impl FnMut(Vec<u8>) -> bool) -> io::Result<()> {
+fn hold(
+    stream: &mut Stream,
+    words: &Receiver<Words>,
+    mut hand_on: impl FnMut(Vec<u8>) -> bool,
+) -> io::Result<()> {
     let (mut unread, mut chunk, mut beat) = (Vec::new(), vec![0; 64 << 10], Instant::now());
     loop {
         match words.try_recv() {
@@ -158,7 +165,8 @@ fn hold(stream: &mut Stream, words: &Receiver<Words>, mut hand_on: impl FnMut(Ve
                 match stream.read(&mut chunk) {
                     Ok(0) => return Ok(()),
                     Ok(size) => unread.extend_from_slice(&chunk[..size]),
-                    Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {}
+                    Err(error)
+                        if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {}
                     Err(error) => return Err(error),
                 }
                 while let Some(message) = take_frame(&mut unread) {

@@ -1,7 +1,8 @@
-//! Clients that submit transactions continuously, as users do, while nodes fail. They remember every answer.
+//! Clients that submit transactions continuously, as users do, while nodes fail. They remember
+//! every answer.
 //!
-//! A client uses its gateways in turn. If it gets no answer, or learns only that a transaction was accepted, it submits
-//! the same bytes again later, until it knows the result.
+//! A client uses its gateways in turn. If it gets no answer, or learns only that a transaction was
+//! accepted, it submits the same bytes again later, until it knows the result.
 
 use std::{
     collections::VecDeque,
@@ -27,7 +28,8 @@ const WAIT: Duration = Duration::from_millis(500);
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 /// How long a client avoids a gateway that did not answer.
 const LEAVE_ALONE: Duration = Duration::from_secs(1);
-/// Most transactions with unknown result that a client may have. At this limit it creates no new ones.
+/// Most transactions with unknown result that a client may have. At this limit it creates no new
+/// ones.
 const MOST_UNSURE: usize = 200;
 
 /// How much a load submits.
@@ -67,7 +69,10 @@ impl Load {
     pub fn start(cluster: &Cluster, plan: Plan) -> Self {
         let shared = Arc::new(Counters::default());
         let clients = (0..plan.clients).map(|k| Submitter::new(cluster, plan, k, shared.clone()));
-        Self { clients: clients.map(|client| thread::spawn(move || client.run())).collect(), shared }
+        Self {
+            clients: clients.map(|client| thread::spawn(move || client.run())).collect(),
+            shared,
+        }
     }
 
     /// Number of transactions whose result is known.
@@ -75,7 +80,8 @@ impl Load {
         self.shared.known.load(Ordering::Relaxed)
     }
 
-    /// Stops creating transactions, waits until the result of each is known, and returns all answers.
+    /// Stops creating transactions, waits until the result of each is known, and returns all
+    /// answers.
     pub fn finish(mut self) -> Memory {
         self.shared.stop.store(true, Ordering::Relaxed);
         let mut memory = Memory::default();
@@ -107,7 +113,8 @@ struct Submitter {
     way_in: Option<crate::WayIn>,
     author: Author,
     plan: Plan,
-    /// Number of this client. It is part of the nonce, so that the transactions of all clients differ.
+    /// Number of this client. It is part of the nonce, so that the transactions of all clients
+    /// differ.
     number: usize,
     shared: Arc<Counters>,
     gateways: Vec<Gateway>,
@@ -118,8 +125,15 @@ struct Submitter {
 
 impl Submitter {
     fn new(cluster: &Cluster, plan: Plan, number: usize, shared: Arc<Counters>) -> Self {
-        let gateway = |node| Gateway { client: Client::new(cluster, node, USER), leave_alone_until: Instant::now() };
-        let through = if plan.through.is_empty() { (0..cluster.size()).collect() } else { plan.through.to_vec() };
+        let gateway = |node| Gateway {
+            client: Client::new(cluster, node, USER),
+            leave_alone_until: Instant::now(),
+        };
+        let through = if plan.through.is_empty() {
+            (0..cluster.size()).collect()
+        } else {
+            plan.through.to_vec()
+        };
         Self {
             way_in: cluster.client_way_in(),
             author: Author::of(cluster, USER),
@@ -140,12 +154,13 @@ impl Submitter {
         let pace = Duration::from_secs(1) * self.plan.clients as u32 / self.plan.per_second;
         let mut next = Instant::now();
         while !self.shared.stop.load(Ordering::Relaxed) {
-            // Old and new transactions alternate. If every answer is late, new ones alone would leave no time for the
-            // old ones.
+            // Old and new transactions alternate. If every answer is late, new ones alone would
+            // leave no time for the old ones.
             let asked = self.ask_again();
             let is_time = Instant::now() >= next && self.unsure.len() < MOST_UNSURE;
             if is_time && self.make() {
-                // Transactions that are overdue after a pause are not submitted later. They would come all at once.
+                // Transactions that are overdue after a pause are not submitted later. They would
+                // come all at once.
                 next = (next + pace).max(Instant::now());
             } else if !asked {
                 sleep(Duration::from_millis(5));
@@ -154,7 +169,11 @@ impl Submitter {
         let since = Instant::now();
         while !self.unsure.is_empty() {
             let first = &self.unsure[0].id;
-            assert!(since.elapsed() < PATIENCE, "what became of {} transactions? {first} …", self.unsure.len());
+            assert!(
+                since.elapsed() < PATIENCE,
+                "what became of {} transactions? {first} …",
+                self.unsure.len()
+            );
             if !self.ask_again() {
                 sleep(Duration::from_millis(5));
             }
@@ -184,7 +203,8 @@ impl Submitter {
 
     fn submit(&mut self, unsure: UnconfirmedSubmission) {
         let now = Instant::now();
-        let gateways = (0..self.gateways.len()).map(|i| (self.next_gateway + i) % self.gateways.len());
+        let gateways =
+            (0..self.gateways.len()).map(|i| (self.next_gateway + i) % self.gateways.len());
         let awake = gateways.clone().find(|i| self.gateways[*i].leave_alone_until <= now);
         let chosen = awake.unwrap_or(self.next_gateway % self.gateways.len());
         self.next_gateway = chosen + 1;
@@ -200,7 +220,8 @@ impl Submitter {
         if fate.is_known() {
             self.shared.known.fetch_add(1, Ordering::Relaxed);
         } else {
-            self.unsure.push_back(UnconfirmedSubmission { ask_at: Instant::now() + ASK_AGAIN, ..unsure });
+            self.unsure
+                .push_back(UnconfirmedSubmission { ask_at: Instant::now() + ASK_AGAIN, ..unsure });
         }
     }
 }

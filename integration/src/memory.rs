@@ -1,5 +1,5 @@
-//! The answers that clients received about their transactions. All answers are kept: a later one does not replace an
-//! earlier one.
+//! The answers that clients received about their transactions. All answers are kept: a later one
+//! does not replace an earlier one.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,8 @@ pub type Place = (u64, u64);
 pub struct Fate {
     /// A node accepted it (status 202).
     pub accepted: bool,
-    /// Each position at which a node reported it as committed. More than one means that nodes contradict each other.
+    /// Each position at which a node reported it as committed. More than one means that nodes
+    /// contradict each other.
     pub committed: Vec<Place>,
     /// A node reported that it expired before it was committed: the answer.
     pub dumped: Option<String>,
@@ -35,7 +36,9 @@ impl Fate {
         match (status, answer["status"].as_str()) {
             (200, Some("committed")) => {
                 let place = (answer["height"].as_u64(), answer["position"].as_u64());
-                let (Some(height), Some(position)) = place else { panic!("committed, but where? {body}") };
+                let (Some(height), Some(position)) = place else {
+                    panic!("committed, but where? {body}")
+                };
                 if !self.committed.contains(&(height, position)) {
                     self.committed.push((height, position));
                 }

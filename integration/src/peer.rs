@@ -1,4 +1,5 @@
-//! The peer protocol as a test speaks it: TLS connections to a node, and signed messages in the name of another node.
+//! The peer protocol as a test speaks it: TLS connections to a node, and signed messages in the
+//! name of another node.
 
 use std::{
     fs,
@@ -63,12 +64,13 @@ impl Credentials {
         Self::issue_until(cluster, name, organisation, 24 * 3_600)
     }
 
-    /// Like [`Self::issue`], but the certificate expires after `seconds` from now. A negative number means that it has
-    /// expired already.
+    /// Like [`Self::issue`], but the certificate expires after `seconds` from now. A negative
+    /// number means that it has expired already.
     pub fn issue_until(cluster: &Cluster, name: &str, organisation: &str, seconds: i64) -> Self {
         let ca = cluster.network().join("organisations").join(organisation);
         let issuer = X509::from_pem(&read(&ca.join("ca.crt"))).expect("the CA's certificate");
-        let issuers_key = PKey::private_key_from_pem(&read(&ca.join("ca.key"))).expect("the CA's key");
+        let issuers_key =
+            PKey::private_key_from_pem(&read(&ca.join("ca.key"))).expect("the CA's key");
         issue(name, organisation, (&issuer, &issuers_key), seconds).expect("a certificate")
     }
 }
@@ -83,7 +85,8 @@ fn issue(
     (issuer, issuers_key): (&X509, &PKey<Private>),
     seconds: i64,
 ) -> Result<Credentials, ErrorStack> {
-    let key = PKey::from_ec_key(EcKey::generate(&*EcGroup::from_curve_name(Nid::X9_62_PRIME256V1)?)?)?;
+    let key =
+        PKey::from_ec_key(EcKey::generate(&*EcGroup::from_curve_name(Nid::X9_62_PRIME256V1)?)?)?;
     let mut subject = X509NameBuilder::new()?;
     subject.append_entry_by_nid(Nid::ORGANIZATIONNAME, organisation)?;
     subject.append_entry_by_nid(Nid::COMMONNAME, name)?;
@@ -100,8 +103,10 @@ fn issue(
     builder.set_not_after(&until)?;
     builder.set_pubkey(&key)?;
     builder.append_extension(ExtendedKeyUsage::new().server_auth().client_auth().build()?)?;
-    let names =
-        SubjectAlternativeName::new().dns("localhost").ip("127.0.0.1").build(&builder.x509v3_context(None, None))?;
+    let names = SubjectAlternativeName::new()
+        .dns("localhost")
+        .ip("127.0.0.1")
+        .build(&builder.x509v3_context(None, None))?;
     builder.append_extension(names)?;
     builder.sign(issuers_key, MessageDigest::sha256())?;
     Ok(Credentials { certificate: builder.build(), key })
@@ -114,15 +119,17 @@ pub fn connect(port: u16) -> TcpStream {
     stream
 }
 
-/// Prepares the client side of a TLS connection. With TLS 1.3 the client learns only at its first read whether the node
-/// accepts its certificate.
+/// Prepares the client side of a TLS connection. With TLS 1.3 the client learns only at its first
+/// read whether the node accepts its certificate.
 pub fn client(credentials: Option<&Credentials>, newest: SslVersion) -> Ssl {
     let make = || {
         let mut context = SslContext::builder(SslMethod::tls())?;
         context.set_max_proto_version(Some(newest))?;
-        // A system may prefer P-384. Its handshakes are so slow that idle connections expire before a crowd is complete.
+        // A system may prefer P-384. Its handshakes are so slow that idle connections expire before
+        // a crowd is complete.
         context.set_groups_list("P-256")?;
-        // The test claims to know the newest rules. Otherwise the nodes of a new network would refuse it.
+        // The test claims to know the newest rules. Otherwise the nodes of a new network would
+        // refuse it.
         let known = format!("minidlt/{}", RulesVersion::LATEST);
         context.set_alpn_protos(&[&[known.len() as u8], known.as_bytes()].concat())?;
         if let Some(Credentials { certificate, key }) = credentials {
@@ -152,7 +159,8 @@ pub fn try_tls(port: u16, credentials: &Credentials) -> io::Result<Stream> {
 /// Returns the first message of a TLS handshake.
 pub fn client_hello() -> Vec<u8> {
     let unanswered = SilentStream(Vec::new());
-    let mut stream = SslStream::new(client(None, SslVersion::TLS1_3), unanswered).expect("a stream");
+    let mut stream =
+        SslStream::new(client(None, SslVersion::TLS1_3), unanswered).expect("a stream");
     assert!(stream.connect().is_err(), "it waits for an answer");
     stream.get_ref().0.clone()
 }
@@ -183,7 +191,9 @@ pub fn closed(mut stream: impl Read, since: Instant) -> Duration {
         match stream.read(&mut sink) {
             Ok(0) => return since.elapsed(),
             Ok(_) => {}
-            Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) => {
+            Err(error)
+                if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) =>
+            {
                 panic!("the node did not close the connection")
             }
             // A TCP reset or a TLS alert ends the connection, too.
@@ -215,7 +225,14 @@ impl PeerSigner {
     /// The same, from a node on whose ledger these rules are in force.
     pub fn alive_under(&self, rules: RulesVersion, stream: &Stream, network: &Hash) -> Vec<u8> {
         let binding = Some(binding(stream.ssl(), network));
-        let alive = Alive { network: *network, height: Height::GENESIS, head: *network, binding, rules, program: None };
+        let alive = Alive {
+            network: *network,
+            height: Height::GENESIS,
+            head: *network,
+            binding,
+            rules,
+            program: None,
+        };
         self.say(network, &Content::Sync(SyncContent::Alive(alive)))
     }
 
@@ -224,14 +241,23 @@ impl PeerSigner {
         frame(&codec::encode(&self.sign_message(network, &codec::encode(content), now())))
     }
 
-    /// Signs a message with these bytes as its content and this time. The bytes need not be a valid content.
+    /// Signs a message with these bytes as its content and this time. The bytes need not be a valid
+    /// content.
     pub fn sign_message(&self, network: &Hash, content: &[u8], timestamp: Timestamp) -> Message {
         let (recipient, size) = (Recipient::One(self.to.clone()), content.len() as u64);
         let (who, whom) = (codec::encode(&self.me), codec::encode(&recipient));
         let (length, time) = (size.to_be_bytes(), timestamp.millis().to_be_bytes());
-        let signature =
-            self.key.sign(&Statement::new(Domain::Message, network, [&who[..], &whom, &length, &time, content]));
-        let payload = Payload { size, timestamp, signature: Some(signature), content: content.to_vec().into() };
+        let signature = self.key.sign(&Statement::new(
+            Domain::Message,
+            network,
+            [&who[..], &whom, &length, &time, content],
+        ));
+        let payload = Payload {
+            size,
+            timestamp,
+            signature: Some(signature),
+            content: content.to_vec().into(),
+        };
         Message { sender: self.me.clone(), recipient, payload }
     }
 
@@ -248,11 +274,12 @@ impl PeerSigner {
     }
 }
 
-/// Returns the channel binding (RFC 9266): the hash of the keying material that this connection exports. See
-/// `protocol/docs/formats.md`.
+/// Returns the channel binding (RFC 9266): the hash of the keying material that this connection
+/// exports. See `protocol/docs/formats.md`.
 fn binding(ssl: &SslRef, network: &Hash) -> Hash {
     let mut exported = [0; 32];
-    ssl.export_keying_material(&mut exported, "EXPORTER-Channel-Binding", Some(&[])).expect("an exporter");
+    ssl.export_keying_material(&mut exported, "EXPORTER-Channel-Binding", Some(&[]))
+        .expect("an exporter");
     digest(Domain::Alive, network, &[&exported])
 }
 

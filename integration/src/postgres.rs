@@ -1,4 +1,5 @@
-//! A server of PostgreSQL for one test, on loopback. Its database `ledger` belongs to a role without special rights.
+//! A server of PostgreSQL for one test, on loopback. Its database `ledger` belongs to a role
+//! without special rights.
 
 use std::{
     fs::{self, File},
@@ -32,10 +33,14 @@ impl Postgres {
     pub const PASSWORD: &str = "for-the-test-alone";
 
     pub fn start() -> Self {
-        let mut server =
-            Self { directory: tempfile::tempdir().expect("a directory"), port: free_base_port(1), server: None };
+        let mut server = Self {
+            directory: tempfile::tempdir().expect("a directory"),
+            port: free_base_port(1),
+            server: None,
+        };
         server.hand_over(server.directory.path());
-        let flags = "--username postgres --auth-local trust --auth-host scram-sha-256 --encoding UTF8 --locale C.UTF-8 --no-sync";
+        let flags = "--username postgres --auth-local trust --auth-host scram-sha-256 --encoding \
+                     UTF8 --locale C.UTF-8 --no-sync";
         run(server.program("initdb").args(flags.split(' ')).arg("data"));
         server.resume();
         server.administer(&format!("create role analyst login password '{}'", Self::PASSWORD));
@@ -46,14 +51,30 @@ impl Postgres {
     /// What clients need to reach the database `ledger`.
     pub fn variables(&self) -> [(&str, String); 4] {
         let (host, port) = ("localhost".into(), self.port.to_string());
-        [("PGHOST", host), ("PGPORT", port), ("PGUSER", "analyst".into()), ("PGPASSWORD", Self::PASSWORD.into())]
+        [
+            ("PGHOST", host),
+            ("PGPORT", port),
+            ("PGUSER", "analyst".into()),
+            ("PGPASSWORD", Self::PASSWORD.into()),
+        ]
     }
 
     /// `psql` as the owner, in the database `ledger`. It prints only values, with `|` between them.
     pub fn psql(&self) -> Command {
         let mut psql = Command::new(place("psql"));
-        psql.args(["--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--set", "ON_ERROR_STOP=1"]);
-        psql.envs(self.variables()).envs([("PGDATABASE", "ledger"), ("PGTZ", "UTC"), ("PGCLIENTENCODING", "UTF8")]);
+        psql.args([
+            "--no-psqlrc",
+            "--quiet",
+            "--no-align",
+            "--tuples-only",
+            "--set",
+            "ON_ERROR_STOP=1",
+        ]);
+        psql.envs(self.variables()).envs([
+            ("PGDATABASE", "ledger"),
+            ("PGTZ", "UTC"),
+            ("PGCLIENTENCODING", "UTF8"),
+        ]);
         psql
     }
 
@@ -68,7 +89,8 @@ impl Postgres {
     pub fn cpu_seconds(&self) -> f64 {
         const TICKS_PER_SECOND: f64 = 100.0;
         let main = self.server.as_ref().expect("it runs").id().to_string();
-        let children = fs::read_to_string(format!("/proc/{main}/task/{main}/children")).unwrap_or_default();
+        let children =
+            fs::read_to_string(format!("/proc/{main}/task/{main}/children")).unwrap_or_default();
         let ticks = |id: &str| -> f64 {
             let stat = fs::read_to_string(format!("/proc/{id}/stat")).unwrap_or_default();
             stat.split(' ').skip(13).take(4).filter_map(|ticks| ticks.parse::<f64>().ok()).sum()
@@ -92,23 +114,31 @@ impl Postgres {
             .arg(self.directory.path()));
     }
 
-    /// Starts PgBouncer in transaction mode in front of it. Also returns the URL of the database there.
+    /// Starts PgBouncer in transaction mode in front of it. Also returns the URL of the database
+    /// there.
     pub fn pooler(&self) -> (Foreground, String) {
         let port = free_base_port(1);
         // In turns, so that a client's next transaction gets another connection.
         let settings = format!(
-            "[databases]\nledger = host=127.0.0.1 port={}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n\
-             unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = users\npool_mode = transaction\n\
+            "[databases]\nledger = host=127.0.0.1 port={}\n[pgbouncer]\nlisten_addr = 127.0.0.1\n\
+             listen_port = {port}\n\
+             unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = users\n\
+             pool_mode = transaction\n\
              server_round_robin = 1\nlog_connections = 0\nlog_disconnections = 0\n",
             self.port
         );
-        for (name, text) in [("pooler.ini", settings), ("users", format!("\"analyst\" \"{}\"\n", Self::PASSWORD))] {
+        for (name, text) in
+            [("pooler.ini", settings), ("users", format!("\"analyst\" \"{}\"\n", Self::PASSWORD))]
+        {
             fs::write(self.directory.path().join(name), text).expect("written");
             self.hand_over(&self.directory.path().join(name));
         }
         // It may be unpacked where `nobody` cannot reach it, so it changes its user itself.
         let mut command = Command::new("pgbouncer");
-        command.args(is_root().then_some("--user=nobody")).arg("pooler.ini").current_dir(self.directory.path());
+        command
+            .args(is_root().then_some("--user=nobody"))
+            .arg("pooler.ini")
+            .current_dir(self.directory.path());
         let pooler = Foreground::start(command);
         until("PgBouncer listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
         (pooler, format!("postgresql://127.0.0.1:{port}/ledger"))
@@ -141,8 +171,14 @@ impl Postgres {
         let main = Pid::from_raw(server.id().cast_signed());
         // So that it starts no more of them, and the ids of those that it has stay theirs.
         let _has_ended = kill(main, Signal::SIGSTOP);
-        let children = fs::read_to_string(format!("/proc/{main}/task/{main}/children")).unwrap_or_default();
-        for process in children.split_whitespace().filter_map(|id| id.parse().ok()).map(Pid::from_raw).chain([main]) {
+        let children =
+            fs::read_to_string(format!("/proc/{main}/task/{main}/children")).unwrap_or_default();
+        for process in children
+            .split_whitespace()
+            .filter_map(|id| id.parse().ok())
+            .map(Pid::from_raw)
+            .chain([main])
+        {
             let _has_ended = kill(process, Signal::SIGKILL);
         }
         let _reaped = server.wait();
@@ -152,8 +188,15 @@ impl Postgres {
     pub fn resume(&mut self) {
         until("PostgreSQL is ready", || {
             // It ends at once while a process of the last one is left.
-            if self.server.as_mut().is_none_or(|server| server.try_wait().expect("a child").is_some()) {
-                let log = File::options().create(true).append(true).open(self.directory.path().join("log"));
+            if self
+                .server
+                .as_mut()
+                .is_none_or(|server| server.try_wait().expect("a child").is_some())
+            {
+                let log = File::options()
+                    .create(true)
+                    .append(true)
+                    .open(self.directory.path().join("log"));
                 let mut server = self.program("postgres");
                 server
                     .args(["-D", "data", "-h", "127.0.0.1", "-p", &self.port.to_string(), "-k"])
@@ -161,11 +204,24 @@ impl Postgres {
                 // Otherwise killed servers would leave files in /dev/shm.
                 let settings = ["track_commit_timestamp=on", "dynamic_shared_memory_type=mmap"];
                 server.args(settings.iter().flat_map(|setting| ["-c", setting]));
-                self.server =
-                    Some(server.stdin(Stdio::null()).stderr(log.expect("a file")).spawn().expect("it starts"));
+                self.server = Some(
+                    server
+                        .stdin(Stdio::null())
+                        .stderr(log.expect("a file"))
+                        .spawn()
+                        .expect("it starts"),
+                );
             }
             let mut asked = self.program("pg_isready");
-            asked.args(["--quiet", "--username", "postgres", "--host", "127.0.0.1", "--port", &self.port.to_string()]);
+            asked.args([
+                "--quiet",
+                "--username",
+                "postgres",
+                "--host",
+                "127.0.0.1",
+                "--port",
+                &self.port.to_string(),
+            ]);
             asked.status().expect("it runs").success()
         });
     }
@@ -203,6 +259,8 @@ fn is_root() -> bool {
 /// Debian keeps the server's programs out of `PATH`.
 fn place(program: &str) -> PathBuf {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let found = versions.map(|version| version.path().join("bin").join(program)).filter(|path| path.exists());
+    let found = versions
+        .map(|version| version.path().join("bin").join(program))
+        .filter(|path| path.exists());
     found.max().unwrap_or_else(|| program.into())
 }

@@ -1,4 +1,5 @@
-//! Runs a cluster under load, and measures how long each node takes to commit a transaction after a fault has ended.
+//! Runs a cluster under load, and measures how long each node takes to commit a transaction after a
+//! fault has ended.
 
 use std::{
     sync::{
@@ -25,8 +26,8 @@ pub const RECOVERY_AIM: Duration = Duration::from_secs(2);
 /// Time limit of one request. It is shorter than the API permits.
 const WAIT: Duration = Duration::from_secs(5);
 
-/// Starts four nodes on a simulated network, whose links the test controls. If this machine does not permit that,
-/// prints `NOT RUN` and returns none.
+/// Starts four nodes on a simulated network, whose links the test controls. If this machine does
+/// not permit that, prints `NOT RUN` and returns none.
 pub fn start_apart(mode: Mode, what: &str) -> Option<Cluster> {
     match Cluster::init_apart(ALL.len(), mode) {
         Ok(mut cluster) => {
@@ -72,8 +73,8 @@ impl Run {
         Probe::prepare(&self.cluster, &ALL)
     }
 
-    /// Measures how long each node takes to commit a transaction. Call it at the moment at which the fault has ended.
-    /// Panics if a node has not committed it after [`PATIENCE`].
+    /// Measures how long each node takes to commit a transaction. Call it at the moment at which
+    /// the fault has ended. Panics if a node has not committed it after [`PATIENCE`].
     pub fn measure(&mut self, probe: Probe, figure: &str) {
         let (times, heard) = probe.run();
         times.iter().for_each(|time| figures::time(figure, *time));
@@ -109,7 +110,8 @@ impl Probe {
         let nonce = NEXT.fetch_add(1, Ordering::Relaxed);
         let body = author.body(nonce, &json!({ "probe": nonce }));
         let (id, bytes) = (author.id(&body), author.sign(&body));
-        let (ready, begin) = (Arc::new(Barrier::new(nodes.len() + 1)), Arc::new(Barrier::new(nodes.len() + 1)));
+        let (ready, begin) =
+            (Arc::new(Barrier::new(nodes.len() + 1)), Arc::new(Barrier::new(nodes.len() + 1)));
         let start = |node: &usize| {
             let (client, way_in) = (Client::new(cluster, *node, "trader"), cluster.client_way_in());
             let (ready, begin, bytes, node) = (ready.clone(), begin.clone(), bytes.clone(), *node);
@@ -125,7 +127,8 @@ impl Probe {
         Self { id, begin, nodes }
     }
 
-    /// Submits the transaction to all nodes at once. Returns the time until each node committed it, and all answers.
+    /// Submits the transaction to all nodes at once. Returns the time until each node committed it,
+    /// and all answers.
     fn run(self) -> (Vec<Duration>, Memory) {
         self.begin.wait();
         let mut memory = Memory::default();
@@ -139,9 +142,15 @@ impl Probe {
     }
 }
 
-/// Connects first, if the node can be reached, so that the time does not include connecting. Then submits until the
-/// transaction is committed.
-fn ask(mut client: Client, node: usize, bytes: &[u8], ready: &Barrier, begin: &Barrier) -> (Duration, Fate) {
+/// Connects first, if the node can be reached, so that the time does not include connecting. Then
+/// submits until the transaction is committed.
+fn ask(
+    mut client: Client,
+    node: usize,
+    bytes: &[u8],
+    ready: &Barrier,
+    begin: &Barrier,
+) -> (Duration, Fate) {
     let _unreached = client.request("GET /v1/status HTTP/1.1\r\n", &[], WAIT);
     ready.wait();
     begin.wait();

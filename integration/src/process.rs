@@ -17,7 +17,8 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 /// The variable by which a test tells a process that continues it that the program is built.
 pub(crate) const PROGRAM_VARIABLE: &str = "TEST_BUILT_PROGRAM";
 
-/// The directory of the build that this test belongs to: `debug` or `release`, in cargo's target directory.
+/// The directory of the build that this test belongs to: `debug` or `release`, in cargo's target
+/// directory.
 fn build_directory() -> PathBuf {
     let test = std::env::current_exe().expect("a running test has a path");
     test.ancestors().nth(2).expect("tests lie in target/debug/deps").to_owned()
@@ -33,8 +34,8 @@ pub fn is_optimised() -> bool {
     build_directory().ends_with("release")
 }
 
-/// Path of the program under test. The first call brings it up to date, because cargo does so only for the tests of the
-/// program's own package.
+/// Path of the program under test. The first call brings it up to date, because cargo does so only
+/// for the tests of the program's own package.
 pub fn binary() -> PathBuf {
     static BUILT: Once = Once::new();
     if std::env::var_os(PROGRAM_VARIABLE).is_none() {
@@ -46,27 +47,33 @@ pub fn binary() -> PathBuf {
 fn build_program() {
     let mut cargo = Command::new(std::env::var_os("CARGO").expect("tests are run by cargo"));
     // With fewer crates, dependencies would have other features, and be compiled again.
-    cargo.args(["build", "--frozen", "--workspace", "--bin", "minidlt", "--target-dir"]).arg(target());
+    cargo
+        .args(["build", "--frozen", "--workspace", "--bin", "minidlt", "--target-dir"])
+        .arg(target());
     if is_optimised() {
         cargo.arg("--release");
     }
     // Build scripts would run again if they saw what cargo and the runner set for a test.
     for (name, _) in std::env::vars() {
-        if ["CARGO_PKG_", "CARGO_MANIFEST_", "RUSTC_BOOTSTRAP"].iter().any(|prefix| name.starts_with(prefix)) {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_", "RUSTC_BOOTSTRAP"]
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
+        {
             cargo.env_remove(name);
         }
     }
     run(cargo.current_dir(root()));
 }
 
-/// The root of the repository. It is read at run time, since several checkouts may share compiled tests.
+/// The root of the repository. It is read at run time, since several checkouts may share compiled
+/// tests.
 pub fn root() -> PathBuf {
     let integration = std::env::var_os("CARGO_MANIFEST_DIR").expect("tests are run by cargo");
     Path::new(&integration).parent().expect("integration lies in the root").to_owned()
 }
 
-/// Prepares the program under test. `words` may name a command that starts it, such as `prlimit` or `nsenter`, with
-/// that command's arguments.
+/// Prepares the program under test. `words` may name a command that starts it, such as `prlimit` or
+/// `nsenter`, with that command's arguments.
 pub fn program(words: &[&str]) -> Command {
     program_at(words, &binary())
 }
@@ -74,8 +81,11 @@ pub fn program(words: &[&str]) -> Command {
 /// Like [`program`], with another version of the program.
 pub fn program_at(words: &[&str], binary: &Path) -> Command {
     let mut command = command(words, binary);
-    // A node also reads settings from the environment. In a test only those in its files must apply.
-    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MINIDLT_")) {
+    // A node also reads settings from the environment. In a test only those in its files must
+    // apply.
+    for (name, _) in
+        std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MINIDLT_"))
+    {
         command.env_remove(name);
     }
     // Hides the developer's default user.
@@ -99,14 +109,18 @@ pub fn command(words: &[impl AsRef<OsStr>], program: impl AsRef<OsStr>) -> Comma
 
 /// Runs a command that must succeed. Returns its output.
 pub fn run(command: &mut Command) -> String {
-    let output = command.stdin(Stdio::null()).output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    let (out, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let output = command
+        .stdin(Stdio::null())
+        .output()
+        .unwrap_or_else(|error| panic!("{command:?}: {error}"));
+    let (out, errors) =
+        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{command:?} failed ({}):\n{out}\n{errors}", output.status);
     out.into_owned()
 }
 
-/// Runs a command that may fail but must end in time. It may print at most 64 KiB, the size of a pipe, since its output
-/// is read only after its end.
+/// Runs a command that may fail but must end in time. It may print at most 64 KiB, the size of a
+/// pipe, since its output is read only after its end.
 pub fn output_within(command: &mut Command, limit: Duration) -> Output {
     let command = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
@@ -148,8 +162,8 @@ pub fn ended(child: &mut Child, what: &str) -> ExitStatus {
     status.expect("it has ended")
 }
 
-/// Polls until a condition is true. Panics after [`PATIENCE`]. It is for changes in other processes, which send no
-/// event to the test.
+/// Polls until a condition is true. Panics after [`PATIENCE`]. It is for changes in other
+/// processes, which send no event to the test.
 pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     let start = Instant::now();
     let mut asked = start;
@@ -161,8 +175,8 @@ pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     }
 }
 
-/// Reports that something could not be tested on this machine. It writes to stderr directly, since the test framework
-/// hides the output of tests that pass.
+/// Reports that something could not be tested on this machine. It writes to stderr directly, since
+/// the test framework hides the output of tests that pass.
 #[expect(clippy::disallowed_methods, reason = "the words are the test's own")]
 pub fn not_run(what: &str, why: &str) {
     // If stderr is closed, there is nowhere to report to.
@@ -172,6 +186,7 @@ pub fn not_run(what: &str, why: &str) {
 /// Peak memory of a running process, in MiB.
 pub fn peak_memory(process: u32) -> u64 {
     let status = fs::read_to_string(format!("/proc/{process}/status")).expect("it runs");
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB"));
+    let peak =
+        status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB"));
     peak.and_then(|peak| peak.parse::<u64>().ok()).expect("its peak is told") >> 10
 }

@@ -26,7 +26,8 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// Returns a number below `bound`, which must not be 0. The bias is below 2^-32 for bounds below 2^32.
+    /// Returns a number below `bound`, which must not be 0. The bias is below 2^-32 for bounds
+    /// below 2^32.
     pub fn below(&mut self, bound: usize) -> usize {
         (self.draw() % bound as u64) as usize
     }

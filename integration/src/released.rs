@@ -27,7 +27,9 @@ pub fn directory() -> PathBuf {
 
 /// The commits of all releases.
 pub fn commits() -> Vec<String> {
-    let names = fs::read_dir(directory()).expect("the releases").map(|entry| entry.expect("an entry").file_name());
+    let names = fs::read_dir(directory())
+        .expect("the releases")
+        .map(|entry| entry.expect("an entry").file_name());
     let mut commits: Vec<String> =
         names.filter_map(|name| Some(name.to_str()?.strip_suffix(".tar.gz")?.to_owned())).collect();
     commits.sort();
@@ -35,7 +37,8 @@ pub fn commits() -> Vec<String> {
     commits
 }
 
-/// Unpacks the network of a release, without starting it. Its ports must be free: see [`crate::alone`].
+/// Unpacks the network of a release, without starting it. Its ports must be free: see
+/// [`crate::alone`].
 pub fn unpack(commit: &str) -> Cluster {
     Cluster::unpack(&directory().join(format!("{commit}.tar.gz")), NODES, BASE_PORT)
 }
@@ -45,8 +48,9 @@ pub fn chosen() -> Option<String> {
     env::var(CHOSEN).ok()
 }
 
-/// Runs the test with this `name` on the network of each release, two days after that was made. Its proposals, terms and
-/// certificates all end some day, so the test starts itself again under a shifted clock, which nodes and commands inherit.
+/// Runs the test with this `name` on the network of each release, two days after that was made. Its
+/// proposals, terms and certificates all end some day, so the test starts itself again under a
+/// shifted clock, which nodes and commands inherit.
 pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Send) {
     const TWO_DAYS_MILLIS: u64 = 48 * 3_600_000;
     if let Some(commit) = chosen() {
@@ -63,7 +67,10 @@ pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Se
             "--nocapture",
             "--include-ignored",
         ]);
-        let said = run(again.env(CHOSEN, commit).env(BUILT_VARIABLE, built()).env(PROGRAM_VARIABLE, binary()));
+        let said = run(again
+            .env(CHOSEN, commit)
+            .env(BUILT_VARIABLE, built())
+            .env(PROGRAM_VARIABLE, binary()));
         assert!(said.contains(" 1 passed"), "no test is called {name}: {said}");
         println!("release {commit}: {said}");
     }
@@ -71,7 +78,8 @@ pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Se
 
 /// Returns a saved output of the release.
 pub fn expected(cluster: &Cluster, what: &str) -> String {
-    fs::read_to_string(cluster.network().join(format!("expected.{what}"))).expect("the archive has it")
+    fs::read_to_string(cluster.network().join(format!("expected.{what}")))
+        .expect("the archive has it")
 }
 
 /// Has the release's CAs issue new certificates for all members.
@@ -82,8 +90,9 @@ pub fn renew_certificates(cluster: &Cluster) {
         .into_iter()
         .enumerate()
         .map(|(i, node)| (cluster.node(i), node.organisation.to_string()));
-    let users =
-        fs::read_dir(cluster.network().join("users")).expect("users").map(|entry| entry.expect("a user").path());
+    let users = fs::read_dir(cluster.network().join("users"))
+        .expect("users")
+        .map(|entry| entry.expect("a user").path());
     // That certificate must stay the revoked one.
     let users = users.filter(|user| !user.ends_with("revoked")).map(|user| {
         let file = fs::read_to_string(user.join("user.yaml")).expect("a user's file");
@@ -92,14 +101,26 @@ pub fn renew_certificates(cluster: &Cluster) {
     });
     for (member, organisation) in nodes.chain(users) {
         let authority: PathBuf = cluster.network().join(format!("organisations/{organisation}"));
-        run(program(&[]).envs(cluster.passphrase_variable()).arg("renew").arg(member).arg("--ca").arg(authority));
+        run(program(&[])
+            .envs(cluster.passphrase_variable())
+            .arg("renew")
+            .arg(member)
+            .arg("--ca")
+            .arg(authority));
     }
 }
 
 /// Has a majority of the admins sign an operation, and submits it.
 fn decide(cluster: &Cluster, operation: &Value) -> Answer {
-    let [author, endorsers @ ..] = ["admin", "admin-Org02", "admin-Org03"].map(|user| Author::of(cluster, user));
-    cluster.post(0, "admin", "?wait=committed", CBOR, &author.sign_with(&author.body_of(0, operation), &endorsers))
+    let [author, endorsers @ ..] =
+        ["admin", "admin-Org02", "admin-Org03"].map(|user| Author::of(cluster, user));
+    cluster.post(
+        0,
+        "admin",
+        "?wait=committed",
+        CBOR,
+        &author.sign_with(&author.body_of(0, operation), &endorsers),
+    )
 }
 
 /// Tries to set the type `claim`, whose records have a key.
@@ -108,11 +129,13 @@ pub fn set_keyed_type(cluster: &Cluster) -> Answer {
     decide(cluster, &json!({"change": {"set_record_type": set}}))
 }
 
-/// Sets a type with a key, creates and amends the claim `I-1` of Org01, and checks that each node has its revisions.
+/// Sets a type with a key, creates and amends the claim `I-1` of Org01, and checks that each node
+/// has its revisions.
 pub fn use_records_with_a_key(cluster: &Cluster) {
     let [first, second] = [100, 90].map(|amount| json!({"number": "I-1", "amount": amount}));
     let create = json!({"revise": [{"type": "claim", "content": first}]});
-    let amend = json!({"revise": [{"type": "claim", "replaces": 1, "before": first, "content": second}]});
+    let amend =
+        json!({"revise": [{"type": "claim", "replaces": 1, "before": first, "content": second}]});
     for answer in [set_keyed_type(cluster), decide(cluster, &create), decide(cluster, &amend)] {
         assert_eq!(answer.json()["result"]["status"], "ok", "{answer:?}");
     }
@@ -122,7 +145,11 @@ pub fn use_records_with_a_key(cluster: &Cluster) {
     for node in 0..NODES {
         until("the node has the amendment", || cluster.height(node) >= height);
         let history = cluster.get(node, "/v1/records/claim/I-1/history");
-        assert_eq!([0, 1].map(|at| &history["revisions"][at]["content"]), [&first, &second], "node {node}");
+        assert_eq!(
+            [0, 1].map(|at| &history["revisions"][at]["content"]),
+            [&first, &second],
+            "node {node}"
+        );
     }
 }
 
@@ -131,9 +158,11 @@ pub fn has_private_records(cluster: &Cluster) -> bool {
     cluster.network().join("held.id").exists()
 }
 
-/// Checks that each private record of the release is shown to its holders as it was submitted, and to nobody else.
+/// Checks that each private record of the release is shown to its holders as it was submitted, and
+/// to nobody else.
 pub fn check_private_records(cluster: &Cluster) {
-    let read = |file: &str| fs::read_to_string(cluster.network().join(file)).expect("the archive has it");
+    let read =
+        |file: &str| fs::read_to_string(cluster.network().join(file)).expect("the archive has it");
     let id = |name: &str| read(&format!("{name}.id")).trim().to_owned();
     let (first, second, third) = ("admin", "admin-Org02", "admin-Org03");
     let holders: [(&str, &[&str]); 5] = [
@@ -159,7 +188,14 @@ pub fn check_private_records(cluster: &Cluster) {
     }
     for user in [first, third] {
         let saved = tempfile::tempdir().expect("a directory");
-        done(cluster, user, &["private", "show", &id("attached"), "--save", &saved.path().display().to_string()]);
-        assert_eq!(fs::read_to_string(saved.path().join("invoice.txt")).expect("it is saved"), read("invoice.txt"));
+        done(
+            cluster,
+            user,
+            &["private", "show", &id("attached"), "--save", &saved.path().display().to_string()],
+        );
+        assert_eq!(
+            fs::read_to_string(saved.path().join("invoice.txt")).expect("it is saved"),
+            read("invoice.txt")
+        );
     }
 }

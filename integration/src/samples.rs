@@ -1,4 +1,5 @@
-//! Counters and gauges from `/metrics`. A test can check which of them changed, and that no other did.
+//! Counters and gauges from `/metrics`. A test can check which of them changed, and that no other
+//! did.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +11,9 @@ impl Samples {
     /// Reads the samples of `families`, given by their full names, from the text of `/metrics`.
     pub fn parse(text: &str, families: &[&str]) -> Self {
         let wanted = |line: &&str| {
-            let is_of = |family: &&str| line.strip_prefix(*family).is_some_and(|rest| rest.starts_with([' ', '{']));
+            let is_of = |family: &&str| {
+                line.strip_prefix(*family).is_some_and(|rest| rest.starts_with([' ', '{']))
+            };
             families.iter().any(is_of)
         };
         let sample = |line: &str| {
@@ -32,7 +35,8 @@ impl Samples {
     /// Returns the samples that changed, and by how much.
     pub fn since(&self, before: &Self) -> BTreeMap<String, f64> {
         let names: BTreeSet<&String> = self.0.keys().chain(before.0.keys()).collect();
-        let changes = names.into_iter().map(|name| (name.clone(), self.value(name) - before.value(name)));
+        let changes =
+            names.into_iter().map(|name| (name.clone(), self.value(name) - before.value(name)));
         changes.filter(|(_, change)| *change != 0.0).collect()
     }
 }

@@ -1,4 +1,5 @@
-//! Addresses of nodes: IPv6 in each notation, and a node whose address differs from the one on the ledger.
+//! Addresses of nodes: IPv6 in each notation, and a node whose address differs from the one on the
+//! ledger.
 
 use std::{
     fs,
@@ -14,9 +15,13 @@ fn ipv6_addresses_work_for_nodes_and_commands() {
         return not_run("nodes at IPv6 addresses", &format!("[::1]: {error}"));
     }
     let hosts = ["::1", "[::1]", "0:0:0:0:0:0:0:1", "127.0.0.2"];
-    let nodes: String = hosts.iter().map(|host| format!("- {{organisation: Org01, host: '{host}'}}\n")).collect();
-    let mut cluster =
-        Cluster::init_from(&format!("organisations: [Org01]\nnodes:\n{nodes}"), hosts.len(), Mode::FullConsent);
+    let nodes: String =
+        hosts.iter().map(|host| format!("- {{organisation: Org01, host: '{host}'}}\n")).collect();
+    let mut cluster = Cluster::init_from(
+        &format!("organisations: [Org01]\nnodes:\n{nodes}"),
+        hosts.len(),
+        Mode::FullConsent,
+    );
     cluster.start_all();
     let record = cluster.directory.path().join("record.json").display().to_string();
     fs::write(&record, "{\"a\": 1}").expect("written");
@@ -29,13 +34,22 @@ fn ipv6_addresses_work_for_nodes_and_commands() {
     let authority = cluster.network().join("organisations/Org01").display().to_string();
     let output = cluster.minidlt(&["renew", &renewed, "--ca", &authority]);
     assert!(output.status.success(), "{output:?}");
-    until("node 1 has taken up its certificate", || cluster.log(1).contains("tls.crt is in use now"));
-    let compared = done(&cluster, "trader", &[&["compare"], &urls.each_ref().map(String::as_str)[..]].concat());
-    assert!(urls.iter().all(|url| compared.contains(url)) && compared.contains("same chain"), "{compared}");
+    until("node 1 has taken up its certificate", || {
+        cluster.log(1).contains("tls.crt is in use now")
+    });
+    let compared = done(
+        &cluster,
+        "trader",
+        &[&["compare"], &urls.each_ref().map(String::as_str)[..]].concat(),
+    );
+    assert!(
+        urls.iter().all(|url| compared.contains(url)) && compared.contains("same chain"),
+        "{compared}"
+    );
 }
 
-/// The admin can send the new address only through the moved node, its only gateway. So that node must reach the others
-/// before they know its address.
+/// The admin can send the new address only through the moved node, its only gateway. So that node
+/// must reach the others before they know its address.
 #[test]
 #[ignore = "full"]
 fn moved_node_connects_and_publishes_its_new_address() {
@@ -49,7 +63,8 @@ fn moved_node_connects_and_publishes_its_new_address() {
     let advice = "minidlt node change node3@Org04 --address HOST:PORT";
     until("its operator is told what to do", || cluster.log(MOVED).contains(advice));
 
-    let said = done(&cluster, "admin-Org04", &["node", "change", "node3@Org04", "--address", &address]);
+    let said =
+        done(&cluster, "admin-Org04", &["node", "change", "node3@Org04", "--address", &address]);
     assert!(said.contains("node3@Org04 changed in block "), "{said}");
     let known = || cluster.get(0, "/v1/status")["peers"][2]["address"] == *address;
     until("the others know where it is", known);

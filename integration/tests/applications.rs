@@ -16,23 +16,29 @@ use crate::manual::{PidFile, marked, type_at, type_in};
 fn write_application(cluster: &Cluster) -> String {
     let folder = cluster.directory.path().join("points");
     fs::create_dir(&folder).expect("a folder");
-    let mut manifest = "organisations: []\nnodes: []\nbooks: {points: points.yaml}\nrecord_types:\n".to_owned();
+    let mut manifest =
+        "organisations: []\nnodes: []\nbooks: {points: points.yaml}\nrecord_types:\n".to_owned();
     for number in 0..5 {
         manifest += &format!("  t{number}: t{number}.yaml\n");
         let next = (number + 1) % 5;
         let definition = format!(
-            "schema: {{}}\nkey: [id]\nreferences: {{next: t{next}}}\nmoves: [{{book: points, asset: P, to: /to, amount: 3}}]\n"
+            "schema: {{}}\nkey: [id]\nreferences: {{next: t{next}}}\n\
+             moves: [{{book: points, asset: P, to: /to, amount: 3}}]\n"
         );
         fs::write(folder.join(format!("t{number}.yaml")), definition).expect("written");
     }
-    fs::write(folder.join("points.yaml"), "decimals: 0\nissue: {organisation: Org01, role: admin}").expect("written");
+    fs::write(folder.join("points.yaml"), "decimals: 0\nissue: {organisation: Org01, role: admin}")
+        .expect("written");
     fs::write(folder.join("network.yaml"), manifest).expect("written");
     folder.display().to_string()
 }
 
 fn propose(cluster: &Cluster, folder: &str) -> String {
     let said = expect(cluster, "admin", &format!("app apply {folder} --propose"), 0, &[]);
-    said.split(|next: char| !next.is_ascii_hexdigit()).find(|word| word.len() == 64).expect("an id").into()
+    said.split(|next: char| !next.is_ascii_hexdigit())
+        .find(|word| word.len() == 64)
+        .expect("an id")
+        .into()
 }
 
 fn sign(cluster: &Cluster, proposal: &str) -> (i32, String) {
@@ -40,7 +46,9 @@ fn sign(cluster: &Cluster, proposal: &str) -> (i32, String) {
 }
 
 fn await_no_changes(cluster: &Cluster, folder: &str) {
-    until("it is applied", || minidlt(cluster, "admin", &["app", "diff", folder]) == (0, "no changes\n".into()));
+    until("it is applied", || {
+        minidlt(cluster, "admin", &["app", "diff", folder]) == (0, "no changes\n".into())
+    });
 }
 
 #[test]
@@ -48,7 +56,13 @@ fn await_no_changes(cluster: &Cluster, folder: &str) {
 fn book_and_five_types_take_one_proposal_and_an_overtaken_one_changes_nothing() {
     let cluster = Cluster::start(2, Mode::Bft);
     let folder = write_application(&cluster);
-    expect(&cluster, "admin", &format!("app diff {folder} --exit-code"), 1, &["6 definitions would change"]);
+    expect(
+        &cluster,
+        "admin",
+        &format!("app diff {folder} --exit-code"),
+        1,
+        &["6 definitions would change"],
+    );
     expect(&cluster, "admin", &format!("app apply {folder}"), 1, &["policy 'policies' is not met"]);
     let (code, said) = sign(&cluster, &propose(&cluster, &folder));
     assert_eq!(code, 0, "{said}");
@@ -65,7 +79,13 @@ fn book_and_five_types_take_one_proposal_and_an_overtaken_one_changes_nothing() 
     );
     assert!(used.contains("1 new") && used.ends_with("no changes\n"), "{used}");
 
-    expect(&cluster, "admin", &format!("app diff {folder}"), 0, &["fixed", "version 1", "2 definitions would change"]);
+    expect(
+        &cluster,
+        "admin",
+        &format!("app diff {folder}"),
+        0,
+        &["fixed", "version 1", "2 definitions would change"],
+    );
     let slower = propose(&cluster, &folder);
     let copy = cluster.directory.path().join("copy").display().to_string();
     sign(&cluster, &propose(&cluster, &copy));
@@ -99,7 +119,8 @@ fn definitions_of_each_release_export_and_compare_as_unchanged() {
 fn tutorial_runs_as_printed() {
     const PAGE: &str = "node/docs/build/tutorial.md";
     let directory = tempfile::tempdir().expect("a directory");
-    let _nodes = [0, 1, 2].map(|node| PidFile(directory.path().join(format!("network/node{node}/node.pid"))));
+    let _nodes = [0, 1, 2]
+        .map(|node| PidFile(directory.path().join(format!("network/node{node}/node.pid"))));
     let port = free_base_port(3);
     // A script is faster than a person: Birch's node may not have the proposal yet.
     let script = marked(PAGE, "<!-- run by integration/tests/applications.rs: tutorial -->", &[])
@@ -117,8 +138,14 @@ fn tutorial_runs_as_printed() {
 #[ignore = "full"]
 fn recipes_pass_their_scenarios() {
     let directory = tempfile::tempdir().expect("a directory");
-    let script =
-        marked("node/docs/build/recipes.md", "<!-- run by integration/tests/applications.rs: recipes -->", &[]);
+    let script = marked(
+        "node/docs/build/recipes.md",
+        "<!-- run by integration/tests/applications.rs: recipes -->",
+        &[],
+    );
     let printed = type_at(directory.path(), &script);
-    assert!(["opening", "fee", "escrow", "correction"].iter().all(|name| printed.contains(name)), "{printed}");
+    assert!(
+        ["opening", "fee", "escrow", "correction"].iter().all(|name| printed.contains(name)),
+        "{printed}"
+    );
 }

@@ -1,4 +1,5 @@
-//! A keeper that accepts what it should refuse. Org01 keeps the book, and Org03 issues and reads it.
+//! A keeper that accepts what it should refuse. Org01 keeps the book, and Org03 issues and reads
+//! it.
 
 use std::fs;
 
@@ -27,8 +28,13 @@ fn network() -> Cluster {
         "key": ["id"], "private": {"holders": ["Org01", "/to"], "readers": ["Org03"]},
         "moves": [{"book": "cash", "asset": "USD", "to": "/to", "amount": "/amount"}],
     }}});
-    let books =
-        json!({"cash": {"decimals": 0, "keeper": "Org01", "issue": {"organisation": "Org03", "role": "admin"}}});
+    let books = json!({
+        "cash": {
+            "decimals": 0,
+            "keeper": "Org01",
+            "issue": {"organisation": "Org03", "role": "admin"},
+        },
+    });
     cluster.change_genesis(|genesis| {
         genesis.rules = RulesVersion::FOURTH;
         genesis.books = serde_json::from_value(books).expect("books");
@@ -43,22 +49,29 @@ fn network() -> Cluster {
 fn issue_without_issuer(cluster: &Cluster) -> Hash {
     let file = |name| cluster.directory.path().join(name);
     expect(cluster, "admin", "user change admin@Org01 --gateways node0@Org01,node1@Org02", 0, &[]);
-    fs::write(file("row.json"), json!({"id": "D-1", "to": "Org01", "amount": 0}).to_string()).expect("written");
+    fs::write(file("row.json"), json!({"id": "D-1", "to": "Org01", "amount": 0}).to_string())
+        .expect("written");
     expect(cluster, "admin", "submit row.json --type deposit --wait", 0, &[]);
     expect(cluster, "admin", "record set deposit D-1 to=Org02 --out change.json", 0, &[]);
     cluster.wait_agreed();
 
     let network = cluster.genesis().id();
     let mut draft =
-        Draft::from_text(&fs::read_to_string(file("change.json")).expect("read"), &network).expect("a draft");
+        Draft::from_text(&fs::read_to_string(file("change.json")).expect("read"), &network)
+            .expect("a draft");
     let content = draft.content.as_mut().expect("a content");
     content.record = Content::from_json(&json!({"id": "D-1", "to": "Org02", "amount": 1_000_000}));
     let Operation::Private(private) = &mut draft.body.operation else { panic!("it is public") };
     private.root = content.root().expect("a root");
-    draft.signed = SignedTransaction::sign(&draft.body, &secret_key(&cluster.user("admin").join("user.key")));
+    draft.signed =
+        SignedTransaction::sign(&draft.body, &secret_key(&cluster.user("admin").join("user.key")));
     draft.id = id_of(&network, &draft.signed.body);
-    let signature = secret_key(&cluster.node(0).join("node.key")).sign(&statement_of(&network, &draft.signed.body));
-    draft.signed.endorsements.push(Endorsement { endorser: "node0@Org01".parse().expect("a node"), signature });
+    let signature = secret_key(&cluster.node(0).join("node.key"))
+        .sign(&statement_of(&network, &draft.signed.body));
+    draft
+        .signed
+        .endorsements
+        .push(Endorsement { endorser: "node0@Org01".parse().expect("a node"), signature });
     fs::write(file("change.json"), draft.to_text().expect("its text")).expect("written");
     expect(cluster, "admin-Org02", "endorse change.json", 0, &[]);
     expect(cluster, "admin-Org02", "send change.json", 0, &[]);
@@ -72,9 +85,18 @@ fn issue_without_the_issuer_is_found_and_proven_from_rebuilt_books_and_a_pruned_
     let id = issue_without_issuer(cluster);
     let finding = [&format!("FINDING: transaction {id}"), "lacks the signature of admin of Org03"];
     expect(cluster, READER, "book check", 1, &finding);
-    expect(cluster, "admin-Org02", "book check", 0, &["1 decision checked only in part", &id.to_string()]);
+    expect(
+        cluster,
+        "admin-Org02",
+        "book check",
+        0,
+        &["1 decision checked only in part", &id.to_string()],
+    );
     for (node, status) in [(1, 404), (2, 403)] {
-        assert_eq!(cluster.request(node, "admin-Org02", &format!("/v1/books/cash/findings/{id}"), &[]).0, status);
+        assert_eq!(
+            cluster.request(node, "admin-Org02", &format!("/v1/books/cash/findings/{id}"), &[]).0,
+            status
+        );
     }
 
     // The keeper becomes the issuer, which excuses nothing.
@@ -94,7 +116,12 @@ fn issue_without_the_issuer_is_found_and_proven_from_rebuilt_books_and_a_pruned_
     verify.arg(cluster.network().join("genesis.yaml"));
     verify.arg(cluster.directory.path().join(format!("findings/{id}.finding")));
     let said = run(&mut verify);
-    for part in [&format!("ok: the keeper Org01 accepted transaction {id}"), finding[1], "1000000", "rules version 4"] {
+    for part in [
+        &format!("ok: the keeper Org01 accepted transaction {id}"),
+        finding[1],
+        "1000000",
+        "rules version 4",
+    ] {
         assert!(said.contains(part), "{said}");
     }
 }

@@ -1,4 +1,5 @@
-//! Private books that lose records and extracts. Org02 keeps the book and issues, and Org01 is the only validator.
+//! Private books that lose records and extracts. Org02 keeps the book and issues, and Org01 is the
+//! only validator.
 
 use std::fs;
 
@@ -16,7 +17,8 @@ const NETWORK: &str = "
 organisations: [Org01, Org02, Org03]
 nodes: [{organisation: Org01}, {organisation: Org02, roles: [peer]}, {organisation: Org03, roles: [peer]}]
 ";
-/// Makes a mirror fail if its readers could have seen balances without an extract that it then copies.
+/// Makes a mirror fail if its readers could have seen balances without an extract that it then
+/// copies.
 const REQUIRE_GAPS: &str = "
 import sqlite3, sys
 sqlite3.connect(sys.argv[1]).executescript('''
@@ -27,21 +29,38 @@ fn network(keeper_settings: &str) -> Cluster {
     let mut cluster = Cluster::init_from(NETWORK, 3, Mode::Bft);
     let private = json!({"holders": ["/from", "/to", "Org02"]});
     let deposit = json!({
-        "key": ["id"], "private": private, "moves": [{"book": "cash", "asset": "USD", "to": "/to", "amount": "/amount"}],
+        "key": ["id"], "private": private, "moves": [
+            {"book": "cash", "asset": "USD", "to": "/to", "amount": "/amount"},
+        ],
     });
     let payment = json!({
         "key": ["id"], "private": private,
-        "moves": [{"book": "cash", "each": "/lines", "asset": "USD", "from": "/from", "to": "/to", "amount": "/amount"}],
+        "moves": [
+            {
+                "book": "cash",
+                "each": "/lines",
+                "asset": "USD",
+                "from": "/from",
+                "to": "/to",
+                "amount": "/amount",
+            },
+        ],
         "states": {
             "field": "status", "first": ["held", "paid"], "pending": ["held"], "posted": ["paid"],
             "steps": [{"from": "held", "to": "paid"}],
         },
     });
     let types = [("deposit", deposit), ("payment", payment)];
-    let types =
-        Value::from_iter(types.map(|(name, keyed)| (name, json!({"schema": {"type": "object"}, "keyed": keyed}))));
-    let books =
-        json!({"cash": {"decimals": 0, "keeper": "Org02", "issue": {"organisation": "Org02", "role": "admin"}}});
+    let types = Value::from_iter(
+        types.map(|(name, keyed)| (name, json!({"schema": {"type": "object"}, "keyed": keyed}))),
+    );
+    let books = json!({
+        "cash": {
+            "decimals": 0,
+            "keeper": "Org02",
+            "issue": {"organisation": "Org02", "role": "admin"},
+        },
+    });
     cluster.change_genesis(|genesis| {
         genesis.books = serde_json::from_value(books).expect("books");
         genesis.record_types = serde_json::from_value(types).expect("types");
@@ -61,11 +80,22 @@ fn submit(cluster: &Cluster, user: &str, of: &str, record: &Value) {
 
 #[track_caller]
 fn deposit_to(cluster: &Cluster, to: &str, amount: u64) {
-    submit(cluster, KEEPER, "deposit", &json!({"id": format!("{to}-{amount}"), "to": to, "amount": amount}));
+    submit(
+        cluster,
+        KEEPER,
+        "deposit",
+        &json!({"id": format!("{to}-{amount}"), "to": to, "amount": amount}),
+    );
 }
 
 fn payment(from: &str, to: &str, amount: u64, status: &str) -> Value {
-    json!({"id": format!("P-{amount}"), "from": from, "to": to, "status": status, "lines": [{"amount": amount}]})
+    json!({
+        "id": format!("P-{amount}"),
+        "from": from,
+        "to": to,
+        "status": status,
+        "lines": [{"amount": amount}],
+    })
 }
 
 fn wipe_keeper(cluster: &mut Cluster) {
@@ -78,7 +108,8 @@ fn wipe_keeper(cluster: &mut Cluster) {
 /// Returns the list of what the keeper lacks.
 fn write_off_all(cluster: &Cluster) -> String {
     let missing = expect(cluster, KEEPER, "private missing", 1, &["secret"]);
-    let ids = Vec::from_iter(missing.lines().filter_map(|line| Some(line.split_once("  block ")?.0)));
+    let ids =
+        Vec::from_iter(missing.lines().filter_map(|line| Some(line.split_once("  block ")?.0)));
     expect(cluster, KEEPER, &format!("private write-off {}", ids.join(" ")), 0, &[]);
     missing
 }
@@ -100,9 +131,12 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     submit(cluster, KEEPER, "payment", &payment("Org02", "Org02/fees", 33, "held"));
     done(cluster, KEEPER, &["mirror", "--to", "copy.db", "--private", "--once"]);
     wipe_keeper(cluster);
-    for query in
-        ["balances", "balances?outstanding=true", "movements?account=Org02&asset=USD", "proof?account=Org02&asset=USD"]
-    {
+    for query in [
+        "balances",
+        "balances?outstanding=true",
+        "movements?account=Org02&asset=USD",
+        "proof?account=Org02&asset=USD",
+    ] {
         wait_blocked(cluster, 1, KEEPER, query, "Org02");
     }
     submit(cluster, "admin", "payment", &payment("Org01", "Org03", 12, "paid"));
@@ -123,15 +157,37 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     let mut retrying = Foreground::start(command);
     retrying.wait_for("lacks an extract of accounts that it moves", PATIENCE);
     expect(cluster, KEEPER, "status", 0, &["the accounts of Org02 are blocked"]);
-    expect(cluster, KEEPER, "book check --timeout 100ms", 1, &["is not checked: this node lacks 1 record"]);
+    expect(
+        cluster,
+        KEEPER,
+        "book check --timeout 100ms",
+        1,
+        &["is not checked: this node lacks 1 record"],
+    );
 
     expect(cluster, "admin", "book restate cash Org01 --worksheet lost.json", 1, &["only Org02"]);
-    expect(cluster, KEEPER, "book restate cash Org02 --worksheet lost.json", 0, &["2 lost records"]);
+    expect(
+        cluster,
+        KEEPER,
+        "book restate cash Org02 --worksheet lost.json",
+        0,
+        &["2 lost records"],
+    );
     let path = cluster.directory.path().join("lost.json");
-    let mut sheet: Value = serde_json::from_slice(&fs::read(&path).expect("the worksheet")).expect("JSON");
+    let mut sheet: Value =
+        serde_json::from_slice(&fs::read(&path).expect("the worksheet")).expect("JSON");
     let moves = [
         json!([{"book": "cash", "asset": "USD", "to": "Org02", "amount": "77", "reserved": "0"}]),
-        json!([{"book": "cash", "asset": "USD", "from": "Org02", "to": "Org02/fees", "amount": "0", "reserved": "33"}]),
+        json!([
+            {
+                "book": "cash",
+                "asset": "USD",
+                "from": "Org02",
+                "to": "Org02/fees",
+                "amount": "0",
+                "reserved": "33",
+            },
+        ]),
     ];
     let lost = [0, 1].map(|at| {
         let record = &mut sheet["extracts"][at]["records"][0];
@@ -142,13 +198,23 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
         fs::write(&path, text).expect("written");
         expect(cluster, KEEPER, "book restate cash Org02 --from lost.json", code, words);
     };
-    restate(sheet.to_string().replace(r#""to":"Org02""#, r#""to":"Org03""#), 1, &["does not hold its record"]);
+    restate(
+        sheet.to_string().replace(r#""to":"Org02""#, r#""to":"Org03""#),
+        1,
+        &["does not hold its record"],
+    );
     // Nothing contradicts this typo. The next restatement corrects it.
     restate(sheet.to_string().replace(r#""77""#, r#""770""#), 0, &[]);
     expect(cluster, KEEPER, "balance list cash --account Org02", 0, &["737"]);
     assert_eq!(retrying.end(), Some(0), "{:?}", retrying.seen);
     fs::write(&path, sheet.to_string()).expect("written");
-    agree(cluster, 1, &["book", "restate", "cash", "Org02", "--from", &path.display().to_string()], KEEPER, &["admin"]);
+    agree(
+        cluster,
+        1,
+        &["book", "restate", "cash", "Org02", "--from", &path.display().to_string()],
+        KEEPER,
+        &["admin"],
+    );
     expect(cluster, KEEPER, "balance list cash --account Org02", 0, &["77", "33", "44"]);
 
     let release = format!("book restate cash Org02 --release {}", lost[1]);
@@ -164,11 +230,18 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
         KEEPER,
         "book check",
         0,
-        &["no difference", "cannot be checked in 3 decisions", "the accounts of Org02 were restated in block"],
+        &[
+            "no difference",
+            "cannot be checked in 3 decisions",
+            "the accounts of Org02 were restated in block",
+        ],
     );
-    let query = "select balance || '/' || reserved as own from ledger_balances where account = 'Org02'";
+    let query =
+        "select balance || '/' || reserved as own from ledger_balances where account = 'Org02'";
     assert!(done(cluster, KEEPER, &["sql", "--private", query]).contains("7/0"));
-    run(python_client(cluster).args(["-c", REQUIRE_GAPS]).arg(cluster.directory.path().join("copy.db")));
+    run(python_client(cluster)
+        .args(["-c", REQUIRE_GAPS])
+        .arg(cluster.directory.path().join("copy.db")));
     done(cluster, KEEPER, &["mirror", "--to", "copy.db", "--private", "--once"]);
     done(cluster, KEEPER, &["mirror", "--to", "copy.db", "--private", "--verify"]);
     expect(cluster, KEEPER, "private missing", 0, &["lacks nothing else"]);
@@ -185,7 +258,8 @@ fn member_that_moves_in_blocks_only_its_own_accounts_until_the_keeper_is_back() 
         let url = cluster.api(node);
         for line in [
             format!(
-                "join network/genesis.yaml --organisation Farm --dir {host} --hosted-by {host} --node {url} {flags}"
+                "join network/genesis.yaml --organisation Farm --dir {host} --hosted-by {host} \
+                 --node {url} {flags}"
             ),
             format!("renew {host}/users/admin-Farm --ca network/organisations/{host}"),
         ] {
@@ -216,7 +290,9 @@ fn extracts_fill_only_the_quota_of_their_author_also_after_a_wipe() {
     deposit_to(cluster, "Org01", 4_000);
     for month in 1..=4 {
         let mut payroll = payment("Org01", "Org01", month, "paid");
-        payroll["lines"] = (0..1_000).map(|number| json!({"to": format!("Org01/{number:016}"), "amount": 1})).collect();
+        payroll["lines"] = (0..1_000)
+            .map(|number| json!({"to": format!("Org01/{number:016}"), "amount": 1}))
+            .collect();
         submit(cluster, "admin", "payment", &payroll);
     }
     deposit_to(cluster, "Org03", 5);

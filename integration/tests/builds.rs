@@ -32,7 +32,8 @@ fn program_says_which_build_it_is() {
 
     // `bench` selects ports that nodes of other tests could take.
     alone(|| {
-        let report = run(program(&[]).args(["bench", "--nodes", "1", "--duration", "1s", "--rate", "10"]));
+        let report =
+            run(program(&[]).args(["bench", "--nodes", "1", "--duration", "1s", "--rate", "10"]));
         let line = report.lines().find(|line| line.starts_with("build ")).unwrap_or_default();
         assert!(line.ends_with(&format!("\"{build}\"")), "{report}");
     });
@@ -46,19 +47,32 @@ fn deepest_schema_check_and_record_fit_the_stacks_of_nodes_and_commands() {
         fs::write(cluster.directory.path().join(file), value.to_string()).expect("written");
     };
     // Sets the type with the largest depth that is accepted.
-    let set_deepest = |name: &str, depths: &mut dyn Iterator<Item = usize>, definition: &dyn Fn(usize) -> Value| {
+    let set_deepest = |name: &str,
+                       depths: &mut dyn Iterator<Item = usize>,
+                       definition: &dyn Fn(usize) -> Value| {
         for (refusals, depth) in depths.enumerate() {
             write("type.json", &definition(depth));
             let set = ["record-type", "set", name, "--from", "type.json"];
             match minidlt(&cluster, "admin", &set) {
-                (0, _) => return assert!(refusals > 0, "{name}: a deeper one than {depth} may be allowed"),
-                (_, said) => assert!(said.contains("nested") || said.contains("within each other"), "{said}"),
+                (0, _) => {
+                    return assert!(
+                        refusals > 0,
+                        "{name}: a deeper one than {depth} may be allowed"
+                    );
+                }
+                (_, said) => {
+                    assert!(said.contains("nested") || said.contains("within each other"), "{said}")
+                }
             }
         }
         panic!("{name}: no depth is accepted");
     };
 
-    set_deepest("schema", &mut (120..=128).rev(), &|depth| json!({"key": ["id"], "schema": chain_of_schemas(depth)}));
+    set_deepest(
+        "schema",
+        &mut (120..=128).rev(),
+        &|depth| json!({"key": ["id"], "schema": chain_of_schemas(depth)}),
+    );
     write("fits.json", &json!({"id": "A", "value": 1}));
     write("misfit.json", &json!({"id": "B", "value": "one"}));
     expect(&cluster, "trader", "submit fits.json --type schema", 0, &["1 new"]);
@@ -86,9 +100,11 @@ fn deepest_schema_check_and_record_fit_the_stacks_of_nodes_and_commands() {
 
 /// The field `value` must be an integer, which the last of this many references says.
 fn chain_of_schemas(length: usize) -> Value {
-    let mut schema = json!({"properties": {"id": {"type": "string"}, "value": {"$ref": "#/$defs/0"}}});
+    let mut schema =
+        json!({"properties": {"id": {"type": "string"}, "value": {"$ref": "#/$defs/0"}}});
     for at in 0..length {
-        schema["$defs"][at.to_string()] = json!({"anyOf": [{"$ref": format!("#/$defs/{}", at + 1)}]});
+        schema["$defs"][at.to_string()] =
+            json!({"anyOf": [{"$ref": format!("#/$defs/{}", at + 1)}]});
     }
     schema["$defs"][length.to_string()] = json!({"type": "integer"});
     schema
@@ -124,14 +140,16 @@ struct Workspace(tempfile::TempDir);
 
 impl Workspace {
     fn new() -> Self {
-        let workspace = Self(tempfile::Builder::new().prefix("with space").tempdir().expect("a directory"));
+        let workspace =
+            Self(tempfile::Builder::new().prefix("with space").tempdir().expect("a directory"));
         for folder in ["node", "src"] {
             fs::create_dir(workspace.path(folder)).expect("a directory");
         }
         for script in ["node/launch.sh", "node/setup.sh"] {
             fs::copy(root().join(script), workspace.path(script)).expect("copied");
         }
-        fs::write(workspace.path("Cargo.toml"), "[package]\nname = 'minidlt'\nedition = '2024'\n").expect("written");
+        fs::write(workspace.path("Cargo.toml"), "[package]\nname = 'minidlt'\nedition = '2024'\n")
+            .expect("written");
         workspace.edit("first");
         workspace.shell("cargo generate-lockfile --offline");
         workspace
@@ -142,7 +160,9 @@ impl Workspace {
     }
 
     fn edit(&self, word: &str) {
-        let source = format!(r#"fn main() {{ println!("{word}, optimised: {{}}", !cfg!(debug_assertions)); }}"#);
+        let source = format!(
+            r#"fn main() {{ println!("{word}, optimised: {{}}", !cfg!(debug_assertions)); }}"#
+        );
         fs::write(self.path("src/main.rs"), source).expect("written");
     }
 

@@ -1,4 +1,5 @@
-//! Amounts, lines and checks, with the types and sheets of the example `invoices`: private and public, without books.
+//! Amounts, lines and checks, with the types and sheets of the example `invoices`: private and
+//! public, without books.
 
 use std::fs;
 
@@ -19,7 +20,8 @@ const BUYER: usize = 1;
 const BANK: usize = 2;
 const USERS: [&str; 3] = ["admin", "buyer", "banker"];
 
-const WRONG_TOTAL: &str = "The total must be the sum of the lines: total is 99,999; the sum is 1,250";
+const WRONG_TOTAL: &str =
+    "The total must be the sum of the lines: total is 99,999; the sum is 1,250";
 /// An amount that no hash or time in a log resembles.
 const MARKED: f64 = 87_654.32;
 
@@ -29,9 +31,13 @@ fn sample(name: &str) -> String {
 
 /// A type of the example, without its books and their keeper.
 fn sample_type(name: &str, is_private: bool) -> Value {
-    let text = sample(&format!("{name}.yaml")).replace("Registry, ", "").replace("  posted: [approved, paid]\n", "");
+    let text = sample(&format!("{name}.yaml"))
+        .replace("Registry, ", "")
+        .replace("  posted: [approved, paid]\n", "");
     let mut file: Value = yaml_serde::from_str(&text).expect("YAML");
-    file.as_object_mut().expect("a type").retain(|key, _| key != "moves" && (is_private || key != "private"));
+    file.as_object_mut()
+        .expect("a type")
+        .retain(|key, _| key != "moves" && (is_private || key != "private"));
     file
 }
 
@@ -51,9 +57,10 @@ struct Market {
 
 impl Market {
     fn start(is_private: bool) -> Self {
-        let (names, roles) = (["Supplier", "Buyer", "Bank"], ["admin", "policyinvoker", "submitter"]);
-        let users =
-            [SUPPLIER, BUYER, BANK].map(|at| json!({"name": USERS[at], "organisation": names[at], "roles": roles}));
+        let (names, roles) =
+            (["Supplier", "Buyer", "Bank"], ["admin", "policyinvoker", "submitter"]);
+        let users = [SUPPLIER, BUYER, BANK]
+            .map(|at| json!({"name": USERS[at], "organisation": names[at], "roles": roles}));
         let nodes = names.map(|name| json!({"organisation": name}));
         let directory = tempfile::tempdir().expect("a directory");
         let write_type = |name: &str| {
@@ -62,19 +69,26 @@ impl Market {
             path
         };
         let types = json!({"order": write_type("order"), "invoice": write_type("invoice")});
-        let file = json!({"organisations": names, "nodes": nodes, "users": users, "record_types": types});
+        let file =
+            json!({"organisations": names, "nodes": nodes, "users": users, "record_types": types});
         // The quorum is all three, so ready nodes are connected to each other.
         let mut cluster = Cluster::init_from(&file.to_string(), 3, Mode::Bft);
         let fee = json!({
             "schema": {"properties": {"amount": {"type": "number"}, "days": {"type": "integer"}}},
-            "checks": [{"rule": "self.amount / self.days <= 100", "message": "The daily fee is too high."}],
+            "checks": [
+                {"rule": "self.amount / self.days <= 100", "message": "The daily fee is too high."},
+            ],
         });
         cluster.change_genesis(|genesis| {
-            genesis.record_types.insert("fee".parse().expect("a name"), serde_json::from_value(fee).expect("a type"));
+            genesis.record_types.insert(
+                "fee".parse().expect("a name"),
+                serde_json::from_value(fee).expect("a type"),
+            );
         });
         for path in (0..3).map(|node| cluster.node(node).join("config.yaml")) {
             let settings = fs::read_to_string(&path).expect("settings");
-            fs::write(path, settings.replace("log_level: info", "log_level: debug")).expect("written");
+            fs::write(path, settings.replace("log_level: info", "log_level: debug"))
+                .expect("written");
         }
         cluster.start_all();
         Self { cluster, is_private }
@@ -109,10 +123,11 @@ impl Market {
         self.run(who, "submit sheet.csv --type invoice --amend", code, parts)
     }
 
-    /// Acts as a client without checks: changes one field of a valid transaction, and signs that. Then commits the
-    /// transaction unchanged, which shows that the field was the only cause.
+    /// Acts as a client without checks: changes one field of a valid transaction, and signs that.
+    /// Then commits the transaction unchanged, which shows that the field was the only cause.
     fn bypass(&self, who: usize, line: &str, wrong: &[(&str, Value)]) {
-        let (author, file) = (Author::of(&self.cluster, USERS[who]), format!("draft-{}.json", wrong[0].0));
+        let (author, file) =
+            (Author::of(&self.cluster, USERS[who]), format!("draft-{}.json", wrong[0].0));
         self.run(who, &format!("{line} --out {file}"), 0, &[]);
         let valid = Draft::from_text(&self.read(&file), &author.network).expect("a draft");
         let post = |mut draft: Draft| {
@@ -123,7 +138,10 @@ impl Market {
             let answer = post(with_field(valid.clone(), field, value));
             assert_eq!(answer.problem(), "record-does-not-fit", "{answer:?}");
             let error = &answer.json()["errors"][0];
-            assert!(error["code"] == "check-failed" && error["field"] == format!("/{field}"), "{answer:?}");
+            assert!(
+                error["code"] == "check-failed" && error["field"] == format!("/{field}"),
+                "{answer:?}"
+            );
         }
         let answer = post(valid);
         assert_eq!(answer.status, 200, "{answer:?}");
@@ -179,7 +197,10 @@ fn lines_load_and_export(market: &Market) {
     market.load(SUPPLIER, &sample("invoices.csv"), 0, &["5 new"]);
     market.load(BUYER, &sample("approvals.csv"), 0, &["3 amended"]);
     let content = &market.cluster.get(SUPPLIER, "/v1/records/invoice/INV-1")["content"];
-    assert_eq!(content["lines"][1], json!({"item": "Drive shaft", "quantity": 8, "price": 101.125}));
+    assert_eq!(
+        content["lines"][1],
+        json!({"item": "Drive shaft", "quantity": 8, "price": 101.125})
+    );
     for file in ["export.csv", "export.xlsx"] {
         market.run(BUYER, &format!("record list invoice --lines --out {file}"), 0, &[]);
         market.run(BUYER, &format!("submit {file} --type invoice"), 0, &["0 new, 5 unchanged"]);
@@ -192,12 +213,28 @@ fn bad_rows_are_explained(market: &Market) {
     let other_lines = "number,item,quantity,price\nINV-3,Bolt,3,0.10\n";
     for (who, sheet, parts) in [
         (SUPPLIER, sample("wrong-total.csv"), ["line 2: invoice INV-6", WRONG_TOTAL]),
-        (SUPPLIER, good.replace("2025-04-07", "2025-03-07"), ["due is 2025-03-07", "issued is 2025-03-08"]),
-        (SUPPLIER, good.replace("PO-6", "PO-2"), ["that of the order", "refs.order.currency is \"JPY\""]),
+        (
+            SUPPLIER,
+            good.replace("2025-04-07", "2025-03-07"),
+            ["due is 2025-03-07", "issued is 2025-03-08"],
+        ),
+        (
+            SUPPLIER,
+            good.replace("PO-6", "PO-2"),
+            ["that of the order", "refs.order.currency is \"JPY\""],
+        ),
         (SUPPLIER, good.replacen("EUR", "JPY", 1), ["line 3: \"EUR\"", "\"JPY\" in line 2"]),
         (SUPPLIER, good.replace("2.50", "2.5000000000000000001"), ["line 3", "digits"]),
-        (SUPPLIER, other_lines.into(), ["invoice INV-3", "The lines of an approved invoice cannot change"]),
-        (BUYER, payment("2025-04-01", "158162"), ["paid in full", "paid is 158,162; total is 158,163"]),
+        (
+            SUPPLIER,
+            other_lines.into(),
+            ["invoice INV-3", "The lines of an approved invoice cannot change"],
+        ),
+        (
+            BUYER,
+            payment("2025-04-01", "158162"),
+            ["paid in full", "paid is 158,162; total is 158,163"],
+        ),
         (BUYER, payment("2999-01-01", "158163"), ["not in the future", "paid_on is 2999-01-01"]),
         (BUYER, payment("2025-04-01", ""), ["paid in full", "paid is missing"]),
     ] {
@@ -207,13 +244,20 @@ fn bad_rows_are_explained(market: &Market) {
 
 fn nodes_refuse_what_a_client_did_not_check(market: &Market) {
     market.write("new.csv", corrected());
-    market.bypass(SUPPLIER, "submit new.csv --type invoice", &[("total", json!(MARKED)), ("currency", json!("JPY"))]);
+    market.bypass(
+        SUPPLIER,
+        "submit new.csv --type invoice",
+        &[("total", json!(MARKED)), ("currency", json!("JPY"))],
+    );
     let pay = "record set invoice INV-2 status=paid paid_on=2025-04-01 paid=158163";
     market.bypass(BUYER, pay, &[("paid", json!(MARKED)), ("paid_on", json!("2999-01-01"))]);
 }
 
 fn records_without_a_key_are_checked(market: &Market) {
-    let submit = format!("submit fees.jsonl --type fee{}", if market.is_private { " --private-to Buyer" } else { "" });
+    let submit = format!(
+        "submit fees.jsonl --type fee{}",
+        if market.is_private { " --private-to Buyer" } else { "" }
+    );
     let bad = [
         (json!({"amount": 201, "days": 2}), "is 100.5"),
         (json!({"amount": 1}), "days is missing"),
@@ -223,7 +267,11 @@ fn records_without_a_key_are_checked(market: &Market) {
     market.write("fees.jsonl", bad.each_ref().map(|(fee, _)| fee.to_string()).join("\n"));
     let said = market.run(SUPPLIER, &submit, 2, &["The daily fee is too high: "]);
     for ((_, cause), number) in bad.iter().zip(1..) {
-        assert!(said.lines().any(|line| line.contains(&format!("line {number}: ")) && line.contains(cause)), "{said}");
+        assert!(
+            said.lines()
+                .any(|line| line.contains(&format!("line {number}: ")) && line.contains(cause)),
+            "{said}"
+        );
     }
     market.write("fees.jsonl", json!({"amount": 200, "days": 2}));
     market.bypass(SUPPLIER, &submit, &[("amount", json!(MARKED))]);
@@ -238,11 +286,24 @@ fn bad_rules_are_refused_with_their_position(market: &Market) {
     ] {
         market.write_type(|file| file["checks"][1] = json!({"rule": rule}));
         let parts = ["check 2: at position ", cause];
-        let said = market.run(SUPPLIER, "record-type set invoice --from invoice.yaml --out bad.json", 2, &[]);
-        assert!(said.lines().last().is_some_and(|error| parts.iter().all(|part| error.contains(part))), "{said}");
+        let said = market.run(
+            SUPPLIER,
+            "record-type set invoice --from invoice.yaml --out bad.json",
+            2,
+            &[],
+        );
+        assert!(
+            said.lines().last().is_some_and(|error| parts.iter().all(|part| error.contains(part))),
+            "{said}"
+        );
     }
     market.write("fee.json", json!({"properties": {"amount": {"type": "number"}}}));
-    market.run(SUPPLIER, "record-type set fee --schema fee.json --keep --out bad.json", 2, &["unknown field"]);
+    market.run(
+        SUPPLIER,
+        "record-type set fee --schema fee.json --keep --out bad.json",
+        2,
+        &["unknown field"],
+    );
     assert!(!market.cluster.directory.path().join("bad.json").exists());
 }
 
@@ -263,14 +324,21 @@ fn open_records_outlive_a_change_of_their_type(market: &Market) {
     market.load(SUPPLIER, "number,due\nINV-4,2025-05-01\n", 2, &["invoice INV-4", "iban"]);
     market.load(BUYER, &sample("payments.csv").replace("1250.00", "1249.99"), 2, &["paid in full"]);
     market.load(BUYER, &sample("payments.csv"), 0, &["1 amended"]);
-    agree(&market.cluster, SUPPLIER, &["record", "cancel", "invoice", "INV-5"], USERS[SUPPLIER], &[USERS[BUYER]]);
+    agree(
+        &market.cluster,
+        SUPPLIER,
+        &["record", "cancel", "invoice", "INV-5"],
+        USERS[SUPPLIER],
+        &[USERS[BUYER]],
+    );
     assert_eq!(market.cluster.get(SUPPLIER, "/v1/records/invoice/INV-5")["cancelled"], true);
 }
 
 /// The public type shows that the search finds the values where they are.
 fn only_holders_see_private_values(market: &Market) {
     let Market { cluster, is_private } = market;
-    let own = "number,supplier,buyer,order,issued,due,currency,total,status,iban,item,quantity,price\n\
+    let own = "number,supplier,buyer,order,issued,due,currency,total,status,iban,item,quantity,\
+               price\n\
                B-1,Bank,Buyer,PO-2@Buyer,2025-03-01,2025-03-01,EUR,5,issued,none,Fee,1,5\n";
     let said = market.load(BANK, own, 2, &["invoice B-1"]);
     assert_eq!(said.contains("JPY"), !is_private, "the currency of another's order: {said}");
@@ -278,7 +346,12 @@ fn only_holders_see_private_values(market: &Market) {
     let marks = ["Drive shaft", "158,163", "87654.32", "87,654.32", "2999-01-01"];
     let has_mark = |text: &str| marks.iter().any(|mark| text.contains(mark));
     for node in [SUPPLIER, BANK] {
-        for path in ["blocks?from=1&limit=100", "transactions", "records/invoice", "records/invoice/INV-1@Supplier"] {
+        for path in [
+            "blocks?from=1&limit=100",
+            "transactions",
+            "records/invoice",
+            "records/invoice/INV-1@Supplier",
+        ] {
             let (_, answer) = cluster.request(node, USERS[BANK], &format!("/v1/{path}"), &[]);
             assert_eq!(has_mark(&answer), !is_private, "{path} at node {node}: {answer}");
         }

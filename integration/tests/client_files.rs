@@ -1,5 +1,5 @@
-//! Files go between the program and minidlt's own clients: transactions that others endorse, and what opens hidden
-//! fields. Proposals go between them over the nodes.
+//! Files go between the program and minidlt's own clients: transactions that others endorse, and
+//! what opens hidden fields. Proposals go between them over the nodes.
 
 use std::fs;
 
@@ -29,11 +29,16 @@ fn transaction_files_go_between_the_program_and_its_clients() {
     let cluster = Cluster::start(4, Mode::Bft);
     let path = |name: &str| cluster.directory.path().join(name).display().to_string();
     let (schema, file) = (path("schema.json"), path("change.json"));
-    fs::write(&schema, json!({"properties": {"price": {"minimum": 0.5}}}).to_string()).expect("written");
+    fs::write(&schema, json!({"properties": {"price": {"minimum": 0.5}}}).to_string())
+        .expect("written");
     for at in 0..TOOLS.len() {
         let [first, second, third] = [0, 1, 2].map(|after| TOOLS[(at + after) % TOOLS.len()]);
         let name = format!("trade-{at}");
-        first(&cluster, "admin", &["record-type", "set", &name, "--schema", &schema, "--out", &file]);
+        first(
+            &cluster,
+            "admin",
+            &["record-type", "set", &name, "--schema", &schema, "--out", &file],
+        );
         second(&cluster, "admin-Org02", &["endorse", &file]);
         third(&cluster, "admin-Org03", &["endorse", &file]);
         let said = second(&cluster, "admin", &["send", &file]);
@@ -52,7 +57,11 @@ fn proposals_are_signed_by_every_client() {
     for at in 0..TOOLS.len() {
         let [first, second, third] = [0, 1, 2].map(|after| TOOLS[(at + after) % TOOLS.len()]);
         let name = format!("trade-{at}");
-        let said = first(&cluster, "admin", &["record-type", "set", &name, "--schema", &schema, "--propose"]);
+        let said = first(
+            &cluster,
+            "admin",
+            &["record-type", "set", &name, "--schema", &schema, "--propose"],
+        );
         let id = said.split_whitespace().last().expect("an id");
         let is_there = |node| cluster.get(node, "/v1/proposals").to_string().contains(id);
         until("the proposal has come", || is_there(1) && is_there(2));
@@ -76,10 +85,19 @@ fn hidden_fields_are_opened_by_every_client() {
         let openings = path(&format!("openings-{at}"));
         let words = ["submit", &file, "--hash", "price,terms", "--openings", &openings, "--wait"];
         let said = hides(&cluster, "trader", &words);
-        let id = said.split_whitespace().skip_while(|word| *word != "transaction").nth(1).expect("an id");
-        let record = cluster.get(0, &format!("/v1/transactions/{id}"))["transaction"]["operation"]["record"].clone();
+        let id = said
+            .split_whitespace()
+            .skip_while(|word| *word != "transaction")
+            .nth(1)
+            .expect("an id");
+        let record = cluster.get(0, &format!("/v1/transactions/{id}"))["transaction"]["operation"]
+            ["record"]
+            .clone();
         let record = &record["contents"][0];
-        assert_eq!((&record["ISIN"], record["price"].as_str().map(str::len)), (&trade["ISIN"], Some(64)));
+        assert_eq!(
+            (&record["ISIN"], record["price"].as_str().map(str::len)),
+            (&trade["ISIN"], Some(64))
+        );
         for opens in [python, typescript] {
             let said = opens(&cluster, "trader", &["open", id, &openings]);
             let opened: Value = serde_json::from_str(&said).expect("JSON");

@@ -12,8 +12,8 @@ use minidlt_client::{
     wire::{CertifiedBlock, CertifiedBlocksQuery},
 };
 use minidlt_integration::{
-    Cluster, Load, Mode, Plan, commands::done, free_base_port, heights_of, released::unpack, root, run, secret_key,
-    until,
+    Cluster, Load, Mode, Plan, commands::done, free_base_port, heights_of, released::unpack, root,
+    run, secret_key, until,
 };
 use minidlt_protocol::{
     merkle,
@@ -86,20 +86,26 @@ fn commits_each_record_once_while_nodes_are_killed(client: fn(&Cluster) -> Comma
     let output = submitting.wait_with_output().expect("it ends");
     assert!(output.status.success(), "{output:?}");
     let said: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    let ids: Vec<&str> = said["ids"].as_array().expect("ids").iter().filter_map(Value::as_str).collect();
+    let ids: Vec<&str> =
+        said["ids"].as_array().expect("ids").iter().filter_map(Value::as_str).collect();
     let given: usize = serde_json::from_value(said["given"].clone()).expect("a count");
     assert!(given > 0);
     assert_eq!((ids.len(), ids.iter().collect::<BTreeSet<_>>().len()), (given, given));
     let chain = cluster.chain(1);
     let records = chain.iter().flat_map(|block| block["content"].as_array().expect("transactions"));
-    let numbers = records.filter_map(|one| one["operation"]["record"]["contents"][0]["number"].as_u64());
+    let numbers =
+        records.filter_map(|one| one["operation"]["record"]["contents"][0]["number"].as_u64());
     let mut numbers: Vec<u64> = numbers.collect();
     numbers.sort_unstable();
     assert_eq!(numbers, (0..given as u64).collect::<Vec<_>>(), "each once");
     assert!(ids.iter().step_by(997).all(|id| heights_of(&chain, id).len() == 1));
     let heights: Vec<u64> = serde_json::from_value(said["heights"].clone()).expect("heights");
     let start = said["start"].as_u64().expect("a height");
-    assert_eq!(heights, (start..start + heights.len() as u64).collect::<Vec<_>>(), "each block once, in order");
+    assert_eq!(
+        heights,
+        (start..start + heights.len() as u64).collect::<Vec<_>>(),
+        "each block once, in order"
+    );
     assert!(!heights.is_empty());
 }
 
@@ -123,8 +129,12 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
 #[ignore = "full"]
 fn python_client_sends_a_private_record_with_a_file() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let said = run(in_python(&cluster).arg("private").arg(cluster.user("trader")).arg(cluster.user("admin-Org03")));
-    let transaction = cluster.get(1, &format!("/v1/transactions/{}", said.trim()))["transaction"].clone();
+    let said = run(in_python(&cluster)
+        .arg("private")
+        .arg(cluster.user("trader"))
+        .arg(cluster.user("admin-Org03")));
+    let transaction =
+        cluster.get(1, &format!("/v1/transactions/{}", said.trim()))["transaction"].clone();
     assert!(transaction["operation"]["private"]["root"].is_string(), "{transaction}");
 }
 
@@ -133,9 +143,14 @@ fn python_client_sends_a_private_record_with_a_file() {
 fn python_client_attaches_files_for_all_members() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let types = json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}});
-    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.change_genesis(|genesis| {
+        genesis.record_types = serde_json::from_value(types).expect("types")
+    });
     cluster.start_all();
-    let said = run(in_python(&cluster).arg("documents").arg(cluster.user("trader")).arg(cluster.user("admin-Org03")));
+    let said = run(in_python(&cluster)
+        .arg("documents")
+        .arg(cluster.user("trader"))
+        .arg(cluster.user("admin-Org03")));
     assert!(said.contains("'name': 'report 1.txt'") && said.contains("'bytes': 11"), "{said}");
 }
 
@@ -143,7 +158,9 @@ fn python_client_attaches_files_for_all_members() {
 #[ignore = "full"]
 fn python_client_loads_amends_and_proves_records_with_a_key() {
     let cluster = Cluster::start(4, Mode::Bft);
-    run(python_client(&cluster).arg(root().join("integration/clients/keyed.py")).arg(cluster.network().join("users")));
+    run(python_client(&cluster)
+        .arg(root().join("integration/clients/keyed.py"))
+        .arg(cluster.network().join("users")));
 }
 
 #[test]
@@ -153,7 +170,10 @@ fn clients_clear_a_private_ring_close_a_month_and_freeze_an_account() {
     let program = root().join("integration/clients/clearing.py");
     run(python_client(&cluster).arg(program).arg(cluster.network().join("users")));
     let test = root().join("node/clients/typescript/test/clearing.test.mjs");
-    run(node(&cluster).args(["--test", TEST_TIMEOUT]).arg(test).env("TEST_USER", cluster.user("trader")));
+    run(node(&cluster)
+        .args(["--test", TEST_TIMEOUT])
+        .arg(test)
+        .env("TEST_USER", cluster.user("trader")));
 }
 
 #[test]
@@ -176,11 +196,16 @@ fn python_client_keeps_values_exactly() {
 fn python_client_calls_a_contract_with_an_object() {
     let cluster = Cluster::start(1, Mode::Bft);
     let keeper = root().join("actors/tests/support/keeper.wat");
-    let said = run(in_python(&cluster).arg("call").arg(cluster.user("admin")).arg(cluster.user("trader")).arg(keeper));
+    let said = run(in_python(&cluster)
+        .arg("call")
+        .arg(cluster.user("admin"))
+        .arg(cluster.user("trader"))
+        .arg(keeper));
     assert_eq!(said.trim(), r#"{"price":27.18,"to":"x"}"#);
 }
 
-/// Prints the hash and the results of each block. The hash is made of the bytes that the client gives.
+/// Prints the hash and the results of each block. The hash is made of the bytes that the client
+/// gives.
 const CERTIFIED_IN_PYTHON: &str = r#"
 import cbor2, hashlib, minidlt, sys
 with minidlt.Ledger.open(sys.argv[1]) as ledger:
@@ -209,21 +234,27 @@ fn clients_get_certified_blocks_that_verify_without_a_node() {
     run(in_python(&cluster).arg("call").arg(cluster.user("admin")).arg(&trader).arg(keeper));
     let blocks = block_on(async {
         let client = Client::connect(&trader).await.unwrap();
-        // More than a page has. The last one is waited for with its receipt, so that the block after it is there, too.
+        // More than a page has. The last one is waited for with its receipt, so that the block
+        // after it is there, too.
         for number in 0..25 {
             let commit = client.submit(&json!({ "number": number }), None).await.unwrap();
             if number == 24 {
                 client.receipt(&commit.id).await.unwrap();
             }
         }
-        let page = async |from, limit| client.node().certified_blocks(&CertifiedBlocksQuery { from, limit }).await;
+        let page = async |from, limit| {
+            client.node().certified_blocks(&CertifiedBlocksQuery { from, limit }).await
+        };
         let blocks = page(0, Some(100)).await.unwrap();
         assert_eq!(page(3, Some(2)).await.unwrap(), blocks[2..4]);
         assert_eq!(page(u64::MAX, None).await.unwrap(), []);
         assert!(page(1, Some(101)).await.is_err());
         blocks
     });
-    assert!(blocks.len() > 25 && blocks.iter().flat_map(|one| &one.results).any(|one| *one != ExecutionResult::Ok));
+    assert!(
+        blocks.len() > 25
+            && blocks.iter().flat_map(|one| &one.results).any(|one| *one != ExecutionResult::Ok)
+    );
 
     let (network, registry) = (genesis.id(), genesis.registry());
     let (mut previous, mut results_root, mut expected) = (network, None, String::new());
@@ -232,19 +263,32 @@ fn clients_get_certified_blocks_that_verify_without_a_node() {
         certificate.verify(&network, registry.validators_at(header.height)).unwrap();
         assert_eq!((header.previous, certificate.block), (previous, header.hash(&network)));
         assert_eq!(header.transactions_root, merkle::root(&block.leaves()));
-        assert!(results_root.is_none_or(|root| root == header.results_root), "block {}", header.height);
+        assert!(
+            results_root.is_none_or(|root| root == header.results_root),
+            "block {}",
+            header.height
+        );
         let (transactions, count) = (block.parse(&network).unwrap(), results.len() as u64);
-        let leaves = transactions.iter().zip(results).zip(0..).map(|((transaction, result), position)| {
-            ResultLeaf { transaction: transaction.id, position, count, outcome: result.clone() }.hash()
-        });
-        (previous, results_root) = (certificate.block, Some(merkle::root(&leaves.collect::<Vec<_>>())));
+        let leaves =
+            transactions.iter().zip(results).zip(0..).map(|((transaction, result), position)| {
+                ResultLeaf { transaction: transaction.id, position, count, outcome: result.clone() }
+                    .hash()
+            });
+        (previous, results_root) =
+            (certificate.block, Some(merkle::root(&leaves.collect::<Vec<_>>())));
         let bytes: usize = block.transactions.iter().map(|one| one.as_slice().len()).sum();
         expected += &format!("{previous} {bytes} {count}\n");
     }
-    assert_eq!(run(python_client(&cluster).args(["-c", CERTIFIED_IN_PYTHON]).arg(&trader)), expected);
+    assert_eq!(
+        run(python_client(&cluster).args(["-c", CERTIFIED_IN_PYTHON]).arg(&trader)),
+        expected
+    );
     let mut in_node = node(&cluster);
     in_node.args(["--input-type=module", "--eval", CERTIFIED_IN_TYPESCRIPT]);
-    assert_eq!(run(in_node.arg(root().join("node/clients/typescript/dist/index.js")).arg(&trader)), expected);
+    assert_eq!(
+        run(in_node.arg(root().join("node/clients/typescript/dist/index.js")).arg(&trader)),
+        expected
+    );
 }
 
 /// Receipts of the first release and of today, and edited ones, as the program judges them, too.
@@ -261,10 +305,13 @@ fn clients_accept_sound_receipts_and_refuse_edited_ones() {
         for part in 1..=3 {
             // A letter or digit becomes another one.
             let place = text.len() * part / 4 + at;
-            let place = (place..).find(|place| text.as_bytes()[*place].is_ascii_alphanumeric()).expect("a place");
+            let place = (place..)
+                .find(|place| text.as_bytes()[*place].is_ascii_alphanumeric())
+                .expect("a place");
             let other = if text.as_bytes()[place] == b'1' { "2" } else { "1" };
             let path = receipts.join(format!("edited-{at}-{part}"));
-            fs::write(&path, format!("{}{other}{}", &text[..place], &text[place + 1..])).expect("written");
+            fs::write(&path, format!("{}{other}{}", &text[..place], &text[place + 1..]))
+                .expect("written");
             edited.push(path);
         }
     }
@@ -276,8 +323,10 @@ fn clients_accept_sound_receipts_and_refuse_edited_ones() {
     let released = unpack("252916a");
     let receipts = fs::read_dir(released.network().join("receipts")).expect("receipts");
     // In the long run, the program checks all of them in `released`, with the same code.
-    let files =
-        receipts.step_by(20).map(|one| one.expect("a receipt").path()).chain([released.network().join("proof.json")]);
+    let files = receipts
+        .step_by(20)
+        .map(|one| one.expect("a receipt").path())
+        .chain([released.network().join("proof.json")]);
     let files: Vec<_> = files.collect();
     let genesis = released.network().join("genesis.yaml");
     check_verdicts(&cluster, &genesis, &files, &vec![true; files.len()]);
@@ -311,7 +360,8 @@ fn clients_follow_the_validators_and_refuse_receipts_by_former_ones() {
     load.finish();
     let after = receipts_in(&cluster, &directory("after")).swap_remove(0);
 
-    let receipt = Receipt::from_text(&fs::read_to_string(&after).expect("a receipt")).expect("it is one");
+    let receipt =
+        Receipt::from_text(&fs::read_to_string(&after).expect("a receipt")).expect("it is one");
     assert_eq!(receipt.voter_changes.len(), 2);
     let write = |name: &str, receipt: &Receipt| {
         fs::write(directory(name), receipt.to_text()).expect("written");
@@ -322,7 +372,8 @@ fn clients_follow_the_validators_and_refuse_receipts_by_former_ones() {
     let voted_by = |name: &str, keys: [&str; 3]| {
         let mut receipt = receipt.clone();
         let Certificate { height, round, block, signatures } = &mut receipt.block.certificate;
-        let vote = Vote { phase: Phase::Precommit, height: *height, round: *round, block: Some(*block) };
+        let vote =
+            Vote { phase: Phase::Precommit, height: *height, round: *round, block: Some(*block) };
         let vote = vote.statement(&receipt.network);
         let sign = |(at, key): (usize, &str)| CommitSignature {
             voter: format!("node{at}@Org0{}", at + 1).parse().expect("an identity"),
@@ -334,5 +385,10 @@ fn clients_follow_the_validators_and_refuse_receipts_by_former_ones() {
     let current = voted_by("current", ["node.key"; 3]);
     let former = voted_by("former", ["node.key.former", "node.key.former", "node.key"]);
     let genesis = cluster.network().join("genesis.yaml");
-    check_verdicts(&cluster, &genesis, &[before, after, current, unchanged, former], &[true, true, true, false, false]);
+    check_verdicts(
+        &cluster,
+        &genesis,
+        &[before, after, current, unchanged, former],
+        &[true, true, true, false, false],
+    );
 }

@@ -63,12 +63,19 @@ fn network() -> Cluster {
 fn commands_and_the_rust_client_compute_fields() {
     let cluster = network();
     let trader = |line: &str, code, part: &str| expect(&cluster, "trader", line, code, &[part]);
-    assert!(type_in(&cluster, "minidlt record-type check permit.yaml permits.csv").contains("1 record fits"));
+    assert!(
+        type_in(&cluster, "minidlt record-type check permit.yaml permits.csv")
+            .contains("1 record fits")
+    );
     trader("record-type template permit --out empty.csv", 0, "4 columns");
     write(&cluster, "more.csv", "number,zone,area,issued,fee,expires\nP-2,centre,2,2028-01-01,,\n");
     trader("submit more.csv --type permit --check", 0, "6.00");
     cluster.wait_agreed();
-    trader(&format!("submit more.csv --type permit --node {}", cluster.api(1)), 2, "a node of your organisation");
+    trader(
+        &format!("submit more.csv --type permit --node {}", cluster.api(1)),
+        2,
+        "a node of your organisation",
+    );
 
     write(&cluster, "readings.csv", "kg,grams\n1.1,\n2,2000\n");
     trader("submit readings.csv --type reading --check", 0, r#""grams":1100"#);

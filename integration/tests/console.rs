@@ -6,11 +6,14 @@ use minidlt_integration::{Cluster, Mode, binary, commands::done, free_base_port,
 
 use crate::clients::TEST_TIMEOUT;
 
-/// Runs some of the console's test files as a user, one after the other. One process loads Playwright only once.
+/// Runs some of the console's test files as a user, one after the other. One process loads
+/// Playwright only once.
 pub fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
     // Node.js has a timeout of its own only with `--test`.
     let mut command = Command::new("timeout");
-    command.args(["--foreground", "--verbose", "--kill-after=10", "30m", "node"]).current_dir(cluster.directory.path());
+    command
+        .args(["--foreground", "--verbose", "--kill-after=10", "30m", "node"])
+        .current_dir(cluster.directory.path());
     for name in names {
         command.arg("--import").arg(root().join(format!("node/console/test/{name}.test.mjs")));
     }
@@ -75,7 +78,9 @@ fn console_signs_several_definitions_at_once() {
 /// A test that sets so many nodes up itself.
 fn with_own_nodes(name: &str, nodes: usize) -> Command {
     let mut command = Command::new("node");
-    command.args(["--test", TEST_TIMEOUT]).arg(root().join(format!("node/console/test/{name}.test.mjs")));
+    command
+        .args(["--test", TEST_TIMEOUT])
+        .arg(root().join(format!("node/console/test/{name}.test.mjs")));
     command.env("TEST_PROGRAM", binary()).env("TEST_BASE_PORT", free_base_port(nodes).to_string());
     command
 }
@@ -134,8 +139,12 @@ fn console_administers_and_monitors_a_network() {
     let cluster = network();
     let victim = cluster.pid(3).to_string();
     // Alone, three seconds are enough. Other tests may take most of the processor.
-    run(tests(&cluster, &["members", "rules", "accessible", "maintenance", "frame", "overview"], "trader")
-        .envs([("TEST_VICTIM", victim.as_str()), ("TEST_WITHIN_MS", "20000")]));
+    run(tests(
+        &cluster,
+        &["members", "rules", "accessible", "maintenance", "frame", "overview"],
+        "trader",
+    )
+    .envs([("TEST_VICTIM", victim.as_str()), ("TEST_WITHIN_MS", "20000")]));
 }
 
 #[test]

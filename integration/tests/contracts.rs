@@ -1,5 +1,6 @@
-//! Runs the example contracts, built for WebAssembly with their own build script, in the engine of the nodes. Every
-//! call must have the same result as on the SDK's test ledger, which the contracts' own tests use.
+//! Runs the example contracts, built for WebAssembly with their own build script, in the engine of
+//! the nodes. Every call must have the same result as on the SDK's test ledger, which the
+//! contracts' own tests use.
 //!
 //! With `--nocapture` it prints the cost of the calls.
 
@@ -23,7 +24,10 @@ use minidlt_integration::{
 };
 use minidlt_protocol::{
     codec,
-    contract::{self, Call, CallOutput, CallResult, CompiledModule, Context, Effort, Engine, ModuleBytes, Overlay},
+    contract::{
+        self, Call, CallOutput, CallResult, CompiledModule, Context, Effort, Engine, ModuleBytes,
+        Overlay,
+    },
     crypto::SecretKey,
     keyed::{self, Moment, Revision},
     state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, Table, Writes},
@@ -86,7 +90,13 @@ impl CompiledContract {
         Self { name: name(contract), engine, compiled }
     }
 
-    fn run(&self, function: &str, context: &Context, records: &Arc<Records>, state: Writes) -> (CallResult, Duration) {
+    fn run(
+        &self,
+        function: &str,
+        context: &Context,
+        records: &Arc<Records>,
+        state: Writes,
+    ) -> (CallResult, Duration) {
         let overlay = Overlay { block: state, ..Overlay::new(records.clone(), 0) };
         let (contract, function) = (self.name.clone(), name(function));
         let call = Call { contract, function, context: context.clone(), fuel: FUEL, overlay };
@@ -96,8 +106,8 @@ impl CompiledContract {
     }
 }
 
-/// A contract on both ledgers: natively on the SDK's test ledger (`native`), and in the engine with and without
-/// optimisation (`fast`, `plain`).
+/// A contract on both ledgers: natively on the SDK's test ledger (`native`), and in the engine with
+/// and without optimisation (`fast`, `plain`).
 struct Both {
     native: Ledger,
     fast: CompiledContract,
@@ -124,7 +134,13 @@ impl Both {
 
     /// Calls a function on both ledgers and checks that the results are equal. Returns the result.
     #[track_caller]
-    fn call(&mut self, may_write: bool, by: &Signers, function: &str, arguments: &str) -> Result<String, String> {
+    fn call(
+        &mut self,
+        may_write: bool,
+        by: &Signers,
+        function: &str,
+        arguments: &str,
+    ) -> Result<String, String> {
         let native = match may_write {
             true => self.native.invoke(by, function, arguments),
             false => self.native.query(by, function, arguments),
@@ -141,7 +157,8 @@ impl Both {
         };
         let (fast, _) = self.fast.run(function, &context, &self.records, self.state.clone());
         // Nodes compile without optimisation, so this run is the one that is timed.
-        let (ended, time) = self.plain.run(function, &context, &self.records, std::mem::take(&mut self.state));
+        let (ended, time) =
+            self.plain.run(function, &context, &self.records, std::mem::take(&mut self.state));
         assert_eq!(
             (&fast.outcome, &fast.overlay.own, fast.fuel),
             (&ended.outcome, &ended.overlay.own, ended.fuel),
@@ -151,12 +168,18 @@ impl Both {
         match (&native, &ended.outcome) {
             (Ok(native), Ok(CallOutput { result, events, .. })) => {
                 assert_eq!(native.result, *result, "{function} {arguments}");
-                let of_native = native.events.iter().map(|event| (event.name.as_str(), event.data.as_str()));
-                let of_engine = events.iter().map(|event| (event.name.as_str(), event.data.as_str()));
+                let of_native =
+                    native.events.iter().map(|event| (event.name.as_str(), event.data.as_str()));
+                let of_engine =
+                    events.iter().map(|event| (event.name.as_str(), event.data.as_str()));
                 assert!(of_native.eq(of_engine), "{function} {arguments}: {events:?}");
             }
-            (Err(reason), Err(stop)) => assert_eq!(*reason, stop.to_string(), "{function} {arguments}"),
-            (native, engine) => panic!("{function} {arguments}: natively {native:?}, in the engine {engine:?}"),
+            (Err(reason), Err(stop)) => {
+                assert_eq!(*reason, stop.to_string(), "{function} {arguments}")
+            }
+            (native, engine) => {
+                panic!("{function} {arguments}: natively {native:?}, in the engine {engine:?}")
+            }
         }
         if native.is_ok() && may_write {
             self.state.extend(ended.overlay.own);
@@ -192,23 +215,38 @@ impl Both {
         Arc::make_mut(&mut self.records).0.insert(id, committed);
     }
 
-    /// Makes the next revision of an invoice of Org01 on both ledgers, or cancels it. Each names itself.
+    /// Makes the next revision of an invoice of Org01 on both ledgers, or cancels it. Each names
+    /// itself.
     fn revise(&mut self, number: &str, amount: Option<u64>) {
         let (author, id) = ("ada@Org01", RecordId::new("invoice", number, "Org01"));
-        let content = amount.map(|amount| json!({"number": number, "amount": amount, "note": "é".repeat(700)}));
+        let content = amount
+            .map(|amount| json!({"number": number, "amount": amount, "note": "é".repeat(700)}));
         match &content {
-            Some(content) => self.native.revise(author, &id, &content.to_string(), std::slice::from_ref(&id)),
+            Some(content) => {
+                self.native.revise(author, &id, &content.to_string(), std::slice::from_ref(&id))
+            }
             None => self.native.cancel(author, &id),
         }
-        let id = keyed::RecordId { record_type: name("invoice"), key: number.into(), owner: Some(name("Org01")) };
-        let current = self.state.get(&id.state_key()).and_then(|bytes| Revision::decode(bytes.as_ref()?).ok());
+        let id = keyed::RecordId {
+            record_type: name("invoice"),
+            key: number.into(),
+            owner: Some(name("Org01")),
+        };
+        let current = self
+            .state
+            .get(&id.state_key())
+            .and_then(|bytes| Revision::decode(bytes.as_ref()?).ok());
         let mut transaction = [0; 32];
         transaction[24..].copy_from_slice(&self.native.height().to_be_bytes());
         let next = Revision {
             revision: current.as_ref().map_or(1, |current| current.revision + 1),
             owner: name("Org01"),
             cancelled: content.is_none(),
-            content: content.as_ref().map(Content::from_json).or(current.map(|one| one.content)).expect("a content"),
+            content: content
+                .as_ref()
+                .map(Content::from_json)
+                .or(current.map(|one| one.content))
+                .expect("a content"),
             links: vec![id.clone()],
             documents: vec![],
             author: author.parse().expect("an identity"),
@@ -221,33 +259,46 @@ impl Both {
         self.state.insert(id.state_key(), Some(codec::encode(&next)));
     }
 
-    /// Runs a scenario file, as the contract's own test does. The file contains the expected results.
+    /// Runs a scenario file, as the contract's own test does. The file contains the expected
+    /// results.
     fn play(&mut self, scenario: &str) {
         let scenario = with_real_ids(scenario);
         for step in scenario["steps"].as_array().expect("steps") {
-            let by: Vec<&str> = step["by"].as_array().expect("signers").iter().filter_map(Value::as_str).collect();
+            let by: Vec<&str> =
+                step["by"].as_array().expect("signers").iter().filter_map(Value::as_str).collect();
             if let Some(record) = step.get("record") {
                 self.record(by[0], record["contents"].as_array().expect("contents"));
                 continue;
             }
-            let signers = by.iter().skip(1).fold(Signers::of(by[0]), |signers, by| signers.endorsed_by(by));
+            let signers =
+                by.iter().skip(1).fold(Signers::of(by[0]), |signers, by| signers.endorsed_by(by));
             let (function, may_write) = match (step.get("invoke"), step.get("query")) {
                 (Some(function), _) => (function, true),
                 (_, function) => (function.expect("a function"), false),
             };
-            let outcome =
-                self.call(may_write, &signers, function.as_str().expect("a name"), &step["arguments"].to_string());
+            let outcome = self.call(
+                may_write,
+                &signers,
+                function.as_str().expect("a name"),
+                &step["arguments"].to_string(),
+            );
             let expected = step.get("fails").and_then(Value::as_str);
             assert_eq!(outcome.err().as_deref(), expected, "{}", step["about"]);
         }
-        let state: BTreeMap<String, String> = serde_json::from_value(scenario["state"].clone()).expect("a state");
+        let state: BTreeMap<String, String> =
+            serde_json::from_value(scenario["state"].clone()).expect("a state");
         assert_eq!(self.written(), state);
     }
 
     fn print_taken(&self) {
         for (function, taken) in &self.taken {
-            let (fuel, time) = (median(taken.iter().map(|one| one.0)), median(taken.iter().map(|one| one.1)));
-            println!("{}.{function}: {} calls, median {fuel} fuel, {time:?}", self.fast.name, taken.len());
+            let (fuel, time) =
+                (median(taken.iter().map(|one| one.0)), median(taken.iter().map(|one| one.1)));
+            println!(
+                "{}.{function}: {} calls, median {fuel} fuel, {time:?}",
+                self.fast.name,
+                taken.len()
+            );
         }
     }
 }
@@ -267,8 +318,8 @@ fn recorded(author: &str, contents: &[Value]) -> (Hash, TransactionBytes) {
     (id_of(&Hash::ZERO, &signed.body), (&signed).into())
 }
 
-/// Replaces the ids of records in a scenario. The test ledger accepts any id, but the engine finds a record only under
-/// the real id of its transaction.
+/// Replaces the ids of records in a scenario. The test ledger accepts any id, but the engine finds
+/// a record only under the real id of its transaction.
 fn with_real_ids(scenario: &str) -> Value {
     let read = |text: &str| serde_json::from_str::<Value>(text).expect("JSON");
     let mut text = scenario.to_owned();
@@ -290,7 +341,9 @@ fn median<T: Ord + Copy>(all: impl Iterator<Item = T>) -> T {
 #[test]
 #[ignore = "full"]
 fn contract_modules_are_accepted_and_export_their_functions() {
-    let natively = |functions: &[minidlt_contract::Function]| functions.iter().map(|(of, _)| name(of)).collect();
+    let natively = |functions: &[minidlt_contract::Function]| {
+        functions.iter().map(|(of, _)| name(of)).collect()
+    };
     let board = ["latest", "pin"].map(name).into();
     let expected: [(&str, BTreeSet<Name>); 4] = [
         ("settlement", natively(settlement::FUNCTIONS)),
@@ -301,7 +354,11 @@ fn contract_modules_are_accepted_and_export_their_functions() {
     for (of, functions) in expected {
         let accepted = contract::accept(&module(of)).expect("it is accepted");
         assert_eq!(accepted.functions, functions, "{of}");
-        assert_eq!(accepted.since.is_first(), of != "pledge", "the SDK imports only what {of} uses");
+        assert_eq!(
+            accepted.since.is_first(),
+            of != "pledge",
+            "the SDK imports only what {of} uses"
+        );
         println!("{of}: {} bytes, {} pages of memory", module(of).len(), accepted.pages);
     }
 }
@@ -312,8 +369,13 @@ fn contract_build_is_reproducible_in_any_directory() {
     let root = root();
     let elsewhere = tempfile::tempdir().expect("a directory");
     let parts = ["protocol/sdk", "integration/contracts", "node/setup.sh"];
-    run(Command::new("cp").args(["-r", "--parents"]).args(parts).arg(elsewhere.path()).current_dir(root));
-    let built = build(&elsewhere.path().join("integration/contracts"), &elsewhere.path().join("built"));
+    run(Command::new("cp")
+        .args(["-r", "--parents"])
+        .args(parts)
+        .arg(elsewhere.path())
+        .current_dir(root));
+    let built =
+        build(&elsewhere.path().join("integration/contracts"), &elsewhere.path().join("built"));
     for of in ["settlement", "registry", "board"] {
         let bytes = fs::read(built.join(format!("{of}.wasm"))).expect("it was built");
         assert!(bytes == module(of), "{of}");
@@ -337,7 +399,13 @@ fn contract_reads_records_by_their_keys() {
     let mut both = Both::new("pledge", Ledger::new(pledge::FUNCTIONS));
     let invoice = |key: &str, owner: &str| json!({"type": "invoice", "key": key, "owner": owner});
     let pledge = |both: &mut Both, by, record: Value| {
-        both.call(true, &Signers::of(by), "pledge", &json!({"record": record, "lender": "Bank"}).to_string()).err()
+        both.call(
+            true,
+            &Signers::of(by),
+            "pledge",
+            &json!({"record": record, "lender": "Bank"}).to_string(),
+        )
+        .err()
     };
     for (number, amount) in [("I-1", Some(100)), ("I-2", Some(200)), ("I-2", None)] {
         both.revise(number, amount);
@@ -346,7 +414,11 @@ fn contract_reads_records_by_their_keys() {
         ("bo@Org02", invoice("I-1", "Org01"), Some("only Org01 can pledge it")),
         ("bo@Org02", invoice("I-1", "Org02"), Some("there is no such record")),
         ("ada@Org01", invoice("I-1", ""), Some("there is no such record")),
-        ("ada@Org01", invoice(&"I".repeat(201), "Org01"), Some("a record's key of more than 200 bytes")),
+        (
+            "ada@Org01",
+            invoice(&"I".repeat(201), "Org01"),
+            Some("a record's key of more than 200 bytes"),
+        ),
         ("ada@Org01", invoice("I-2", "Org01"), Some("it is cancelled")),
         ("ada@Org01", invoice("I-1", "Org01"), None),
         ("ada@Org01", invoice("I-1", "Org01"), Some("it is pledged already")),
@@ -354,10 +426,14 @@ fn contract_reads_records_by_their_keys() {
         assert_eq!(pledge(&mut both, by, record).as_deref(), reason);
     }
     both.revise("I-1", Some(90));
-    let found = both.call(false, &Signers::of("bo@Org02"), "find", &invoice("I-1", "Org01").to_string());
+    let found =
+        both.call(false, &Signers::of("bo@Org02"), "find", &invoice("I-1", "Org01").to_string());
     let found: Value = serde_json::from_str(&found.expect("it is there")).expect("JSON");
     assert_eq!(found["pledge"], json!({"lender": "Bank", "revision": 1}));
-    assert_eq!((&found["current"]["revision"], &found["current"]["content"]["amount"]), (&json!(2), &json!(90)));
+    assert_eq!(
+        (&found["current"]["revision"], &found["current"]["content"]["amount"]),
+        (&json!(2), &json!(90))
+    );
     both.print_taken();
 }
 
@@ -367,8 +443,8 @@ fn contract_arguments_of_any_kind_have_equal_results() {
     let mut both = Both::new("settlement", Ledger::new(settlement::FUNCTIONS));
     let ada = Signers::of("ada@Org01");
     let long = "x".repeat(3000);
-    // JSON with the deepest nesting that the SDK reads, which is deeper than the ledger accepts. Reading it must stay
-    // within the limit on the depth of a module's calls.
+    // JSON with the deepest nesting that the SDK reads, which is deeper than the ledger accepts.
+    // Reading it must stay within the limit on the depth of a module's calls.
     let nested = |depth| (1..depth).fold(json!([]), |within, _| json!([within]));
     let objects = |depth| (1..depth).fold(json!({}), |within, _| json!({"a": within}));
     // A record is parsed as a whole, even if the contract uses only some of its fields.
@@ -417,16 +493,19 @@ fn contract_settles_each_sample_trade_in_microseconds() {
     let trades = include_str!("../../node/samples/trades.csv");
     let field = |line: &str, at: usize| line.split(',').nth(at).expect("a field").to_owned();
     let lines: Vec<&str> = trades.lines().skip(1).collect();
-    let parties: BTreeSet<String> = lines.iter().flat_map(|line| [field(line, 4), field(line, 5)]).collect();
+    let parties: BTreeSet<String> =
+        lines.iter().flat_map(|line| [field(line, 4), field(line, 5)]).collect();
     let isins: BTreeSet<String> = lines.iter().map(|line| field(line, 1)).collect();
     let mut both = Both::new("settlement", Ledger::new(settlement::FUNCTIONS));
-    let custodian = Signers::of("agent@Org03").endorsed_by("trader@Org01").endorsed_by("trader@Org02");
+    let custodian =
+        Signers::of("agent@Org03").endorsed_by("trader@Org01").endorsed_by("trader@Org02");
     both.call(true, &custodian, "open", r#""Org03""#).expect("it opens");
     for (party, organisation) in parties.iter().zip(["Org01", "Org02"].iter().cycle()) {
         let account = json!({"party": party, "organisation": organisation});
         both.call(true, &custodian, "enrol", &account.to_string()).expect("an account");
         for isin in &isins {
-            let deposit = json!({"party": party, "cash": "1000000000", "ISIN": isin, "volume": 10_000_000});
+            let deposit =
+                json!({"party": party, "cash": "1000000000", "ISIN": isin, "volume": 10_000_000});
             both.call(true, &custodian, "deposit", &deposit.to_string()).expect("a deposit");
         }
     }
@@ -473,7 +552,10 @@ fn contract_in_c_stores_and_returns_notices() {
     );
     let pinned = call("pin", r#""at six""#, true, &none);
     let returned = pinned.outcome.expect("it is pinned");
-    assert_eq!((returned.events[0].name.as_str(), returned.events[0].data.as_str()), ("pinned", r#""at six""#));
+    assert_eq!(
+        (returned.events[0].name.as_str(), returned.events[0].data.as_str()),
+        ("pinned", r#""at six""#)
+    );
     println!("board.pin: {} fuel", returned.fuel);
     let latest = call("latest", "null", false, &pinned.overlay.own).outcome.expect("it is there");
     assert_eq!(latest.result, r#"{"notice":"at six","by":{"identity":"ada@Org01"}}"#);

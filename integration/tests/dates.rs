@@ -8,10 +8,16 @@ use minidlt_integration::{Cluster, Mode, commands::expect};
 #[ignore = "full"]
 fn date_is_explained_and_never_read_as_1970() {
     let cluster = Cluster::start(1, Mode::Bft);
-    let write = |name: &str, text: &str| fs::write(cluster.directory.path().join(name), text).expect("written");
+    let write = |name: &str, text: &str| {
+        fs::write(cluster.directory.path().join(name), text).expect("written")
+    };
     let run = |line: &str, code, parts: &[&str]| expect(&cluster, "admin", line, code, parts);
     write("book.yaml", "{decimals: 2, issue: {organisation: Org01, role: admin}}");
-    write("bill.yaml", "{schema: {properties: {id: {type: string}, due: {type: string, format: date}}}, key: [id]}");
+    write(
+        "bill.yaml",
+        "{schema: {properties: {id: {type: string}, due: {type: string, format: date}}}, key: \
+         [id]}",
+    );
     run("book set cash --from book.yaml", 0, &[]);
     run("record-type set bill --from bill.yaml", 0, &[]);
 
@@ -26,7 +32,8 @@ fn date_is_explained_and_never_read_as_1970() {
     ] {
         run(&format!("{command} 2099-12-31"), 0, &[note]);
         // There it is a height.
-        let (code, reason) = if command.ends_with("--at") { (1, "block 20991231") } else { (2, "1970") };
+        let (code, reason) =
+            if command.ends_with("--at") { (1, "block 20991231") } else { (2, "1970") };
         run(&format!("{command} 20991231"), code, &[reason]);
     }
     assert!(!run("record list bill --at 2099-12-31T00:00:00Z", 0, &[]).contains("that day"));
@@ -46,7 +53,11 @@ fn date_is_explained_and_never_read_as_1970() {
     ] {
         for number in [20_261_231, 1_797_984_000] {
             let answer = cluster.ask(0, "admin", &format!("/v1/{query}={number}"), &[]);
-            assert!(answer.status == 400 && answer.body.contains("this is 1970"), "{query}: {}", answer.body);
+            assert!(
+                answer.status == 400 && answer.body.contains("this is 1970"),
+                "{query}: {}",
+                answer.body
+            );
         }
     }
 

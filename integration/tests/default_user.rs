@@ -9,14 +9,22 @@ use minidlt_integration::{Cluster, Mode, program};
 fn user_comes_from_the_flag_then_the_environment_then_the_default() {
     let cluster = Cluster::start(1, Mode::Bft);
     let (top, users) = (cluster.directory.path(), cluster.network().join("users"));
-    let expect_in = |directory: &std::path::Path, variable: &str, line: &str, code: i32, expected: &str| {
-        let mut command = program(&[]);
-        command.env("XDG_CONFIG_HOME", top.join("config")).env("MINIDLT_AS", variable).current_dir(directory);
-        let output = command.args(line.split(' ')).output().expect("it runs");
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
-        assert!(output.status.code() == Some(code) && text.contains(expected), "{line}: {}: {text}", output.status);
-        text
-    };
+    let expect_in =
+        |directory: &std::path::Path, variable: &str, line: &str, code: i32, expected: &str| {
+            let mut command = program(&[]);
+            command
+                .env("XDG_CONFIG_HOME", top.join("config"))
+                .env("MINIDLT_AS", variable)
+                .current_dir(directory);
+            let output = command.args(line.split(' ')).output().expect("it runs");
+            let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
+            assert!(
+                output.status.code() == Some(code) && text.contains(expected),
+                "{line}: {}: {text}",
+                output.status
+            );
+            text
+        };
     let expect = |variable, line, code, expected| expect_in(&users, variable, line, code, expected);
 
     expect("", "status", 2, "save a default with `minidlt use DIR`");
@@ -27,8 +35,14 @@ fn user_comes_from_the_flag_then_the_environment_then_the_default() {
     fs::write(users.join("record.json"), r#"{"a": 1}"#).expect("written");
     expect("", "submit record.json --out draft.json", 0, "acting as trader@Org01\n");
     fs::copy(users.join("draft.json"), users.join("copy.json")).expect("copied");
-    assert!(expect("admin", "endorse draft.json", 0, "endorsed by admin@Org01").contains("acting as admin@Org01\n"));
-    assert!(!expect("trader", "endorse copy.json --as admin", 0, "endorsed by admin@Org01").contains("acting as"));
+    assert!(
+        expect("admin", "endorse draft.json", 0, "endorsed by admin@Org01")
+            .contains("acting as admin@Org01\n")
+    );
+    assert!(
+        !expect("trader", "endorse copy.json --as admin", 0, "endorsed by admin@Org01")
+            .contains("acting as")
+    );
     expect("admin", "use trader", 0, "MINIDLT_AS is set");
     // A node refuses other unknown variables with this prefix.
     expect("admin", "check-config ../node0", 0, "ok: node0@Org01");

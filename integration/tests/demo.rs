@@ -1,5 +1,5 @@
-//! `minidlt demo`, as a new user runs it. It starts in an empty directory and ends with a verified receipt. Ctrl-C
-//! stops all nodes. With `--detach` they run until `minidlt demo stop`.
+//! `minidlt demo`, as a new user runs it. It starts in an empty directory and ends with a verified
+//! receipt. Ctrl-C stops all nodes. With `--detach` they run until `minidlt demo stop`.
 
 use std::{
     fs::{self, File},
@@ -8,7 +8,9 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use minidlt_integration::{Foreground, PATIENCE, free_base_port, output_within, processes_of, program, run, signal};
+use minidlt_integration::{
+    Foreground, PATIENCE, free_base_port, output_within, processes_of, program, run, signal,
+};
 use tempfile::TempDir;
 
 /// Exit code after Ctrl-C, according to the program's help.
@@ -24,7 +26,10 @@ struct Workspace {
 
 impl Workspace {
     fn new(nodes: usize) -> Self {
-        Self { directory: tempfile::tempdir().expect("a temporary directory"), base_port: free_base_port(nodes) }
+        Self {
+            directory: tempfile::tempdir().expect("a temporary directory"),
+            base_port: free_base_port(nodes),
+        }
     }
 
     /// The default directory of the network.
@@ -50,7 +55,10 @@ impl Workspace {
         let Output { status, stdout, stderr } = output_within(command, PATIENCE);
         let errors = String::from_utf8_lossy(&stderr).into_owned();
         assert_eq!((status.code(), stdout.len()), (Some(code), 0), "{command:?}: {errors}");
-        assert!(errors.starts_with("minidlt: ") && errors.lines().count() == 1, "{command:?}: {errors}");
+        assert!(
+            errors.starts_with("minidlt: ") && errors.lines().count() == 1,
+            "{command:?}: {errors}"
+        );
         errors
     }
 
@@ -62,15 +70,16 @@ impl Workspace {
 impl Drop for Workspace {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            // No node may be left running after a failure. The command reports what it could not stop.
+            // No node may be left running after a failure. The command reports what it could not
+            // stop.
             let stopped = self.minidlt(&["demo", "stop"]).output();
             eprintln!("minidlt demo stop: {stopped:?}");
         }
     }
 }
 
-/// Returns the height and the number of transactions if the line describes a block: height, hash, transactions,
-/// proposer, time.
+/// Returns the height and the number of transactions if the line describes a block: height, hash,
+/// transactions, proposer, time.
 fn block(line: &str) -> Option<(u64, u64)> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let [height, hash, count, "transactions", _, _] = words[..] else { return None };
@@ -86,19 +95,35 @@ fn demo_produces_a_verified_receipt_and_ctrl_c_stops_all_nodes() {
     demo.wait_for(RUNNING, PATIENCE);
 
     assert!(demo.saw("4 nodes are ready"), "{:?}", demo.seen);
-    assert!(demo.seen.contains(&format!("{TRADES} committed, 0 rejected, 0 dumped")), "{:?}", demo.seen);
-    assert!(!demo.seen.iter().any(|line| line.contains(r"\n")), "no line break is escaped: {:?}", demo.seen);
+    assert!(
+        demo.seen.contains(&format!("{TRADES} committed, 0 rejected, 0 dumped")),
+        "{:?}",
+        demo.seen
+    );
+    assert!(
+        !demo.seen.iter().any(|line| line.contains(r"\n")),
+        "no line break is escaped: {:?}",
+        demo.seen
+    );
     for user in ["trader@Org01", "admin@Org01"] {
-        let link = format!("open the console as {user}:  http://localhost:{}/#/link/", workspace.base_port + 3);
+        let link = format!(
+            "open the console as {user}:  http://localhost:{}/#/link/",
+            workspace.base_port + 3
+        );
         assert!(demo.saw(&link), "{:?}", demo.seen);
     }
     let blocks: Vec<(u64, u64)> = demo.seen.iter().filter_map(|line| block(line)).collect();
     let heights: Vec<u64> = blocks.iter().map(|(height, _)| *height).collect();
-    assert_eq!(heights, (1..=heights.len() as u64).collect::<Vec<_>>(), "each block is shown once, in order");
+    assert_eq!(
+        heights,
+        (1..=heights.len() as u64).collect::<Vec<_>>(),
+        "each block is shown once, in order"
+    );
     let shown: u64 = blocks.iter().map(|(_, count)| count).sum();
     assert_eq!(shown, TRADES, "every trade is in a block that is shown");
     assert!(demo.saw("receipt verified offline: transaction "), "{:?}", demo.seen);
-    let [receipt, genesis] = ["receipt.json", "genesis.yaml"].map(|file| network.join(file).display().to_string());
+    let [receipt, genesis] =
+        ["receipt.json", "genesis.yaml"].map(|file| network.join(file).display().to_string());
     let proven = run(&mut workspace.minidlt(&["verify-receipt", &receipt, "--genesis", &genesis]));
     assert!(proven.starts_with("ok: transaction "), "{proven}");
 
@@ -120,17 +145,27 @@ fn detached_nodes_run_on_until_they_are_stopped(workspace: &Workspace) {
     let other_size = workspace.refused(&mut workspace.demo(&["3"]), 2);
     assert!(other_size.contains("holds a network of 4 nodes, not 3"), "{other_size}");
 
-    // Without its vote log, node 3 votes again only after some more blocks. Nobody submits transactions here, so the
-    // command must not wait for it.
+    // Without its vote log, node 3 votes again only after some more blocks. Nobody submits
+    // transactions here, so the command must not wait for it.
     fs::remove_dir_all(workspace.network().join("node3/data")).expect("its data");
     let detached = output_within(&mut workspace.demo(&["--no-data", "--detach"]), PATIENCE);
-    let [said, errors] = [detached.stdout, detached.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let [said, errors] = [detached.stdout, detached.stderr]
+        .map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     assert!(errors.contains("node3 is not ready: "), "{errors}");
-    let (_, stop) = said.trim_end().rsplit_once("left running; stop with: minidlt ").expect("how to stop them");
+    let (_, stop) =
+        said.trim_end().rsplit_once("left running; stop with: minidlt ").expect("how to stop them");
     let nodes = processes_of(&workspace.network());
-    assert!(nodes.len() == 4 && nodes.iter().all(|line| line.contains(" start ")), "the nodes alone: {nodes:?}");
+    assert!(
+        nodes.len() == 4 && nodes.iter().all(|line| line.contains(" start ")),
+        "the nodes alone: {nodes:?}"
+    );
     let again = workspace.refused(&mut workspace.demo(&[]), 1);
-    assert!(again.contains("is already running (node0 node1 node2 node3); stop it with: minidlt demo stop"), "{again}");
+    assert!(
+        again.contains(
+            "is already running (node0 node1 node2 node3); stop it with: minidlt demo stop"
+        ),
+        "{again}"
+    );
 
     let words: Vec<&str> = stop.split(' ').collect();
     for expected in ["stopped: 4 nodes\n", "nothing to stop: "] {
@@ -145,14 +180,16 @@ fn detached_nodes_run_on_until_they_are_stopped(workspace: &Workspace) {
 #[ignore = "full"]
 fn demo_of_a_network_from_a_file_acts_as_its_users_and_names_them() {
     let workspace = Workspace::new(1);
-    let users = "[{name: chief, organisation: A, roles: [admin]}, {name: clerk, organisation: A, roles: [submitter]}]";
+    let users = "[{name: chief, organisation: A, roles: [admin]}, {name: clerk, organisation: A, \
+                 roles: [submitter]}]";
     let nodes = format!("[{{organisation: A, port: {}}}]", workspace.base_port);
     let file = format!("organisations: [A]\nnodes: {nodes}\nusers: {users}\n");
     fs::write(workspace.directory.path().join("network.yaml"), file).expect("written");
     run(&mut workspace.minidlt(&["init", "--network", "network.yaml", "--dir", "minidlt-demo"]));
     let said = run(&mut workspace.demo(&["--detach"]));
     assert!(said.contains(" of clerk@A in block "), "{said}");
-    let hint = |begin: &str| said.lines().find_map(|line| line.strip_prefix(begin)).expect("a hint");
+    let hint =
+        |begin: &str| said.lines().find_map(|line| line.strip_prefix(begin)).expect("a hint");
     let curl = run(Command::new("sh").args(["-c", &format!("{} --fail", hint("try:  "))]));
     assert!(curl.contains("node0"), "{curl}");
     run(&mut workspace.minidlt(&hint("or:   minidlt ").split(' ').collect::<Vec<_>>()));
@@ -163,14 +200,18 @@ fn demo_of_a_network_from_a_file_acts_as_its_users_and_names_them() {
     let without = output_within(&mut workspace.demo(&["--detach"]), PATIENCE);
     run(&mut workspace.minidlt(&["demo", "stop"]));
     let errors = String::from_utf8_lossy(&without.stderr);
-    assert!(!without.status.success() && errors.contains("has no user with the role submitter"), "{errors}");
+    assert!(
+        !without.status.success() && errors.contains("has no user with the role submitter"),
+        "{errors}"
+    );
 }
 
 #[test]
 #[ignore = "full"]
 fn demo_refuses_a_second_start_of_the_same_network() {
     let workspace = Workspace::new(1);
-    let mut both = [(); 2].map(|()| Foreground::start(workspace.demo(&["1", "--no-data", "--detach"])));
+    let mut both =
+        [(); 2].map(|()| Foreground::start(workspace.demo(&["1", "--no-data", "--detach"])));
     let codes = both.each_mut().map(|demo| demo.end().expect("it ends by itself"));
     let [one, other] = both.each_ref().map(|demo| &demo.seen);
     assert!(codes == [0, 1] || codes == [1, 0], "{codes:?}:\n{one:?}\n{other:?}");
@@ -207,7 +248,10 @@ fn demo_ends_and_shows_the_reason_if_a_node_ends_early() {
     let [.., why, stopped] = &demo.seen[..] else { panic!("{:?}", demo.seen) };
     assert!(why.starts_with("minidlt: node1 exited: data_dir: "), "{why}");
     assert!(why.contains(&format!("{} is in use", log.display())), "{why}");
-    assert!(why.ends_with(&format!("its full log is in {}", network.join("node1/node.log").display())), "{why}");
+    assert!(
+        why.ends_with(&format!("its full log is in {}", network.join("node1/node.log").display())),
+        "{why}"
+    );
     assert_eq!(stopped, "stopped: 1 nodes");
     assert_eq!(processes_of(&network), Vec::<String>::new(), "no process is left");
 }
@@ -242,14 +286,20 @@ fn demo_refuses_bad_arguments_before_it_creates_files() {
 #[ignore = "full"]
 fn demo_checks_the_whole_file_before_it_creates_files() {
     let workspace = Workspace::new(1);
-    let write = |name: &str, text: &str| fs::write(workspace.directory.path().join(name), text).expect("a file");
+    let write = |name: &str, text: &str| {
+        fs::write(workspace.directory.path().join(name), text).expect("a file")
+    };
     write("trades.csv", "isin,price\nUS0378331005,27.18\nUS0378331005\nUS0378331005,27.18,100\n");
     write("trades.jsonl", "{\"price\": 27.18}\n{\"price\": 27.18\n");
-    for (name, places) in [("trades.csv", &["line 3", "line 4"][..]), ("trades.jsonl", &["line 2"])] {
+    for (name, places) in [("trades.csv", &["line 3", "line 4"][..]), ("trades.jsonl", &["line 2"])]
+    {
         let refused = output_within(&mut workspace.demo(&["1", "--data", name]), PATIENCE);
         let errors = String::from_utf8_lossy(&refused.stderr);
         assert_eq!(refused.status.code(), Some(2), "{errors}");
-        assert!(places.iter().all(|place| errors.contains(&format!("{name}: {place}: "))), "{errors}");
+        assert!(
+            places.iter().all(|place| errors.contains(&format!("{name}: {place}: "))),
+            "{errors}"
+        );
         assert!(!workspace.network().exists(), "nothing is made");
     }
 }

@@ -12,7 +12,8 @@ use crate::archive::expect;
 
 const ATTACH: &str = "submit lot.json --attach report.txt --wait";
 
-/// Writes `lot.json` and `report.txt`, which takes several requests between nodes. Returns the report and its digest.
+/// Writes `lot.json` and `report.txt`, which takes several requests between nodes. Returns the
+/// report and its digest.
 fn files(cluster: &Cluster) -> (String, String) {
     let report = "no residues found. ".repeat(70_000);
     write(cluster, "lot.json", r#"{"number": "L-1", "kg": 500}"#);
@@ -32,8 +33,12 @@ fn submit(cluster: &Cluster, command: &str) -> String {
 
 /// Whether a node gives the report to a user of Org02.
 fn gives(cluster: &Cluster, node: usize, id: &str, report: &str) -> bool {
-    let (status, text) =
-        cluster.request(node, "admin-Org02", &format!("/v1/transactions/{id}/attachments/report.txt"), &[]);
+    let (status, text) = cluster.request(
+        node,
+        "admin-Org02",
+        &format!("/v1/transactions/{id}/attachments/report.txt"),
+        &[],
+    );
     status == 200 && text == report
 }
 
@@ -46,7 +51,8 @@ fn document_reaches_every_node_also_one_that_was_down_or_lost_its_disk() {
     let (report, digest) = files(&cluster);
     cluster.stop_node(3);
     let id = submit(&cluster, ATTACH);
-    let endorsements = &cluster.get(0, &format!("/v1/transactions/{id}"))["transaction"]["endorsements"];
+    let endorsements =
+        &cluster.get(0, &format!("/v1/transactions/{id}"))["transaction"]["endorsements"];
     assert_eq!(endorsements.as_array().map(Vec::len), Some(2), "{endorsements}");
     until("one that endorses nothing has it", || gives(&cluster, 2, &id, &report));
     cluster.start_node(3);
@@ -55,12 +61,18 @@ fn document_reaches_every_node_also_one_that_was_down_or_lost_its_disk() {
 
     let line = format!("document report.txt, {} bytes, SHA-256 {digest}", report.len());
     expect(&cluster, Some("admin-Org04"), &format!("documents {id} --save got"), 0, &line);
-    assert!(fs::read_to_string(cluster.directory.path().join("got/report.txt")).is_ok_and(|got| got == report));
+    assert!(
+        fs::read_to_string(cluster.directory.path().join("got/report.txt"))
+            .is_ok_and(|got| got == report)
+    );
     expect(&cluster, Some("admin-Org04"), &format!("receipt {id} --out receipt.json"), 0, "");
     expect(&cluster, None, "verify-receipt receipt.json --genesis network/genesis.yaml", 0, &line);
     let query = "sql select/**/name,bytes,sha256/**/from/**/ledger_documents";
     expect(&cluster, Some("trader"), query, 0, &digest);
-    assert_eq!(cluster.request(1, "trader", &format!("/v1/transactions/{id}/attachments/other"), &[]).0, 404);
+    assert_eq!(
+        cluster.request(1, "trader", &format!("/v1/transactions/{id}/attachments/other"), &[]).0,
+        404
+    );
 
     // Only nodes that did not endorse it are left to ask.
     cluster.stop_node(0);
@@ -75,10 +87,13 @@ fn document_reaches_every_node_also_one_that_was_down_or_lost_its_disk() {
 #[ignore = "full"]
 fn document_that_too_few_hold_is_not_committed() {
     let mut cluster = Cluster::init(4, Mode::Bft);
-    (1..4).for_each(|node| cluster.configure(node, "limits: {private: {attachment_bytes: 1048576}}\n"));
+    (1..4).for_each(|node| {
+        cluster.configure(node, "limits: {private: {attachment_bytes: 1048576}}\n")
+    });
     cluster.start_all();
     files(&cluster);
-    let said = expect(&cluster, Some("trader"), ATTACH, 1, "must confirm that they hold its documents");
+    let said =
+        expect(&cluster, Some("trader"), ATTACH, 1, "must confirm that they hold its documents");
     assert!(said.contains("node1@Org02: attachment \"report.txt\" has 1330000 bytes"), "{said}");
 }
 
@@ -95,7 +110,9 @@ fn document_needs_the_third_rules() {
 fn documents_stay_with_a_record_that_has_a_key() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let types = json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}});
-    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.change_genesis(|genesis| {
+        genesis.record_types = serde_json::from_value(types).expect("types")
+    });
     cluster.start_all();
     let (report, digest) = files(&cluster);
     let first = submit(&cluster, "submit lot.json --type lot --attach report.txt");
@@ -103,14 +120,33 @@ fn documents_stay_with_a_record_that_has_a_key() {
     write(&cluster, "weighing.txt", "480 kg");
     let second = submit(&cluster, "submit lot.json --type lot --amend --attach weighing.txt");
 
-    let of_first = format!("report.txt, {} bytes, SHA-256 {digest}, of transaction {first}", report.len());
+    let of_first =
+        format!("report.txt, {} bytes, SHA-256 {digest}, of transaction {first}", report.len());
     let shown = expect(&cluster, Some("admin"), "record show lot L-1", 0, &of_first);
     assert!(shown.contains("weighing.txt, 6 bytes"), "{shown}");
-    expect(&cluster, Some("admin"), "record history lot L-1", 0, &format!("480, attached weighing.txt  {second}"));
-    expect(&cluster, Some("admin"), &format!("documents {second} --save got"), 0, "saved got/weighing.txt");
+    expect(
+        &cluster,
+        Some("admin"),
+        "record history lot L-1",
+        0,
+        &format!("480, attached weighing.txt  {second}"),
+    );
+    expect(
+        &cluster,
+        Some("admin"),
+        &format!("documents {second} --save got"),
+        0,
+        "saved got/weighing.txt",
+    );
 
     write(&cluster, "origin.txt", "Valencia");
-    expect(&cluster, Some("trader"), "record attach lot L-1 origin.txt", 0, "adds documents to lot L-1");
+    expect(
+        &cluster,
+        Some("trader"),
+        "record attach lot L-1 origin.txt",
+        0,
+        "adds documents to lot L-1",
+    );
     expect(&cluster, Some("admin"), "record show lot L-1", 0, "origin.txt, 8 bytes");
 }
 
@@ -118,15 +154,30 @@ fn documents_stay_with_a_record_that_has_a_key() {
 #[ignore = "full"]
 fn document_is_saved_by_who_is_asked_to_sign_it() {
     let mut cluster = Cluster::init(4, Mode::Bft);
-    let types = json!({"test": {"schema": true, "policy": {"organisation": "Org03", "role": "admin"}}});
-    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    let types =
+        json!({"test": {"schema": true, "policy": {"organisation": "Org03", "role": "admin"}}});
+    cluster.change_genesis(|genesis| {
+        genesis.record_types = serde_json::from_value(types).expect("types")
+    });
     cluster.start_all();
     let (report, digest) = files(&cluster);
-    expect(&cluster, Some("trader"), "submit lot.json --type test --attach report.txt --propose", 0, "");
-    let id = cluster.get(0, "/v1/proposals")["proposals"][0]["id"].as_str().expect("an id").to_owned();
-    until("the signer's node has it", || cluster.get(2, "/v1/proposals")["proposals"][0]["id"] == id);
+    expect(
+        &cluster,
+        Some("trader"),
+        "submit lot.json --type test --attach report.txt --propose",
+        0,
+        "",
+    );
+    let id =
+        cluster.get(0, "/v1/proposals")["proposals"][0]["id"].as_str().expect("an id").to_owned();
+    until("the signer's node has it", || {
+        cluster.get(2, "/v1/proposals")["proposals"][0]["id"] == id
+    });
     expect(&cluster, Some("admin-Org03"), &format!("proposals show {id} --save got"), 0, &digest);
-    assert!(fs::read_to_string(cluster.directory.path().join("got/report.txt")).is_ok_and(|got| got == report));
+    assert!(
+        fs::read_to_string(cluster.directory.path().join("got/report.txt"))
+            .is_ok_and(|got| got == report)
+    );
     expect(&cluster, Some("admin-Org03"), &format!("proposals sign {id}"), 0, "");
     until("it is on the ledger", || gives(&cluster, 3, &id, &report));
 }
@@ -146,7 +197,10 @@ fn document_of_the_rust_client_is_checked_against_its_digest() {
         assert!(fs::read_to_string(&saved).unwrap() == report);
         fs::remove_file(&saved).unwrap();
         document.sha256 = id;
-        assert!(client.save_document(&id, &document, &cluster.network()).await.is_err() && !saved.exists());
+        assert!(
+            client.save_document(&id, &document, &cluster.network()).await.is_err()
+                && !saved.exists()
+        );
     });
 }
 
@@ -156,7 +210,8 @@ fn documents_come_back_from_an_archive_when_all_disks_are_lost() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let (report, digest) = files(&cluster);
     let id = submit(&cluster, ATTACH);
-    let save = |cluster: &Cluster| expect(cluster, Some("trader"), "archive backup", 0, "has all blocks");
+    let save =
+        |cluster: &Cluster| expect(cluster, Some("trader"), "archive backup", 0, "has all blocks");
     save(&cluster);
     let file = cluster.directory.path().join("backup/documents").join(&digest);
     fs::remove_file(&file).expect("it was saved");
@@ -174,6 +229,7 @@ fn documents_come_back_from_an_archive_when_all_disks_are_lost() {
     expect(&cluster, None, "restore network/node0 --from backup", 0, "restored 1 document");
     cluster.start_node(0);
     cluster.wait_started(0);
-    let (status, text) = cluster.request(0, "admin", &format!("/v1/transactions/{id}/attachments/report.txt"), &[]);
+    let (status, text) =
+        cluster.request(0, "admin", &format!("/v1/transactions/{id}/attachments/report.txt"), &[]);
     assert!(status == 200 && text == report, "{status}");
 }

@@ -1,5 +1,5 @@
-//! A transaction that expires before it is committed (`dumped`). If validators were missing, its status names exactly
-//! these. If all took part, it names none.
+//! A transaction that expires before it is committed (`dumped`). If validators were missing, its
+//! status names exactly these. If all took part, it names none.
 
 use std::{
     fs,
@@ -14,15 +14,20 @@ use serde_json::{Value, json};
 const LIFE_MILLIS: u64 = 5_000;
 
 fn names(missing: &Value) -> Vec<&str> {
-    missing.as_array().expect("a list").iter().map(|one| one["name"].as_str().expect("a name")).collect()
+    missing
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(|one| one["name"].as_str().expect("a name"))
+        .collect()
 }
 
 fn status_of(cluster: &Cluster, node: usize, id: &str) -> Value {
     cluster.get(node, &format!("/v1/transactions/{id}"))
 }
 
-/// A transaction with a long lifetime starts a height, which waits for the `stopped` nodes. Transactions with short
-/// lifetimes wait for the next height and expire.
+/// A transaction with a long lifetime starts a height, which waits for the `stopped` nodes.
+/// Transactions with short lifetimes wait for the next height and expire.
 fn names_exactly(mode: Mode, stopped: &[usize]) {
     let mut cluster = Cluster::start(4, mode);
     cluster.wait_agreed();
@@ -48,17 +53,25 @@ fn names_exactly(mode: Mode, stopped: &[usize]) {
         .stderr(Stdio::piped())
         .spawn()
         .expect("submit starts");
-    until("all three wait at node 0", || cluster.get(0, "/v1/status")["mempool"]["transactions"] == 3);
+    until("all three wait at node 0", || {
+        cluster.get(0, "/v1/status")["mempool"]["transactions"] == 3
+    });
     // By then the round has also lasted long enough for the status to name the missing validators.
     let waited = now().plus_millis(LIFE_MILLIS + 1_000);
     until("the short lives are over", || now() > waited);
-    assert_eq!(status_of(&cluster, 0, &author.id(&short))["status"], "pending", "nobody can know before a block comes");
+    assert_eq!(
+        status_of(&cluster, 0, &author.id(&short))["status"],
+        "pending",
+        "nobody can know before a block comes"
+    );
 
     stopped.iter().for_each(|i| cluster.start_node(*i));
     stopped.iter().for_each(|i| cluster.wait_ready(*i));
     let expected: Vec<String> = stopped.iter().map(|i| format!("node{i}")).collect();
     for node in (0..4).filter(|node| !stopped.contains(node)) {
-        until("the short one is dumped", || status_of(&cluster, node, &author.id(&short))["status"] == "dumped");
+        until("the short one is dumped", || {
+            status_of(&cluster, node, &author.id(&short))["status"] == "dumped"
+        });
         let dumped = status_of(&cluster, node, &author.id(&short));
         assert_eq!(
             (&dumped["reason"], names(&dumped["missing"])),
@@ -66,13 +79,19 @@ fn names_exactly(mode: Mode, stopped: &[usize]) {
             "{dumped}"
         );
     }
-    until("the long one is committed", || status_of(&cluster, 0, &author.id(&long))["status"] == "committed");
+    until("the long one is committed", || {
+        status_of(&cluster, 0, &author.id(&long))["status"] == "committed"
+    });
 
     let output = client.wait_with_output().expect("submit ends");
-    let (said, noted) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let (said, noted) =
+        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert_eq!(output.status.code(), Some(1), "{said}{noted}");
     let mut last = said.lines().rev();
-    assert!(last.next().is_some_and(|line| line.contains("0 committed, 0 rejected, 1 dumped")), "{said}");
+    assert!(
+        last.next().is_some_and(|line| line.contains("0 committed, 0 rejected, 1 dumped")),
+        "{said}"
+    );
     let named = last.next().unwrap_or_default();
     for i in 0..4 {
         assert_eq!(named.contains(&format!("node{i}@")), stopped.contains(&i), "{said}{noted}");
@@ -91,8 +110,9 @@ fn expired_transaction_names_missing_validators_in_bft() {
     names_exactly(Mode::Bft, &[1, 3]);
 }
 
-/// A transaction that arrives during a height waits for the next one. With a lifetime of milliseconds it may expire
-/// before that, although all validators take part. Each try has another lifetime.
+/// A transaction that arrives during a height waits for the next one. With a lifetime of
+/// milliseconds it may expire before that, although all validators take part. Each try has another
+/// lifetime.
 #[test]
 #[ignore = "full"]
 fn expired_transaction_names_nobody_if_all_take_part() {
@@ -112,10 +132,17 @@ fn expired_transaction_names_nobody_if_all_take_part() {
         if status != 202 {
             return None;
         }
-        until("its fate is known", || status_of(&cluster, 0, &author.id(&short))["status"] != "pending");
+        until("its fate is known", || {
+            status_of(&cluster, 0, &author.id(&short))["status"] != "pending"
+        });
         // In a round that takes long, somebody is missing.
-        Some(status_of(&cluster, 0, &author.id(&short))).filter(|fate| fate["reason"] == "nobody-missing")
+        Some(status_of(&cluster, 0, &author.id(&short)))
+            .filter(|fate| fate["reason"] == "nobody-missing")
     });
     let dumped = dumped.expect("one of so many expired while it waited for the next block");
-    assert_eq!((&dumped["reason"], &dumped["missing"]), (&json!("nobody-missing"), &json!([])), "{dumped}");
+    assert_eq!(
+        (&dumped["reason"], &dumped["missing"]),
+        (&json!("nobody-missing"), &json!([])),
+        "{dumped}"
+    );
 }

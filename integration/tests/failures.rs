@@ -1,5 +1,6 @@
-//! Short tests of common failures: nodes are killed, cut off, or lose their disk, while clients submit transactions.
-//! The long run (`long/faults/`) tests more failures and measures the time until the nodes commit again.
+//! Short tests of common failures: nodes are killed, cut off, or lose their disk, while clients
+//! submit transactions. The long run (`long/faults/`) tests more failures and measures the time
+//! until the nodes commit again.
 
 use std::{fs, thread::sleep, time::Duration};
 
@@ -44,7 +45,8 @@ fn partition_halts_two_halves_but_not_three_of_four() {
     let Some(cluster) = start_apart(Mode::Bft, "a network that parts") else { return };
     let run = Run::start(cluster, Plan::default());
     run.cluster.links().between(&[0, 1], &[2, 3], Link::CUT);
-    // A node may still have to fetch a block that was decided before the cut from the other one in its half.
+    // A node may still have to fetch a block that was decided before the cut from the other one in
+    // its half.
     until("nothing is committed without a quorum", || {
         let before = heights(&run, ALL);
         sleep(WHILE);
@@ -61,14 +63,18 @@ fn partition_halts_two_halves_but_not_three_of_four() {
     well_again(run, "healed");
 }
 
-/// Two of four nodes are down, and one of them comes back without its vote log. Three of four could decide now. But the
-/// node may have voted already in the current height of the two others, so it must abstain.
+/// Two of four nodes are down, and one of them comes back without its vote log. Three of four could
+/// decide now. But the node may have voted already in the current height of the two others, so it
+/// must abstain.
 #[test]
 #[ignore = "full"]
 fn wiped_node_abstains_where_it_may_have_voted() {
     const WIPED: usize = 3;
     const AWAY: usize = 2;
-    let mut run = Run::start(Cluster::start(ALL.len(), Mode::Bft), Plan { through: &[0, 1], ..Plan::default() });
+    let mut run = Run::start(
+        Cluster::start(ALL.len(), Mode::Bft),
+        Plan { through: &[0, 1], ..Plan::default() },
+    );
     [WIPED, AWAY].iter().for_each(|node| run.cluster.kill_node(*node));
     fs::remove_dir_all(run.cluster.node(WIPED).join("data")).expect("its data");
     run.cluster.start_node(WIPED);

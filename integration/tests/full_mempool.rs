@@ -1,5 +1,5 @@
-//! A full mempool refuses transactions with a named reason and keeps nothing of them. It accepts the same transactions
-//! once there is space again.
+//! A full mempool refuses transactions with a named reason and keeps nothing of them. It accepts
+//! the same transactions once there is space again.
 
 use std::collections::BTreeMap;
 
@@ -38,12 +38,17 @@ impl User {
     fn submit_new(&mut self, cluster: &Cluster, node: usize) -> String {
         let body = self.body();
         let answer = self.submit(cluster, node, &body);
-        assert_eq!((answer.status, answer.json()["status"].as_str()), (202, Some("pending")), "{answer:?}");
+        assert_eq!(
+            (answer.status, answer.json()["status"].as_str()),
+            (202, Some("pending")),
+            "{answer:?}"
+        );
         self.author.id(&body)
     }
 }
 
-/// Returns the height, the head and the mempool of a node. They stay the same while nothing is committed or accepted.
+/// Returns the height, the head and the mempool of a node. They stay the same while nothing is
+/// committed or accepted.
 fn standing(cluster: &Cluster, node: usize) -> [Value; 3] {
     let status = cluster.get(node, "/v1/status");
     ["height", "head", "mempool"].map(|member| status[member].clone())
@@ -53,8 +58,8 @@ fn waiting(cluster: &Cluster, node: usize) -> u64 {
     cluster.get(node, "/v1/status")["mempool"]["transactions"].as_u64().expect("a number")
 }
 
-/// Checks that node 0 refuses a transaction temporarily, counts this once under the right reason, and neither keeps nor
-/// forwards the transaction.
+/// Checks that node 0 refuses a transaction temporarily, counts this once under the right reason,
+/// and neither keeps nor forwards the transaction.
 fn assert_refused_for_now(cluster: &Cluster, user: &User, body: &Body, reason: &str) {
     let (before, stood) = (cluster.samples(0, &REFUSALS), standing(cluster, 0));
     let answer = user.submit(cluster, 0, body);
@@ -62,13 +67,18 @@ fn assert_refused_for_now(cluster: &Cluster, user: &User, body: &Body, reason: &
     let wait = answer.header("retry-after").and_then(|seconds| seconds.parse::<u64>().ok());
     assert!(wait.is_some_and(|seconds| seconds >= 1), "when to try again: {answer:?}");
 
-    let expected: BTreeMap<String, f64> = REFUSALS.iter().map(|family| (counted(family, reason), 1.0)).collect();
+    let expected: BTreeMap<String, f64> =
+        REFUSALS.iter().map(|family| (counted(family, reason), 1.0)).collect();
     assert_eq!(cluster.samples(0, &REFUSALS).since(&before), expected);
     assert_eq!(standing(cluster, 0), stood, "nothing of it is kept");
     let id = user.author.id(body);
     for node in [0, 1] {
         let answer = cluster.ask(node, user.name, &format!("/v1/transactions/{id}"), &[]);
-        assert_eq!((answer.status, answer.problem().as_str()), (404, "not-found"), "node {node}: {answer:?}");
+        assert_eq!(
+            (answer.status, answer.problem().as_str()),
+            (404, "not-found"),
+            "node {node}: {answer:?}"
+        );
     }
 }
 
@@ -80,7 +90,8 @@ fn full_mempool_refuses_and_later_accepts_a_transaction() {
     cluster.start_all();
     // Without node 2 nothing is committed, so accepted transactions stay in the mempool.
     cluster.kill_node(2);
-    let [mut trader, mut admin, mut other] = ["trader", "admin", "admin-Org02"].map(|name| User::of(&cluster, name));
+    let [mut trader, mut admin, mut other] =
+        ["trader", "admin", "admin-Org02"].map(|name| User::of(&cluster, name));
 
     let mut taken = vec![trader.submit_new(&cluster, 0)];
     taken.extend((0..SHARE).map(|_| admin.submit_new(&cluster, 0)));
@@ -101,7 +112,11 @@ fn full_mempool_refuses_and_later_accepts_a_transaction() {
     for (user, body) in [(&trader, &sixth), (&admin, &over_share)] {
         let bytes = user.author.sign(body);
         let answer = cluster.post(0, user.name, "?wait=committed&timeout=60s", CBOR, &bytes);
-        assert_eq!((answer.status, answer.json()["status"].as_str()), (200, Some("committed")), "{answer:?}");
+        assert_eq!(
+            (answer.status, answer.json()["status"].as_str()),
+            (200, Some("committed")),
+            "{answer:?}"
+        );
         taken.push(user.author.id(body));
     }
     cluster.wait_agreed();

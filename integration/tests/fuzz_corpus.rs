@@ -1,5 +1,5 @@
-//! Runs every fuzz target with its kept inputs, with valid encodings, and with mutations of both. It needs no fuzzer
-//! and takes seconds. `integration/fuzz.sh` is the long run.
+//! Runs every fuzz target with its kept inputs, with valid encodings, and with mutations of both.
+//! It needs no fuzzer and takes seconds. `integration/fuzz.sh` is the long run.
 
 use std::{
     fs,
@@ -43,12 +43,14 @@ fn folder(kind: &str, target: &Target) -> PathBuf {
 /// Returns the kept inputs of a target, sorted by file name.
 fn corpus(target: &Target) -> Vec<Vec<u8>> {
     let files = fs::read_dir(folder("corpus", target)).into_iter().flatten();
-    let mut paths: Vec<PathBuf> = files.map(|file| file.expect("a folder can be read").path()).collect();
+    let mut paths: Vec<PathBuf> =
+        files.map(|file| file.expect("a folder can be read").path()).collect();
     paths.sort();
     paths.iter().map(|path| fs::read(path).expect("a kept input")).collect()
 }
 
-/// The processor time of this thread. Unlike elapsed time, it does not grow while other processes run.
+/// The processor time of this thread. Unlike elapsed time, it does not grow while other processes
+/// run.
 fn cpu_time() -> Duration {
     ClockId::CLOCK_THREAD_CPUTIME_ID.now().expect("a thread has a clock").into()
 }
@@ -59,7 +61,9 @@ fn run(target: &Target, bytes: &[u8], what: &str) {
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| (target.run)(bytes))) {
         let folder = folder("artifacts", target);
         let path = folder.join("failed");
-        fs::create_dir_all(&folder).and_then(|()| fs::write(&path, bytes)).expect("the input is kept");
+        fs::create_dir_all(&folder)
+            .and_then(|()| fs::write(&path, bytes))
+            .expect("the input is kept");
         println!("{}: {what} failed; the input is in {}", target.name, path.display());
         resume_unwind(panic);
     }
@@ -70,7 +74,8 @@ fn run(target: &Target, bytes: &[u8], what: &str) {
 #[test]
 #[ignore = "ci"]
 fn fuzz_corpus_and_its_mutations_break_no_rule() {
-    let mutations = std::env::var("TEST_FUZZ_MUTATIONS").map_or(MUTATIONS, |text| text.parse().expect("a number"));
+    let mutations = std::env::var("TEST_FUZZ_MUTATIONS")
+        .map_or(MUTATIONS, |text| text.parse().expect("a number"));
     let mut random = Random::seeded();
     for target in &TARGETS {
         let since = Instant::now();
@@ -84,7 +89,12 @@ fn fuzz_corpus_and_its_mutations_break_no_rule() {
             let input = mutate(from, &inputs, &mut random);
             run(target, &input, &format!("mutation {number}"));
         }
-        println!("{}: {} inputs, {mutations} mutations in {:?}", target.name, inputs.len(), since.elapsed());
+        println!(
+            "{}: {} inputs, {mutations} mutations in {:?}",
+            target.name,
+            inputs.len(),
+            since.elapsed()
+        );
     }
 }
 

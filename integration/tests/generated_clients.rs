@@ -1,4 +1,5 @@
-//! Clients generated from the API's OpenAPI description by common tools. They use a node with a user's certificate.
+//! Clients generated from the API's OpenAPI description by common tools. They use a node with a
+//! user's certificate.
 
 use std::{
     env, fs,
@@ -18,26 +19,44 @@ pub fn node_modules() -> PathBuf {
     path.expect("TEST_NODE_MODULES names packages of npm; integration/test.sh installs them").into()
 }
 
-/// Runs a client with the URL of a node, the CA certificate and the user's directory. Returns its output.
+/// Runs a client with the URL of a node, the CA certificate and the user's directory. Returns its
+/// output.
 fn drive(client: &mut Command, cluster: &Cluster) -> String {
-    run(client.arg(cluster.api(0)).arg(cluster.network().join("ca.crt")).arg(cluster.user("trader")))
+    run(client
+        .arg(cluster.api(0))
+        .arg(cluster.network().join("ca.crt"))
+        .arg(cluster.user("trader")))
 }
 
-/// Generates the Python client with openapi-python-client, which must accept the whole description without a warning.
-/// Then runs it.
+/// Generates the Python client with openapi-python-client, which must accept the whole description
+/// without a warning. Then runs it.
 fn by_python(cluster: &Cluster, description: &Path) -> String {
-    let (directory, clients) = (cluster.directory.path().join("python"), root().join("integration/clients"));
+    let (directory, clients) =
+        (cluster.directory.path().join("python"), root().join("integration/clients"));
     fs::create_dir(&directory).expect("a new directory");
-    let words = ["-m", "openapi_python_client", "generate", "--meta", "none", "--fail-on-warning", "--config"];
+    let words = [
+        "-m",
+        "openapi_python_client",
+        "generate",
+        "--meta",
+        "none",
+        "--fail-on-warning",
+        "--config",
+    ];
     let mut generate = Command::new(python());
     generate.args(words).arg(clients.join("generator.yaml")).arg("--path").arg(description);
     run(generate.arg("--output-path").arg(directory.join("minidlt_client")));
-    drive(Command::new(python()).arg(clients.join("client.py")).env("PYTHONPATH", &directory), cluster)
+    drive(
+        Command::new(python()).arg(clients.join("client.py")).env("PYTHONPATH", &directory),
+        cluster,
+    )
 }
 
-/// Generates types with openapi-typescript, compiles the client against them, and runs it with openapi-fetch.
+/// Generates types with openapi-typescript, compiles the client against them, and runs it with
+/// openapi-fetch.
 fn by_typescript(cluster: &Cluster, description: &Path) -> String {
-    let (directory, clients) = (cluster.directory.path().join("typescript"), root().join("integration/clients"));
+    let (directory, clients) =
+        (cluster.directory.path().join("typescript"), root().join("integration/clients"));
     fs::create_dir(&directory).expect("a new directory");
     for name in ["client.ts", "package.json", "tsconfig.json"] {
         fs::copy(clients.join(name), directory.join(name)).expect("copied");
@@ -48,7 +67,9 @@ fn by_typescript(cluster: &Cluster, description: &Path) -> String {
         command.current_dir(&directory).arg(script);
         command
     };
-    run(node("node_modules/openapi-typescript/bin/cli.js").arg(description).args(["--output", "api.ts"]));
+    run(node("node_modules/openapi-typescript/bin/cli.js")
+        .arg(description)
+        .args(["--output", "api.ts"]));
     run(&mut node("node_modules/typescript/bin/tsc"));
     drive(&mut node("client.js"), cluster)
 }
@@ -67,7 +88,8 @@ fn generated_clients_submit_and_find_records_and_read_errors() {
     let ids = thread::scope(|scope| {
         let python = scope.spawn(|| by_python(cluster, description));
         let typescript = scope.spawn(|| by_typescript(cluster, description));
-        [("python", python), ("typescript", typescript)].map(|(by, client)| (by, client.join().expect("it ends well")))
+        [("python", python), ("typescript", typescript)]
+            .map(|(by, client)| (by, client.join().expect("it ends well")))
     });
     for (by, id) in ids {
         let found = cluster.get(0, &format!("/v1/transactions/{}", id.trim()));

@@ -1,10 +1,12 @@
-//! Invalid input at the API of a running cluster. Each kind is refused with its own problem type and a readable
-//! sentence, counted once under that name, and not stored.
+//! Invalid input at the API of a running cluster. Each kind is refused with its own problem type
+//! and a readable sentence, counted once under that name, and not stored.
 
 use std::{collections::BTreeMap, fs, process::Command};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
-use minidlt_integration::{Answer, Author, CBOR, Cluster, Mode, counted, heights_of, now, run, secret_key, until};
+use minidlt_integration::{
+    Answer, Author, CBOR, Cluster, Mode, counted, heights_of, now, run, secret_key, until,
+};
 use minidlt_protocol::{
     codec,
     crypto::{Domain, KeyKind, Signature, Statement},
@@ -61,7 +63,11 @@ impl Case {
     /// Returns the expected metrics. A refused transaction also counts as a refused request.
     fn counted(&self) -> BTreeMap<String, f64> {
         let transaction = (self.reason != "bad-request").then(|| counted(SUBMISSIONS, self.reason));
-        transaction.into_iter().chain([counted(REQUESTS, self.reason)]).map(|name| (name, 1.0)).collect()
+        transaction
+            .into_iter()
+            .chain([counted(REQUESTS, self.reason)])
+            .map(|name| (name, 1.0))
+            .collect()
     }
 }
 
@@ -77,7 +83,9 @@ fn unauthorised(cluster: &Cluster, trader: &Author) -> Vec<Case> {
     };
     let unsigned = SignedTransaction::new(codec::encode(&body(2)), Signature::from_bytes([0; 64]));
     let mut endorsed = SignedTransaction::sign(&body(4), &trader.key);
-    endorsed.endorsements.push(Endorsement { endorser: other.identity.clone(), signature: endorsed.signature });
+    endorsed
+        .endorsements
+        .push(Endorsement { endorser: other.identity.clone(), signature: endorsed.signature });
     let only_reads = auditor.sign(&auditor.body(5, &json!(5)));
     let for_another = signed_for(&body(8), Domain::Transaction, &Hash::ZERO);
     let elsewhere = other.sign(&other.body(6, &json!(6)));
@@ -86,11 +94,17 @@ fn unauthorised(cluster: &Cluster, trader: &Author) -> Vec<Case> {
         Case::new("of an unknown author", "unknown-author", 403, trader.sign(&by("nobody@Org01"))),
         Case::new("in another's name", "bad-signature", 422, trader.sign(&by("admin@Org01"))),
         Case::new("unsigned", "bad-signature", 422, codec::encode(&unsigned)),
-        Case::new("of another domain", "bad-signature", 422, signed_for(&body(7), Domain::Message, &trader.network)),
+        Case::new(
+            "of another domain",
+            "bad-signature",
+            422,
+            signed_for(&body(7), Domain::Message, &trader.network),
+        ),
         Case::new("signed for another network", "bad-signature", 422, for_another),
         Case::new("with a false endorsement", "bad-endorsement", 422, codec::encode(&endorsed)),
         Case::new("without the role", "role-missing", 403, only_reads).by("auditor"),
-        Case::new("by a gateway not permitted", "gateway-not-permitted", 403, elsewhere).by("admin-Org02"),
+        Case::new("by a gateway not permitted", "gateway-not-permitted", 403, elsewhere)
+            .by("admin-Org02"),
     ]
 }
 
@@ -120,15 +134,38 @@ fn unfit(trader: &Author) -> Vec<Case> {
     vec![
         Case::new("junk", "malformed-transaction", 400, b"junk".to_vec()),
         Case::new("an empty map", "malformed-transaction", 400, vec![0xa0]),
-        Case::new("without a life", "malformed-transaction", 400, with(&|body| body.expires = body.created)),
+        Case::new(
+            "without a life",
+            "malformed-transaction",
+            400,
+            with(&|body| body.expires = body.created),
+        ),
         Case::new("without a record", "malformed-transaction", 400, records(vec![])),
-        Case::new("a record over 64 KiB", "oversized-transaction", 413, records(vec![long(70 << 10)])),
-        Case::new("records over 1 MiB", "oversized-transaction", 413, records(vec![long(600 << 10), long(600 << 10)])),
-        Case::new("of another network", "wrong-network", 422, with(&|body| body.network = Hash::ZERO)),
+        Case::new(
+            "a record over 64 KiB",
+            "oversized-transaction",
+            413,
+            records(vec![long(70 << 10)]),
+        ),
+        Case::new(
+            "records over 1 MiB",
+            "oversized-transaction",
+            413,
+            records(vec![long(600 << 10), long(600 << 10)]),
+        ),
+        Case::new(
+            "of another network",
+            "wrong-network",
+            422,
+            with(&|body| body.network = Hash::ZERO),
+        ),
         Case::new("expired", "expired-transaction", 422, aged(-100_000)),
         Case::new("of the far future", "far-future-transaction", 422, aged(100_000)),
         Case::json("JSON without a signature", json!({ "body": body })),
-        Case::json("JSON with half a signature", json!({ "body": body, "signature": BASE64.encode([1_u8; 32]) })),
+        Case::json(
+            "JSON with half a signature",
+            json!({ "body": body, "signature": BASE64.encode([1_u8; 32]) }),
+        ),
     ]
 }
 
@@ -146,7 +183,11 @@ fn assert_refused(cluster: &Cluster, case: &Case) -> Answer {
     let before = cluster.samples(0, &[SUBMISSIONS, REQUESTS]);
     let answer = cluster.post(0, case.user, "", case.content_type, &case.bytes);
     let what = case.what;
-    assert_eq!((answer.status, answer.problem().as_str()), (case.status, case.reason), "{what}: {answer:?}");
+    assert_eq!(
+        (answer.status, answer.problem().as_str()),
+        (case.status, case.reason),
+        "{what}: {answer:?}"
+    );
     let changes = cluster.samples(0, &[SUBMISSIONS, REQUESTS]).since(&before);
     assert_eq!(changes, case.counted(), "{what}: counted once, as what it is");
     answer
@@ -182,25 +223,43 @@ fn resubmitted_transaction_is_committed_once() {
     let twice = cluster.post(0, "trader", "", SEQUENCE, &bytes.repeat(2));
     assert_eq!(twice.status, 202, "{twice:?}");
     let pending = json!({ "id": id, "status": "pending" });
-    assert_eq!(twice.json(), json!({ "transactions": [pending, pending], "accepted": 2, "refused": 0 }));
+    assert_eq!(
+        twice.json(),
+        json!({ "transactions": [pending, pending], "accepted": 2, "refused": 0 })
+    );
 
     let first = cluster.post(0, "trader", "?wait=committed&timeout=30s", CBOR, &bytes);
     let place = first.json();
-    assert_eq!((first.status, &place["status"], &place["id"]), (200, &json!("committed"), &json!(id)), "{first:?}");
-    until("all nodes have it", || (0..4).all(|i| cluster.height(i) >= place["height"].as_u64().expect("a height")));
-    // A transaction's id does not depend on its signature. With another valid signature it is the same transaction.
+    assert_eq!(
+        (first.status, &place["status"], &place["id"]),
+        (200, &json!("committed"), &json!(id)),
+        "{first:?}"
+    );
+    until("all nodes have it", || {
+        (0..4).all(|i| cluster.height(i) >= place["height"].as_u64().expect("a height"))
+    });
+    // A transaction's id does not depend on its signature. With another valid signature it is the
+    // same transaction.
     let resigned = signed_anew(&cluster, &body);
     assert_ne!(resigned, bytes);
     for node in 0..4 {
         for bytes in [&bytes, &resigned] {
             let again = cluster.post(node, "trader", "", CBOR, bytes);
-            assert_eq!((again.status, again.json()), (200, place.clone()), "node {node}: {again:?}");
+            assert_eq!(
+                (again.status, again.json()),
+                (200, place.clone()),
+                "node {node}: {again:?}"
+            );
         }
     }
     cluster.wait_agreed();
     for node in 0..4 {
         assert_eq!(heights_of(&cluster.chain(node), &id).len(), 1, "node {node} holds it once");
-        assert_eq!(cluster.get(node, "/v1/status")["mempool"]["transactions"], 0, "node {node} waits with no more");
+        assert_eq!(
+            cluster.get(node, "/v1/status")["mempool"]["transactions"],
+            0,
+            "node {node} waits with no more"
+        );
     }
     let refused = cluster.samples(0, &[SUBMISSIONS, REQUESTS]).since(&before);
     assert_eq!(refused, BTreeMap::new(), "to submit again is no fault");
@@ -213,7 +272,11 @@ fn resubmitted_transaction_is_committed_once() {
     high_s.signature = negate_s(&high_s.signature);
     let bytes = codec::encode(&high_s);
     let committed = cluster.post(0, "trader", "?wait=committed&timeout=30s", CBOR, &bytes);
-    assert_eq!((committed.status, &committed.json()["status"]), (200, &json!("committed")), "{committed:?}");
+    assert_eq!(
+        (committed.status, &committed.json()["status"]),
+        (200, &json!("committed")),
+        "{committed:?}"
+    );
     until("its life is over", || now() > short.expires);
     let again = cluster.post(0, "trader", "", CBOR, &bytes);
     assert_eq!((again.status, again.json()), (200, committed.json()), "{again:?}");
@@ -225,7 +288,10 @@ fn invalid_request_gets_a_problem_or_no_connection() {
     let cluster = Cluster::start(1, Mode::Bft);
     let status = format!("{}/v1/status", cluster.api(0));
     let no_certificate = run(Command::new("curl").args(["--silent", "--insecure", &status]));
-    assert!(no_certificate.contains("urn:minidlt:problem:certificate-required"), "{no_certificate}");
+    assert!(
+        no_certificate.contains("urn:minidlt:problem:certificate-required"),
+        "{no_certificate}"
+    );
     let page = run(Command::new("curl").args(["--silent", "--insecure", &cluster.api(0)]));
     assert!(page.contains("yours showed none") && page.contains("tls.p12"), "{page}");
     let large = cluster.directory.path().join("large");
@@ -238,27 +304,44 @@ fn invalid_request_gets_a_problem_or_no_connection() {
         ("/v1/blocks/zzz", &[], 400, "bad-request"),
         ("/v1/blocks/99999", &[], 404, "not-found"),
         ("/v1/transactions", &["--json", "{"], 400, "bad-request"),
-        ("/v1/transactions", &["--header", "content-type: text/plain", "--data", "x"], 415, "unsupported-media-type"),
+        (
+            "/v1/transactions",
+            &["--header", "content-type: text/plain", "--data", "x"],
+            415,
+            "unsupported-media-type",
+        ),
         ("/v1/transactions", &large, 413, "payload-too-large"),
         ("/v1/admin/stop", &["--request", "POST"], 403, "forbidden"),
     ];
     for (path, extra, status, reason) in cases {
         let before = cluster.samples(0, &[SUBMISSIONS, REQUESTS]);
         let answer = cluster.ask(0, "trader", path, extra);
-        assert_eq!((answer.status, answer.problem().as_str()), (status, reason), "{path}: {answer:?}");
+        assert_eq!(
+            (answer.status, answer.problem().as_str()),
+            (status, reason),
+            "{path}: {answer:?}"
+        );
         let changes = cluster.samples(0, &[SUBMISSIONS, REQUESTS]).since(&before);
-        assert_eq!(changes, BTreeMap::from([(counted(REQUESTS, reason), 1.0)]), "{path}: counted once");
+        assert_eq!(
+            changes,
+            BTreeMap::from([(counted(REQUESTS, reason), 1.0)]),
+            "{path}: counted once"
+        );
     }
     assert_eq!(cluster.get(0, "/v1/status")["height"], 0);
 }
 
-/// Returns a transaction of the trader with another valid signature than the deterministic one of RFC 6979.
+/// Returns a transaction of the trader with another valid signature than the deterministic one of
+/// RFC 6979.
 fn signed_anew(cluster: &Cluster, body: &Body) -> Vec<u8> {
     let path = cluster.user("trader").join("user.key");
-    let key = EcKey::private_key_from_pem(&fs::read(&path).expect("the trader's key")).expect("a key");
+    let key =
+        EcKey::private_key_from_pem(&fs::read(&path).expect("the trader's key")).expect("a key");
     let bytes = codec::encode(body);
     let id = id_of(&body.network, &bytes);
-    let signature = EcdsaSig::sign(id.as_bytes(), &key).and_then(|signature| signature.to_der()).expect("signed");
+    let signature = EcdsaSig::sign(id.as_bytes(), &key)
+        .and_then(|signature| signature.to_der())
+        .expect("signed");
     let signature = Signature::normalise(KeyKind::Secp256k1, &signature).expect("a signature");
     assert_ne!(signature, secret_key(&path).sign(&statement_of(&body.network, &bytes)));
     codec::encode(&SignedTransaction::new(bytes, signature))
@@ -266,7 +349,8 @@ fn signed_anew(cluster: &Cluster, body: &Body) -> Vec<u8> {
 
 /// Returns the other valid ECDSA signature over the same bytes, with S negated.
 fn negate_s(signature: &Signature) -> Signature {
-    let order = hex::decode("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141").expect("hex");
+    let order = hex::decode("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141")
+        .expect("hex");
     let order = BigNum::from_slice(&order).expect("a number");
     let s = BigNum::from_slice(&signature.as_bytes()[32..]).expect("a number");
     let negated = (&order - &s).to_vec_padded(32).expect("32 bytes");

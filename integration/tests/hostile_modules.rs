@@ -1,5 +1,6 @@
-//! Contract modules that try to do harm, on four nodes that commit other transactions meanwhile. A module that breaks
-//! the rules is refused by name and never stored. A call that exceeds a limit fails and changes nothing.
+//! Contract modules that try to do harm, on four nodes that commit other transactions meanwhile. A
+//! module that breaks the rules is refused by name and never stored. A call that exceeds a limit
+//! fails and changes nothing.
 
 use std::fs;
 
@@ -42,7 +43,8 @@ fn submit(cluster: &Cluster, module: Vec<u8>) -> Answer {
         name: "bad".parse().expect("a name"),
         version: "1".parse().expect("a name"),
         module: module.into(),
-        policy: serde_json::from_value(json!({"organisation": "Org01", "role": "admin"})).expect("a policy"),
+        policy: serde_json::from_value(json!({"organisation": "Org01", "role": "admin"}))
+            .expect("a policy"),
         invokers: None,
         in_force: true,
     };
@@ -57,20 +59,35 @@ fn submit(cluster: &Cluster, module: Vec<u8>) -> Answer {
 
 fn no_bad_module_is_stored(cluster: &Cluster) {
     let with = |text: &str| {
-        let text = format!(r#"(module {text} (memory (export "memory") 1) (func $f (export "f")))"#);
+        let text =
+            format!(r#"(module {text} (memory (export "memory") 1) (func $f (export "f")))"#);
         wat::parse_str(text).expect("WebAssembly")
     };
     let cases = [
         (with(r#"(import "env" "abort" (func))"#), 422, "bad-module", "it imports env.abort"),
-        (with(r#"(import "wasi_snapshot_preview1" "fd_write" (func))"#), 422, "bad-module", "preview1.fd_write"),
+        (
+            with(r#"(import "wasi_snapshot_preview1" "fd_write" (func))"#),
+            422,
+            "bad-module",
+            "preview1.fd_write",
+        ),
         (with("(start $f)"), 422, "bad-module", "it has a start function"),
         (b"\0asm junk".to_vec(), 422, "bad-module", "it is no WebAssembly module"),
-        (vec![0; MAX_MODULE_BYTES + 1], 422, "bad-module", "it has 524289 bytes, at most 524288 are accepted"),
+        (
+            vec![0; MAX_MODULE_BYTES + 1],
+            422,
+            "bad-module",
+            "it has 524289 bytes, at most 524288 are accepted",
+        ),
         (vec![0; 64 << 20], 413, "payload-too-large", ""),
     ];
     for (module, status, problem, reason) in cases {
         let answer = submit(cluster, module);
-        assert_eq!((answer.status, answer.problem().as_str()), (status, problem), "{reason}: {answer:?}");
+        assert_eq!(
+            (answer.status, answer.problem().as_str()),
+            (status, problem),
+            "{reason}: {answer:?}"
+        );
         assert!(answer.body.contains(reason), "{reason}: {answer:?}");
     }
     assert_eq!(cluster.get(0, "/v1/contracts"), json!({ "contracts": [] }));
@@ -95,10 +112,17 @@ fn hostile_contract_does_not_affect_other_transactions() {
         let known = load.known();
         let call = ["contract", "invoke", "harmful", function, "--fuel", &MAX_FUEL.to_string()];
         let said = refused(&cluster, "trader", &call);
-        assert!(said.contains("failed in block ") && said.contains(reason), "committed as failed: {said}");
+        assert!(
+            said.contains("failed in block ") && said.contains(reason),
+            "committed as failed: {said}"
+        );
         until("others' transactions are committed", || load.known() > known);
     }
-    assert_eq!(done(&cluster, "trader", &["contract", "state", "harmful"]), "", "nothing of it is left");
+    assert_eq!(
+        done(&cluster, "trader", &["contract", "state", "harmful"]),
+        "",
+        "nothing of it is left"
+    );
     for node in 0..cluster.size() {
         let peak = cluster.peak_memory(node);
         assert!(peak < 400, "node {node}: {peak} MiB");

@@ -1,5 +1,6 @@
-//! Invalid connections to the peers' port of a running node. The node closes each of them within the time limit of a
-//! handshake, counts it once under the right reason, writes it to the log, and continues to commit.
+//! Invalid connections to the peers' port of a running node. The node closes each of them within
+//! the time limit of a handshake, counts it once under the right reason, writes it to the log, and
+//! continues to commit.
 //!
 //! Some cases get through TLS. They use the credentials of node 0, which does not run meanwhile.
 
@@ -18,8 +19,8 @@ use minidlt_integration::{
 use openssl::ssl::{SslStream, SslVersion};
 use serde_json::json;
 
-/// The node that receives the connections. It opens none itself, since of two nodes the one with the smaller name does
-/// that.
+/// The node that receives the connections. It opens none itself, since of two nodes the one with
+/// the smaller name does that.
 const VICTIM: usize = 3;
 /// The node whose credentials the test uses.
 const IMPERSONATED: usize = 0;
@@ -54,13 +55,25 @@ impl Attack {
         self.cluster.samples(VICTIM, &[REFUSED, ENDED]).since(&self.before)
     }
 
-    /// Checks that the connection `attempt` is closed, counted once under `reason`, and logged with the text `said`.
-    /// The reason shows whether the time limit of the handshake closed it.
-    fn refused(&mut self, what: &str, reason: &str, said: &str, attempt: impl FnOnce(&Cluster) -> Duration) {
+    /// Checks that the connection `attempt` is closed, counted once under `reason`, and logged with
+    /// the text `said`. The reason shows whether the time limit of the handshake closed it.
+    fn refused(
+        &mut self,
+        what: &str,
+        reason: &str,
+        said: &str,
+        attempt: impl FnOnce(&Cluster) -> Duration,
+    ) {
         self.one_more(what, &counted(REFUSED, reason), [NO_CONNECTION, said], attempt);
     }
 
-    fn one_more(&mut self, what: &str, counter: &str, line: [&str; 2], attempt: impl FnOnce(&Cluster) -> Duration) {
+    fn one_more(
+        &mut self,
+        what: &str,
+        counter: &str,
+        line: [&str; 2],
+        attempt: impl FnOnce(&Cluster) -> Duration,
+    ) {
         let log = self.cluster.log(VICTIM).len();
         let took = attempt(&self.cluster);
         report_time(&format!("closing a connection, {what}"), took, CLOSING_AIM);
@@ -77,7 +90,8 @@ impl Attack {
     fn assert_commits(&self) {
         let author = Author::of(&self.cluster, "trader");
         let bytes = author.sign(&author.body(1, &json!("still here")));
-        let answer = self.cluster.post(VICTIM, "trader", "?wait=committed&timeout=30s", CBOR, &bytes);
+        let answer =
+            self.cluster.post(VICTIM, "trader", "?wait=committed&timeout=30s", CBOR, &bytes);
         assert_eq!(answer.status, 200, "{answer:?}");
     }
 }
@@ -109,8 +123,8 @@ fn as_node(cluster: &Cluster, say: impl FnOnce(&Stream) -> Vec<u8>) -> Duration 
     closed(stream, since)
 }
 
-/// The log has at most one line a second for each reason. So between two cases with the same reason there is a slow one
-/// with another reason.
+/// The log has at most one line a second for each reason. So between two cases with the same reason
+/// there is a slow one with another reason.
 #[test]
 #[ignore = "full"]
 fn hostile_connections_are_closed_in_time_and_counted() {
@@ -125,15 +139,21 @@ fn hostile_connections_are_closed_in_time_and_counted() {
     attack.refused("garbage", "tls", "TLS failed", |cluster| plain(cluster, &[0xff; 4096]));
     attack.refused("half-open TCP", "handshake-timeout", late, |cluster| plain(cluster, &[]));
     let nothing_shown = "peer did not return a certificate";
-    attack.refused("no certificate", "tls", nothing_shown, |cluster| handshake(cluster, None, newest));
-    attack.refused("half-open TLS", "handshake-timeout", late, |cluster| plain(cluster, &client_hello()));
+    attack.refused("no certificate", "tls", nothing_shown, |cluster| {
+        handshake(cluster, None, newest)
+    });
+    attack.refused("half-open TLS", "handshake-timeout", late, |cluster| {
+        plain(cluster, &client_hello())
+    });
     attack.refused("TLS 1.2", "tls", "unsupported protocol", |cluster| {
         handshake(cluster, Some(&credentials(cluster)), SslVersion::TLS1_2)
     });
     attack.refused("a user's certificate", "not-a-node", not_a_node, |cluster| {
         handshake(cluster, Some(&Credentials::of(&cluster.user("trader"))), newest)
     });
-    attack.refused("a silent node", "handshake-timeout", late, |cluster| as_node(cluster, |_| Vec::new()));
+    attack.refused("a silent node", "handshake-timeout", late, |cluster| {
+        as_node(cluster, |_| Vec::new())
+    });
     attack.refused("a node not enrolled", "not-a-node", not_a_node, |cluster| {
         handshake(cluster, Some(&Credentials::issue(cluster, "node9", "Org01")), newest)
     });
@@ -163,18 +183,24 @@ fn hostile_connections_are_closed_in_time_and_counted() {
     cluster.wait_agreed();
 }
 
-/// Completes the handshake with the key of node 0, so there is a session. Then announces a frame of more than 16 MiB,
-/// and the node ends the session without reading it.
+/// Completes the handshake with the key of node 0, so there is a session. Then announces a frame of
+/// more than 16 MiB, and the node ends the session without reading it.
 fn a_session_ends_with_an_oversized_frame(attack: &mut Attack, voice: &PeerSigner) {
     let network = attack.cluster.genesis().id();
     let oversized = (16_u32 << 20) + 1;
     let line = [CONNECTION_ENDED, "a frame of 16777217 bytes was announced"];
-    attack.one_more("an oversized frame of a session", &counted(ENDED, "oversized-frame"), line, |cluster| {
-        let mut stream = tls(cluster.peers_port(VICTIM), &Credentials::of(&cluster.node(IMPERSONATED)));
-        let alive = voice.alive(&stream, &network);
-        let since = Instant::now();
-        // At once, because a session without heartbeats ends after two seconds.
-        stream.write_all(&[&alive[..], &oversized.to_be_bytes()].concat()).expect("sent");
-        closed(stream, since)
-    });
+    attack.one_more(
+        "an oversized frame of a session",
+        &counted(ENDED, "oversized-frame"),
+        line,
+        |cluster| {
+            let mut stream =
+                tls(cluster.peers_port(VICTIM), &Credentials::of(&cluster.node(IMPERSONATED)));
+            let alive = voice.alive(&stream, &network);
+            let since = Instant::now();
+            // At once, because a session without heartbeats ends after two seconds.
+            stream.write_all(&[&alive[..], &oversized.to_be_bytes()].concat()).expect("sent");
+            closed(stream, since)
+        },
+    );
 }

@@ -38,8 +38,11 @@ fn inbox_has_unmatched_records_breaks_and_the_steps_of_a_role_up_to_its_limit() 
     type_in(&cluster, SETUP);
     let report = |user: &str, count: usize, amount: &str| {
         cluster.wait_agreed();
-        let row = format!(r#"{{id: "T\(.)", seller: "Org01/desk", buyer: "Org02", amount: {amount}}}"#);
-        let submit = format!("minidlt submit rows.jsonl --type trade --accept-keys --as network/users/{user}");
+        let row =
+            format!(r#"{{id: "T\(.)", seller: "Org01/desk", buyer: "Org02", amount: {amount}}}"#);
+        let submit = format!(
+            "minidlt submit rows.jsonl --type trade --accept-keys --as network/users/{user}"
+        );
         type_in(&cluster, &format!("seq {count} | jq -c '{row}' > rows.jsonl; {submit}"));
     };
     let await_inbox = |user: &str, parts: &[&str]| {

@@ -26,12 +26,18 @@ fn trades(cluster: &Cluster, name: &str) {
     let trades = cluster.first_trades(count).display().to_string();
     let said = done(cluster, "trader", &["submit", "--wait", "--receipts", &receipts, &trades]);
     assert!(said.contains(&format!("{count} committed, 0 rejected, 0 dumped")), "{said}");
-    let files = fs::read_dir(&receipts).expect("receipts").map(|entry| entry.expect("a receipt").path());
+    let files =
+        fs::read_dir(&receipts).expect("receipts").map(|entry| entry.expect("a receipt").path());
     let genesis = cluster.network().join("genesis.yaml");
-    run(Command::new(binary()).arg("verify-receipt").arg("--genesis").arg(genesis).args(files.take(20)));
+    run(Command::new(binary())
+        .arg("verify-receipt")
+        .arg("--genesis")
+        .arg(genesis)
+        .args(files.take(20)));
 }
 
-/// A whole network with keys of one kind, at all places where keys occur. Recovery is in `revival.rs`.
+/// A whole network with keys of one kind, at all places where keys occur. Recovery is in
+/// `revival.rs`.
 fn network_with(kind: &str) {
     let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--keys", kind]);
     cluster.start_all();
@@ -59,8 +65,13 @@ fn make_key(cluster: &Cluster, kind: &str, name: &str) -> PathBuf {
 /// Enrols a user and a node, and gives an admin and a validator other keys.
 fn members_change(cluster: &Cluster, kind: &str) {
     let public = |name: &str| make_key(cluster, kind, name).display().to_string();
-    done(cluster, "admin", &["user", "enrol", "clerk@Org01", "--key", &public("clerk.key"), "--roles", "submitter"]);
-    let enrol = ["node", "enrol", "spare@Org01", "--address", "127.0.0.1:1", "--roles", "peer", "--key"];
+    done(
+        cluster,
+        "admin",
+        &["user", "enrol", "clerk@Org01", "--key", &public("clerk.key"), "--roles", "submitter"],
+    );
+    let enrol =
+        ["node", "enrol", "spare@Org01", "--address", "127.0.0.1:1", "--roles", "peer", "--key"];
     done(cluster, "admin", &[&enrol[..], &[&public("spare.key")]].concat());
 
     let next = make_key(cluster, kind, "admin.key");
@@ -76,14 +87,19 @@ fn members_change(cluster: &Cluster, kind: &str) {
 fn rotate_node_key(cluster: &Cluster, kind: &str) {
     let key = cluster.node(1).join("node.key.next");
     fs::rename(make_key(cluster, kind, "node.key"), &key).expect("renamed");
-    done(cluster, "admin-Org02", &["node", "rotate-key", "node1@Org02", "--key", &key.display().to_string()]);
+    done(
+        cluster,
+        "admin-Org02",
+        &["node", "rotate-key", "node1@Org02", "--key", &key.display().to_string()],
+    );
     until("the node took its new key", || !key.exists());
     let one = record(cluster, "one.json", &json!({"after": "the change"}));
     let receipt = cluster.directory.path().join("one.receipt.json");
     until("it signs blocks with it", || {
         let id = submit(cluster, &["--wait", &one]);
         done(cluster, "trader", &["receipt", &id, "--out", &receipt.display().to_string()]);
-        let receipt: Value = serde_json::from_slice(&fs::read(&receipt).expect("written")).expect("JSON");
+        let receipt: Value =
+            serde_json::from_slice(&fs::read(&receipt).expect("written")).expect("JSON");
         receipt["block"]["certificate"]["signatures"].to_string().contains("node1")
     });
 }
@@ -117,7 +133,8 @@ fn fields_are_disclosed(cluster: &Cluster) {
     let out = cluster.directory.path().join("quantity.json").display().to_string();
     done(cluster, "admin-Org03", &["receipt", &id, "--disclose", "quantity", "--out", &out]);
     let genesis = cluster.network().join("genesis.yaml");
-    let said = run(Command::new(binary()).arg("verify-receipt").arg("--genesis").arg(genesis).arg(&out));
+    let said =
+        run(Command::new(binary()).arg("verify-receipt").arg("--genesis").arg(genesis).arg(&out));
     assert!(said.contains("\"quantity\": 100") && !said.contains("price"), "{said}");
 }
 
@@ -126,11 +143,17 @@ fn equivocation_is_recorded(cluster: &Cluster) {
     let (trader, liar) = (Author::of(cluster, "trader"), cluster.genesis().nodes[2].identity());
     let key = secret_key(&cluster.node(2).join("node.key"));
     let vote = |block| {
-        let vote = Vote { phase: Phase::Prevote, height: Height::new(1), round: Round::ZERO, block };
-        SignedVote { voter: liar.clone(), signature: key.sign(&vote.statement(&trader.network)), vote }
+        let vote =
+            Vote { phase: Phase::Prevote, height: Height::new(1), round: Round::ZERO, block };
+        SignedVote {
+            voter: liar.clone(),
+            signature: key.sign(&vote.statement(&trader.network)),
+            vote,
+        }
     };
     let evidence = Evidence::Votes { first: vote(None), second: vote(Some(Hash::ZERO)) };
-    let body = Body { operation: Operation::Evidence(evidence.into()), ..trader.body(1, &json!(null)) };
+    let body =
+        Body { operation: Operation::Evidence(evidence.into()), ..trader.body(1, &json!(null)) };
     let taken = cluster.post(0, "trader", "?wait=committed&timeout=30s", CBOR, &trader.sign(&body));
     assert_eq!((taken.status, &taken.json()["result"]["status"]), (200, &json!("ok")), "{taken:?}");
     assert_eq!(cluster.get(0, "/v1/status")["evidence"][0]["voter"], json!(liar));
@@ -155,14 +178,21 @@ fn members_change_to_keys_of_other_kinds_when_the_rules_allow_them() {
     let next = make_key(&cluster, "ed25519", "next.key");
     let change = ["user", "rotate-key", "trader@Org01", "--key", next.to_str().expect("a path")];
     let said = refused(&cluster, "admin", &change);
-    assert!(said.contains("members may have keys of ed25519 from version 2 of the rules on"), "{said}");
+    assert!(
+        said.contains("members may have keys of ed25519 from version 2 of the rules on"),
+        "{said}"
+    );
     agree(&cluster, 0, &["rules", "adopt", "2"], "admin", ENDORSERS);
     until("the rules are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == 2);
     done(&cluster, "admin", &change);
     let one = cluster.directory.path().join("one.json");
     fs::write(&one, r#"{"by": "the former key"}"#).expect("written");
-    let (code, said) = minidlt(&cluster, "trader", &["submit", "--wait", one.to_str().expect("a path")]);
-    assert!(code == 1 && said.contains("the key of trader@Org01 was replaced after this was signed"), "{said}");
+    let (code, said) =
+        minidlt(&cluster, "trader", &["submit", "--wait", one.to_str().expect("a path")]);
+    assert!(
+        code == 1 && said.contains("the key of trader@Org01 was replaced after this was signed"),
+        "{said}"
+    );
     fs::copy(&next, cluster.user("trader").join("user.key")).expect("copied");
     trades(&cluster, "receipts");
 
@@ -182,36 +212,67 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     for user in ["trader", "admin-Org02"] {
         fs::rename(cluster.user(user).join("user.key"), path(user)).expect("moved into the token");
     }
-    for reading in [&["status"][..], &["transactions"], &["blocks"], &["user", "list"], &["proposals", "list"]] {
+    for reading in
+        [&["status"][..], &["transactions"], &["blocks"], &["user", "list"], &["proposals", "list"]]
+    {
         done(&cluster, "trader", reading);
     }
     let one = record(&cluster, "one.json", &json!({"lot": 7}));
     let (code, said) = minidlt(&cluster, "trader", &["submit", &one]);
-    assert!(code == 2 && said.contains("trader/user.key does not exist; put the signing key"), "{said}");
+    assert!(
+        code == 2 && said.contains("trader/user.key does not exist; put the signing key"),
+        "{said}"
+    );
 
     let sign = |user: &str, file: &str| {
         let (message, signature) = (path("message"), path("signature"));
         done(&cluster, user, &["endorse", file, "--message", &message]);
-        run(Command::new("openssl").args(["dgst", "-sha256", "-sign", &path(user), "-out", &signature, &message]));
+        run(Command::new("openssl").args([
+            "dgst",
+            "-sha256",
+            "-sign",
+            &path(user),
+            "-out",
+            &signature,
+            &message,
+        ]));
         done(&cluster, user, &["endorse", file, "--signature", &signature])
     };
     let file = path("record.json");
     let said = done(&cluster, "trader", &["submit", &one, "--out", &file]);
     assert!(said.contains("signed by the token of trader@Org01: minidlt endorse --help"), "{said}");
     let (code, said) = minidlt(&cluster, "trader", &["send", &file]);
-    assert!(code == 2 && said.contains("its author, trader@Org01, has not signed it yet"), "{said}");
+    assert!(
+        code == 2 && said.contains("its author, trader@Org01, has not signed it yet"),
+        "{said}"
+    );
     // The token signs something else first.
     let wrong = path("wrong");
-    run(Command::new("openssl").args(["dgst", "-sha256", "-sign", &path("trader"), "-out", &wrong, &one]));
+    run(Command::new("openssl").args([
+        "dgst",
+        "-sha256",
+        "-sign",
+        &path("trader"),
+        "-out",
+        &wrong,
+        &one,
+    ]));
     let before = fs::read(&file).expect("written");
     let said = refused(&cluster, "trader", &["endorse", &file, "--signature", &wrong]);
-    assert!(said.contains("--signature is not valid for this transaction and the key of trader@Org01"), "{said}");
+    assert!(
+        said.contains("--signature is not valid for this transaction and the key of trader@Org01"),
+        "{said}"
+    );
     assert_eq!(fs::read(&file).expect("still there"), before);
     let said = sign("trader", &file);
     assert!(said.contains("signed by trader@Org01; the file has 0 endorsements"), "{said}");
     done(&cluster, "trader", &["send", &file]);
 
-    done(&cluster, "admin", &["policy", "set", "other", r#"{"majority": "admin"}"#, "--out", &file]);
+    done(
+        &cluster,
+        "admin",
+        &["policy", "set", "other", r#"{"majority": "admin"}"#, "--out", &file],
+    );
     let said = sign("admin-Org02", &file);
     assert!(said.contains("endorsed by admin-Org02@Org02; the file has 1 endorsement"), "{said}");
     done(&cluster, "admin-Org03", &["endorse", &file]);
@@ -227,17 +288,25 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     let (later, right, key) = (path("later.json"), path("signature"), path("trader"));
     (0..NODES).for_each(|node| cluster.kill_node(node));
     let said = done(&cluster, "trader", &["endorse", &later, "--signature", &right]);
-    assert!(said.contains("warning: the signature may be wrong") && said.contains("use --key"), "{said}");
-    assert!(!done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key]).contains("warning"));
+    assert!(
+        said.contains("warning: the signature may be wrong") && said.contains("use --key"),
+        "{said}"
+    );
+    assert!(
+        !done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key])
+            .contains("warning")
+    );
     refused(&cluster, "trader", &["endorse", &later, "--signature", &wrong, "--key", &key]);
     // A key of before, which is still in the user's directory.
-    fs::copy(make_key(&cluster, "p256", "trader-old"), cluster.user("trader").join("user.key")).expect("copied");
+    fs::copy(make_key(&cluster, "p256", "trader-old"), cluster.user("trader").join("user.key"))
+        .expect("copied");
     let said = refused(&cluster, "trader", &["endorse", &later, "--signature", &right]);
     assert!(said.contains("specify the new public key with --key"), "{said}");
     done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key]);
 }
 
-/// A signature that another program made may have a high S, which the program lowers by the kind of the signer's key.
+/// A signature that another program made may have a high S, which the program lowers by the kind of
+/// the signer's key.
 #[test]
 #[ignore = "full"]
 fn endorsement_by_openssl_is_taken_from_a_file() {
@@ -247,14 +316,21 @@ fn endorsement_by_openssl_is_taken_from_a_file() {
     for number in 0..6 {
         let file = path(&format!("change{number}.json"));
         let (name, out) = (format!("policy{number}"), file.display().to_string());
-        done(&cluster, "admin", &["policy", "set", &name, r#"{"majority": "admin"}"#, "--out", &out]);
+        done(
+            &cluster,
+            "admin",
+            &["policy", "set", &name, r#"{"majority": "admin"}"#, "--out", &out],
+        );
         done(&cluster, "admin-Org02", &["endorse", &out]);
-        let mut draft: Value = serde_json::from_slice(&fs::read(&file).expect("written")).expect("JSON");
+        let mut draft: Value =
+            serde_json::from_slice(&fs::read(&file).expect("written")).expect("JSON");
         let body = STANDARD.decode(draft["body"].as_str().expect("a body")).expect("base64");
         let message = statement_of(&cluster.genesis().id(), &body).message();
         fs::write(path("message"), message).expect("written");
         let mut openssl = Command::new("openssl");
-        openssl.args(["dgst", "-sha256", "-sign"]).arg(cluster.user("admin-Org03").join("user.key"));
+        openssl
+            .args(["dgst", "-sha256", "-sign"])
+            .arg(cluster.user("admin-Org03").join("user.key"));
         openssl.arg("-out").arg(path("signature")).arg(path("message"));
         run(&mut openssl);
         let signature = STANDARD.encode(fs::read(path("signature")).expect("signed"));

@@ -1,9 +1,9 @@
-//! `node/launch.sh`, as a user runs it. One command starts four nodes and commits the trades, and Ctrl-C stops all
-//! nodes. With `--detach` they run until `launch.sh stop`. After the build, the script runs `minidlt demo`, which has
-//! its own test.
+//! `node/launch.sh`, as a user runs it. One command starts four nodes and commits the trades, and
+//! Ctrl-C stops all nodes. With `--detach` they run until `launch.sh stop`. After the build, the
+//! script runs `minidlt demo`, which has its own test.
 //!
-//! The script builds the program first. For this test the program must be built already, with the same command, so that
-//! cargo has nothing to do. Cargo holds no lock while tests run.
+//! The script builds the program first. For this test the program must be built already, with the
+//! same command, so that cargo has nothing to do. Cargo holds no lock while tests run.
 
 use std::{
     env, fs,
@@ -14,7 +14,9 @@ use std::{
     time::Duration,
 };
 
-use minidlt_integration::{Foreground, free_base_port, is_optimised, output_within, processes_of, root, run, target};
+use minidlt_integration::{
+    Foreground, free_base_port, is_optimised, output_within, processes_of, root, run, target,
+};
 use tempfile::TempDir;
 
 /// Exit code after Ctrl-C, according to the script's help.
@@ -22,7 +24,8 @@ const ENDED_BY_CTRL_C: i32 = 130;
 const COMMITTED: &str = "\n560 committed, 0 rejected, 0 dumped\n";
 /// Time limit for the whole run, including cargo's check that nothing has to be built.
 const LAUNCHED_WITHIN: Duration = Duration::from_secs(90);
-/// Environment variables that cargo sets for tests, and those that nodes read as settings. A user's shell has neither.
+/// Environment variables that cargo sets for tests, and those that nodes read as settings. A user's
+/// shell has neither.
 const NOT_A_USERS: [&str; 8] = [
     "CARGO_PKG_",
     "CARGO_MANIFEST_",
@@ -36,8 +39,8 @@ const NOT_A_USERS: [&str; 8] = [
 
 /// Prepares the script with these arguments, for the network in this directory.
 fn launch_sh(arguments: &[&str], network: &Path) -> Command {
-    // A shell starts background processes with SIGINT ignored, and their children inherit that. This restores the
-    // default.
+    // A shell starts background processes with SIGINT ignored, and their children inherit that.
+    // This restores the default.
     let mut command = Command::new("env");
     command.arg("--default-signal=INT").arg(root().join("node/launch.sh")).args(arguments);
     command.arg("--dir").arg(network).current_dir(root()).stdin(Stdio::null());
@@ -77,7 +80,8 @@ impl Place {
 impl Drop for Place {
     fn drop(&mut self) {
         if thread::panicking() {
-            // No node may be left running after a failure. The command reports what it could not stop.
+            // No node may be left running after a failure. The command reports what it could not
+            // stop.
             let stopped = launch_sh(&["stop"], &self.network).output();
             eprintln!("launch.sh stop: {stopped:?}");
         }
@@ -94,7 +98,8 @@ fn launch_script_commits_trades_and_ctrl_c_stops_all_nodes() {
     let seen = launched.seen.join("\n");
     assert!(seen.contains("\n4 nodes are ready\n"), "{seen}");
     for node in 0..4 {
-        let (port, log) = (place.base_port + 10 * node, place.network.join(format!("node{node}/node.log")));
+        let (port, log) =
+            (place.base_port + 10 * node, place.network.join(format!("node{node}/node.log")));
         let line = format!("\nnode{node}  https://127.0.0.1:{port}  log {}\n", log.display());
         assert!(seen.contains(&line), "{line}: {seen}");
     }
@@ -102,7 +107,12 @@ fn launch_script_commits_trades_and_ctrl_c_stops_all_nodes() {
     link_signs_in(&seen, place.base_port + 3);
 
     assert_eq!(launched.interrupt(), Some(ENDED_BY_CTRL_C), "{:?}", launched.seen);
-    assert_eq!(launched.seen.last().map(String::as_str), Some("stopped: 4 nodes"), "{:?}", launched.seen);
+    assert_eq!(
+        launched.seen.last().map(String::as_str),
+        Some("stopped: 4 nodes"),
+        "{:?}",
+        launched.seen
+    );
     assert_eq!(processes_of(&place.network), Vec::<String>::new(), "no process is left");
 
     detached_nodes_run_on_until_they_are_stopped(&place);
@@ -111,23 +121,38 @@ fn launch_script_commits_trades_and_ctrl_c_stops_all_nodes() {
 fn link_signs_in(said: &str, port: u16) {
     let url = format!("http://localhost:{port}");
     let link = said.split_once(&format!("\nopen the console as trader@Org01:  {url}/#/link/"));
-    let (token, _key) = link.and_then(|(_, rest)| rest.split_once('/')).unwrap_or_else(|| panic!("no link: {said}"));
+    let (token, _key) = link
+        .and_then(|(_, rest)| rest.split_once('/'))
+        .unwrap_or_else(|| panic!("no link: {said}"));
     let (route, body) = (format!("{url}/v1/sign-in/link"), format!(r#"{{"token": "{token}"}}"#));
-    let answer =
-        run(Command::new("curl").args(["--silent", "--fail", "--include", "--noproxy", "*", "--json", &body, &route]));
+    let answer = run(Command::new("curl").args([
+        "--silent",
+        "--fail",
+        "--include",
+        "--noproxy",
+        "*",
+        "--json",
+        &body,
+        &route,
+    ]));
     assert!(answer.contains("set-cookie: "), "{answer}");
 }
 
 /// Runs the script again on the existing network, which keeps its ports.
 fn detached_nodes_run_on_until_they_are_stopped(place: &Place) {
-    let _as_an_archive = TcpListener::bind(("127.0.0.1", place.base_port + 3)).expect("the port is free");
-    let said = run(&mut launch_sh(&["4", "--data", "integration/data/trades.csv", "--detach"], &place.network));
+    let _as_an_archive =
+        TcpListener::bind(("127.0.0.1", place.base_port + 3)).expect("the port is free");
+    let said = run(&mut launch_sh(
+        &["4", "--data", "integration/data/trades.csv", "--detach"],
+        &place.network,
+    ));
     assert!(said.contains(COMMITTED), "{said}");
     link_signs_in(&said, place.base_port + 6);
     assert!(place.finish(&["stop"]).status.success());
 
     let said = run(&mut launch_sh(&["4", "--detach"], &place.network));
-    let stop = format!("left running; stop with: node/launch.sh stop --dir {}", place.network.display());
+    let stop =
+        format!("left running; stop with: node/launch.sh stop --dir {}", place.network.display());
     assert_eq!(said.lines().last(), Some(&*stop), "{said}");
     assert!(!said.contains(" committed, "), "without --data nothing is submitted: {said}");
     assert_eq!(processes_of(&place.network).len(), 4, "the nodes and nothing else");
@@ -161,7 +186,8 @@ fn launch_script_refuses_bad_arguments_in_one_line() {
     assert!(!place.network.exists(), "and nothing is made");
 }
 
-/// Cargo compiles RocksDB anew if CC changes. So the run that installs clang must choose it as all later runs do.
+/// Cargo compiles RocksDB anew if CC changes. So the run that installs clang must choose it as all
+/// later runs do.
 #[test]
 fn run_that_installs_the_compiler_builds_with_it() {
     let chosen = |first: &str| {

@@ -15,16 +15,21 @@ use minidlt_import::Options;
 use minidlt_integration::{Cluster, Mode, commands::minidlt, root};
 use serde_json::{Value, json};
 
-/// Loads a file with these options. Returns a text with the counts and the ids, or a line for each refused row.
+/// Loads a file with these options. Returns a text with the counts and the ids, or a line for each
+/// refused row.
 type FrontEnd = fn(&Cluster, &Path, &Value) -> String;
 
 #[test]
 fn command_line_and_rust_client_load_as_the_vectors_say() {
-    let text = fs::read_to_string(root().join("node/clients/core/vectors.json")).expect("the vectors");
+    let text =
+        fs::read_to_string(root().join("node/clients/core/vectors.json")).expect("the vectors");
     let vectors = |name| text.replace("$TYPE", name).parse::<Value>().expect("JSON");
     let mut cluster = Cluster::init(4, Mode::Bft);
-    let types = json!({"command": vectors("command")["type"], "library": vectors("library")["type"]});
-    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    let types =
+        json!({"command": vectors("command")["type"], "library": vectors("library")["type"]});
+    cluster.change_genesis(|genesis| {
+        genesis.record_types = serde_json::from_value(types).expect("types")
+    });
     cluster.start_all();
     for (name, load) in [("command", by_command as FrontEnd), ("library", by_library)] {
         items(&vectors(name)["loads"]).for_each(|case| check(&cluster, name, load, case));
@@ -39,21 +44,29 @@ fn check(cluster: &Cluster, name: &str, load: FrontEnd, case: &Value) {
     let mut rows = Vec::from_iter(items(&case["rows"]).cloned());
     rows.splice(
         1..1,
-        (0..case["padding"].as_u64().unwrap_or(0)).map(|at| json!({"id": format!("pad-{at}"), "to": "Org01"})),
+        (0..case["padding"].as_u64().unwrap_or(0))
+            .map(|at| json!({"id": format!("pad-{at}"), "to": "Org01"})),
     );
     let columns = Vec::from_iter(items(&case["options"]["fields"]).filter_map(Value::as_str));
     let cells = |row: &Value| {
-        Vec::from_iter(columns.iter().map(|name| row.get(name).map(Value::to_string).unwrap_or_default()))
+        Vec::from_iter(
+            columns.iter().map(|name| row.get(name).map(Value::to_string).unwrap_or_default()),
+        )
     };
     let (file, text) = match columns[..] {
         [] => ("rows.jsonl", rows.iter().map(|row| format!("{row}\n")).collect()),
-        _ => ("rows.csv", rows.iter().fold(columns.join(",") + "\n", |text, row| text + &cells(row).join(",") + "\n")),
+        _ => (
+            "rows.csv",
+            rows.iter()
+                .fold(columns.join(",") + "\n", |text, row| text + &cells(row).join(",") + "\n"),
+        ),
     };
     let file = cluster.directory.path().join(file);
     fs::write(&file, text).expect("written");
     let said = load(cluster, &file, &case["options"]);
     let context = format!("{name}: {}: {said}", case["name"]);
-    let refused = (0..rows.len()).filter(|row| said.contains(&format!("rows.jsonl: line {}: ", row + 1)));
+    let refused =
+        (0..rows.len()).filter(|row| said.contains(&format!("rows.jsonl: line {}: ", row + 1)));
     assert_eq!(
         Value::from_iter(refused),
         Value::from_iter(items(&case["errors"]).map(|one| one[0].clone())),
@@ -64,18 +77,23 @@ fn check(cluster: &Cluster, name: &str, load: FrontEnd, case: &Value) {
     }
     let get = |path: String| cluster.get(0, &format!("/v1/{path}"));
     let ids = said.lines().filter_map(|line| line.strip_prefix("transaction "));
-    let committed = Vec::from_iter(ids.map(|id| get(format!("transactions/{id}"))["transaction"].take()));
+    let committed =
+        Vec::from_iter(ids.map(|id| get(format!("transactions/{id}"))["transaction"].take()));
     assert_eq!(keys(committed.iter()), case["transactions"], "{context}");
     let listed = get("proposals".into());
-    let waiting = || items(&listed["proposals"]).filter(|one| one["operation"]["revise"][0]["type"] == name);
+    let waiting =
+        || items(&listed["proposals"]).filter(|one| one["operation"]["revise"][0]["type"] == name);
     let named = waiting().filter(|one| said.contains(&one["id"].as_str().expect("an id")[..8]));
     assert_eq!(keys(named), case["proposals"], "{context}");
     assert_eq!(waiting().count() as u64, case["waiting"].as_u64().unwrap_or(0), "{context}");
-    let [new, amended, unchanged, proposed] =
-        ["new", "changed", "unchanged", "proposed"].map(|kind| case["counts"][kind].as_u64().unwrap_or(0));
+    let [new, amended, unchanged, proposed] = ["new", "changed", "unchanged", "proposed"]
+        .map(|kind| case["counts"][kind].as_u64().unwrap_or(0));
     // The command prints no counts if it only proposes.
     if proposed == 0 || !committed.is_empty() {
-        assert!(said.contains(&Counts { new, amended, unchanged, ..Counts::default() }.to_string()), "{context}");
+        assert!(
+            said.contains(&Counts { new, amended, unchanged, ..Counts::default() }.to_string()),
+            "{context}"
+        );
     }
     for (key, content) in case["records"].as_object().into_iter().flatten() {
         assert_eq!(get(format!("records/{name}/{key}"))["content"], *content, "{context}");
@@ -84,8 +102,9 @@ fn check(cluster: &Cluster, name: &str, load: FrontEnd, case: &Value) {
 
 /// The keys in each transaction, all sorted.
 fn keys<'a>(transactions: impl Iterator<Item = &'a Value>) -> Value {
-    let of_one =
-        |one: &'a Value| items(&one["operation"]["revise"]).map(|edit| edit["content"]["id"].as_str()).collect();
+    let of_one = |one: &'a Value| {
+        items(&one["operation"]["revise"]).map(|edit| edit["content"]["id"].as_str()).collect()
+    };
     let mut all: Vec<Vec<_>> = transactions.map(of_one).collect();
     all.iter_mut().for_each(|keys| keys.sort());
     all.sort();
@@ -101,12 +120,24 @@ fn by_command(cluster: &Cluster, file: &Path, options: &Value) -> String {
 
 fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
     block_on(async {
-        let session = &Session::open(&cluster.user("trader"), None, &[], Notices::default()).unwrap();
+        let session =
+            &Session::open(&cluster.user("trader"), None, &[], Notices::default()).unwrap();
         let (node, record_type) = (&session.nodes[0], &"library".parse().unwrap());
-        let (file, amend) = (&input::open(file, None).unwrap().whole().unwrap(), options["amend"] == true);
+        let (file, amend) =
+            (&input::open(file, None).unwrap().whole().unwrap(), options["amend"] == true);
         let schema = Some(fields(&existing_type(node, record_type).await.unwrap()));
-        let layout = &file.look(&Options { schema, ..Options::default() }, &Notices::default()).unwrap();
-        let sheet = Sheet { node, file, layout, record_type, amend, insist: false, holders: None, documents: &[] };
+        let layout =
+            &file.look(&Options { schema, ..Options::default() }, &Notices::default()).unwrap();
+        let sheet = Sheet {
+            node,
+            file,
+            layout,
+            record_type,
+            amend,
+            insist: false,
+            holders: None,
+            documents: &[],
+        };
         let survey = sheet.survey(&mut ()).await.unwrap();
         if survey.objections.count > 0 {
             return survey
@@ -120,8 +151,17 @@ fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
         let (mut load, mut lines) = (Load::new(&sheet, survey), Vec::new());
         let signer = || Signer::new(&session.user, 3_600_000).unwrap();
         let proposer = Proposer { session, node, attached: &[], replaces: None };
-        let (most, openings) = (if options["per"] == "row" { 1 } else { 1_000 }, Default::default());
-        let batch = Batch { proposer, record_type, is_keyed: true, holders: &[], most, openings, insist: false };
+        let (most, openings) =
+            (if options["per"] == "row" { 1 } else { 1_000 }, Default::default());
+        let batch = Batch {
+            proposer,
+            record_type,
+            is_keyed: true,
+            holders: &[],
+            most,
+            openings,
+            insist: false,
+        };
         let report = |group: Group| lines.push(group.proposal.id.to_string());
         if has_references {
             let changes = load.take_changes(false, &mut ()).await.unwrap();
@@ -131,11 +171,18 @@ fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
             batch.propose_changes((changes, &load.places), sign, report).await.unwrap();
         } else {
             // As programs for release 0.3 do it.
-            let sign = |rows: &[RowEdit]| signer().sign_edits(rows.iter().map(|row| row.edit.clone()).collect());
-            batch.propose(load.take_waiting(false, &mut ()).await.unwrap(), sign, report).await.unwrap();
+            let sign = |rows: &[RowEdit]| {
+                signer().sign_edits(rows.iter().map(|row| row.edit.clone()).collect())
+            };
+            batch
+                .propose(load.take_waiting(false, &mut ()).await.unwrap(), sign, report)
+                .await
+                .unwrap();
         }
         load.run(&session.nodes, signer(), (1_000, false), &mut ()).await.unwrap();
-        lines.extend(load.ids.iter().map(|id| format!("transaction {id}")).chain([load.counts.to_string()]));
+        lines.extend(
+            load.ids.iter().map(|id| format!("transaction {id}")).chain([load.counts.to_string()]),
+        );
         lines.join("\n")
     })
 }

@@ -9,8 +9,12 @@ use serde_json::{Value, json};
 fn events(cluster: &Cluster, node: usize) -> Vec<Value> {
     let log = cluster.log(node);
     let event = |line: &str| {
-        let event: Value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
-        assert!(["time", "level", "target", "message"].iter().all(|name| event[name].is_string()), "{line}");
+        let event: Value =
+            serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
+        assert!(
+            ["time", "level", "target", "message"].iter().all(|name| event[name].is_string()),
+            "{line}"
+        );
         event
     };
     log.split_inclusive('\n').filter(|line| line.ends_with('\n')).map(event).collect()
@@ -33,19 +37,30 @@ fn json_log_has_named_fields_and_no_private_content() {
     (0..2).for_each(|node| cluster.wait_ready(node));
     logged(&cluster, 1, json!({"level": "info", "peer": "node0@Org01"}));
 
-    fs::write(cluster.directory.path().join("record.json"), r#"{"price": "confidential"}"#).expect("written");
-    let said = done(&cluster, "trader", &["submit", "--wait", "record.json", "--private-to", "Org01"]);
+    fs::write(cluster.directory.path().join("record.json"), r#"{"price": "confidential"}"#)
+        .expect("written");
+    let said =
+        done(&cluster, "trader", &["submit", "--wait", "record.json", "--private-to", "Org01"]);
     let id = said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("an id");
     assert!(done(&cluster, "trader", &["private", "show", id]).contains("confidential"));
     logged(&cluster, 0, json!({"level": "debug", "height": 1, "transactions": 1}));
     logged(&cluster, 0, json!({"caller": "trader@Org01", "transaction": id}));
 
-    let put = |path: &str, body: &str| cluster.request(0, "admin", path, &["--request", "PUT", "--json", body]).0;
+    let put = |path: &str, body: &str| {
+        cluster.request(0, "admin", path, &["--request", "PUT", "--json", body]).0
+    };
     assert_eq!(put("/v1/admin/log-level", r#"{"level": "error"}"#), 200);
     done(&cluster, "admin", &["private", "show", id]);
     logged(&cluster, 0, json!({"caller": "admin@Org01", "transaction": id}));
-    assert_eq!(put("/v1/users/trader@Org01/display-name", r#"{"display_name": "confidential"}"#), 200);
-    logged(&cluster, 0, json!({"message": "admin@Org01 has changed the display name of trader@Org01"}));
+    assert_eq!(
+        put("/v1/users/trader@Org01/display-name", r#"{"display_name": "confidential"}"#),
+        200
+    );
+    logged(
+        &cluster,
+        0,
+        json!({"message": "admin@Org01 has changed the display name of trader@Org01"}),
+    );
     assert_eq!(put("/v1/admin/log-level", r#"{"level": "info"}"#), 200);
 
     assert_eq!(cluster.request(0, "admin", "/v1/admin/stop", &["--request", "POST"]).0, 202);

@@ -1,5 +1,6 @@
-//! Disaster recovery: all nodes lose their data. What remains is one copy of the chain, and each node's configuration,
-//! keys and certificates. The network is restored from the copy, with all its members, and continues.
+//! Disaster recovery: all nodes lose their data. What remains is one copy of the chain, and each
+//! node's configuration, keys and certificates. The network is restored from the copy, with all its
+//! members, and continues.
 
 use std::{
     fs,
@@ -17,7 +18,8 @@ const AFTER: u64 = 50;
 
 /// Submits this number of transactions and waits until the result of each is known.
 fn load(cluster: &Cluster, clients: usize, transactions: u64) -> Memory {
-    let load = Load::start(cluster, Plan { clients, per_second: 200, most: transactions, through: &[] });
+    let load =
+        Load::start(cluster, Plan { clients, per_second: 200, most: transactions, through: &[] });
     until("all is submitted, and its fate known", || load.known() >= transactions);
     load.finish()
 }
@@ -63,7 +65,8 @@ fn restored(cluster: &Cluster, node: usize, copy: &Path) -> u64 {
     let output = restore(cluster, node, copy);
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{output:?}");
-    let (_, height) = said.trim_end().rsplit_once(" --vote-from ").unwrap_or_else(|| panic!("no height: {said}"));
+    let (_, height) =
+        said.trim_end().rsplit_once(" --vote-from ").unwrap_or_else(|| panic!("no height: {said}"));
     height.parse().expect("a height")
 }
 
@@ -74,9 +77,18 @@ fn start_all(cluster: &mut Cluster, vote_from: u64) {
 
 /// Checks that a committed transaction has a receipt that is valid with the genesis file.
 fn prove(cluster: &Cluster, memory: &Memory) {
-    let (id, _) = memory.0.iter().find(|(_, fate)| !fate.committed.is_empty()).expect("one that was committed");
+    let (id, _) = memory
+        .0
+        .iter()
+        .find(|(_, fate)| !fate.committed.is_empty())
+        .expect("one that was committed");
     let receipt = cluster.directory.path().join("receipt.json");
-    run(program(&[]).args(["receipt", "--as"]).arg(cluster.user("trader")).arg("--out").arg(&receipt).arg(id));
+    run(program(&[])
+        .args(["receipt", "--as"])
+        .arg(cluster.user("trader"))
+        .arg("--out")
+        .arg(&receipt)
+        .arg(id));
     let genesis = cluster.network().join("genesis.yaml");
     let said = run(program(&[]).arg("verify-receipt").arg(&receipt).arg("--genesis").arg(genesis));
     assert!(said.starts_with(&format!("ok: transaction {id} ")), "{said}");
@@ -89,11 +101,12 @@ fn same_chain(cluster: &Cluster) {
     assert!(said.contains("same chain up to height "), "{said}");
 }
 
-/// Restores all nodes from one copy. Checks that each committed transaction is on the ledger once and can be proven,
-/// and that the network continues.
+/// Restores all nodes from one copy. Checks that each committed transaction is on the ledger once
+/// and can be proven, and that the network continues.
 fn stands_again(mut cluster: Cluster, copy: &Path, mut memory: Memory) {
     let members = |cluster: &Cluster| {
-        ["users", "nodes", "organisations", "policies"].map(|list| cluster.get(0, &format!("/v1/{list}")))
+        ["users", "nodes", "organisations", "policies"]
+            .map(|list| cluster.get(0, &format!("/v1/{list}")))
     };
     let from = (0..NODES).map(|i| restored(&cluster, i, copy)).max().expect("a node");
     start_all(&mut cluster, from);
@@ -133,8 +146,8 @@ fn restore_of_all_nodes_from_one_ledger_in_full_consent() {
     stands_again(cluster, &copy, memory);
 }
 
-/// Three nodes are restored from an older copy than the fourth. They fetch the missing blocks from it, and no node
-/// votes where it may have voted before.
+/// Three nodes are restored from an older copy than the fourth. They fetch the missing blocks from
+/// it, and no node votes where it may have voted before.
 #[test]
 #[ignore = "full"]
 fn restore_continues_from_the_longest_copy() {
@@ -150,7 +163,9 @@ fn restore_continues_from_the_longest_copy() {
     let from = restored(&cluster, 3, &newer);
     assert!(from > from_older, "{from} {from_older}");
     start_all(&mut cluster, from);
-    until("all have the blocks of the longest copy", || (0..NODES).all(|i| cluster.height(i) >= from - 1));
+    until("all have the blocks of the longest copy", || {
+        (0..NODES).all(|i| cluster.height(i) >= from - 1)
+    });
     memory.add(load(&cluster, 5, AFTER));
     same_chain(&cluster);
     checker::check(&mut cluster, &memory);
@@ -179,8 +194,10 @@ fn restore_refuses_unusable_copies_and_says_why() {
     assert!(none.contains("there is no ledger here"), "{none}");
     refused(&cluster, 1, &cluster.node(0).join("nowhere"), 2);
     let table = fs::read_dir(&copy).expect("the copy").flatten().map(|entry| entry.path());
-    let table =
-        table.filter(|path| path.extension().is_some_and(|extension| extension == "sst")).max().expect("a table");
+    let table = table
+        .filter(|path| path.extension().is_some_and(|extension| extension == "sst"))
+        .max()
+        .expect("a table");
     let sound = fs::read(&table).expect("a table");
     let mut rotten = sound.clone();
     rotten[sound.len() / 2] ^= 1;
@@ -188,14 +205,20 @@ fn restore_refuses_unusable_copies_and_says_why() {
     fs::remove_file(&table).and_then(|()| fs::write(&table, rotten)).expect("written");
     refused(&cluster, 1, &copy, 1);
     assert!(!ledger.exists(), "nothing of it is kept");
-    let left = fs::read_dir(cluster.node(1).join("data")).expect("its data").flatten().map(|entry| entry.file_name());
+    let left = fs::read_dir(cluster.node(1).join("data"))
+        .expect("its data")
+        .flatten()
+        .map(|entry| entry.file_name());
     let left: Vec<_> = left.filter(|name| name.to_string_lossy().contains("unfinished")).collect();
     assert!(left.is_empty(), "{left:?}");
 
     // A valid copy is accepted. The restore removes the vote log.
     let output = restore(&cluster, 1, &kept);
     let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success() && errors.contains("removed the existing vote log"), "{output:?}");
+    assert!(
+        output.status.success() && errors.contains("removed the existing vote log"),
+        "{output:?}"
+    );
     assert!(!cluster.node(1).join("data/signer-0.log").exists());
     run(Command::new(minidlt_integration::binary()).arg("verify").arg(cluster.node(1)));
 }

@@ -1,4 +1,5 @@
-//! A gateway without a vote accepts a transaction while no validator hears it. The validators get it later.
+//! A gateway without a vote accepts a transaction while no validator hears it. The validators get
+//! it later.
 
 use minidlt_integration::{Author, CBOR, Cluster, Mode, until};
 use serde_json::json;
@@ -32,9 +33,14 @@ fn transaction_submitted_while_no_validator_is_connected_is_committed() {
     let author = Author::of(&cluster, "trader");
     let body = author.body(1, &json!({"heard": "later"}));
     let answer = cluster.post(GATEWAY, "trader", "", CBOR, &author.sign(&body));
-    assert_eq!((answer.status, answer.json()["status"].as_str()), (202, Some("pending")), "{answer:?}");
+    assert_eq!(
+        (answer.status, answer.json()["status"].as_str()),
+        (202, Some("pending")),
+        "{answer:?}"
+    );
     (0..GATEWAY).for_each(|validator| cluster.start_node(validator));
     until("it is committed", || {
-        cluster.get(GATEWAY, &format!("/v1/transactions/{}", author.id(&body)))["status"] == "committed"
+        cluster.get(GATEWAY, &format!("/v1/transactions/{}", author.id(&body)))["status"]
+            == "committed"
     });
 }

@@ -1,5 +1,6 @@
-//! The tests of whole nodes. They are one program whose tests run in parallel, since most of them wait for nodes. Each
-//! names its tier, as `integration/README.md` explains. Tests that measure time are in `long/`.
+//! The tests of whole nodes. They are one program whose tests run in parallel, since most of them
+//! wait for nodes. Each names its tier, as `integration/README.md` explains. Tests that measure
+//! time are in `long/`.
 
 mod addresses;
 mod applications;
@@ -103,7 +104,9 @@ use minidlt_integration::root;
 /// A test file that neither this file nor `Cargo.toml` names would never run.
 #[test]
 fn test_files_are_all_named_and_run() {
-    let read = |path: &str| fs::read_to_string(root().join("integration").join(path)).expect("a file of this crate");
+    let read = |path: &str| {
+        fs::read_to_string(root().join("integration").join(path)).expect("a file of this crate")
+    };
     let (modules, programs) = (read("tests/main.rs"), read("Cargo.toml"));
     for entry in fs::read_dir(root().join("integration/tests")).expect("this directory") {
         let path = entry.expect("an entry").path();

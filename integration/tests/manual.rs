@@ -1,4 +1,5 @@
-//! Tests the manual: runs its commands exactly as they are printed, and checks its links and its terms.
+//! Tests the manual: runs its commands exactly as they are printed, and checks its links and its
+//! terms.
 
 use std::{
     fs,
@@ -85,7 +86,8 @@ fn manual_shows_the_usual_way() {
     ] {
         let script = marked(&format!("node/docs/{page}.md"), USUAL, &[("3401", cluster.base_port)]);
         // A script is faster than a person: the other nodes may not have the proposal yet.
-        let at_first_node = format!("proposals sign --node https://localhost:{}", cluster.base_port);
+        let at_first_node =
+            format!("proposals sign --node https://localhost:{}", cluster.base_port);
         let printed = type_in(&cluster, &script.replace("proposals sign", &at_first_node));
         assert!(printed.contains(expected), "{page}: {printed}");
     }
@@ -96,14 +98,16 @@ fn manual_shows_the_usual_way() {
 fn manual_gives_a_node_an_address_for_signing_in() {
     let (mut cluster, port) = (Cluster::init(1, Mode::Bft), free_base_port(1).to_string());
     let page = fs::read_to_string(root().join("node/docs/operate/sign-in.md")).expect("the page");
-    let settings: String = page.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
+    let settings: String =
+        page.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
     cluster.configure(0, &settings.replace("0.0.0.0", "127.0.0.1").replace("3407", &port));
     let files = "cd network/node0; umask 077; echo secret > provider.secret; n=ledger.example
         openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=$n -addext subjectAltName=DNS:$n -keyout $n.key -out $n.crt";
     type_in(&cluster, &format!("{files} -days 2"));
     cluster.start_all();
     until("it warns", || cluster.log(0).contains("sign_in.certificate expires in "));
-    let expires = || cluster.metric(0, r#"minidlt_certificate_expires_seconds{certificate="sign_in"}"#);
+    let expires =
+        || cluster.metric(0, r#"minidlt_certificate_expires_seconds{certificate="sign_in"}"#);
     let first = expires();
     type_in(&cluster, files);
     until("the renewed certificate is in use", || expires() > first);
@@ -112,17 +116,27 @@ fn manual_gives_a_node_an_address_for_signing_in() {
     let (url, rest) = link.trim().split_once("/#/link/").expect("a link");
     let (token, _secret) = rest.split_once('/').expect("it carries the key");
     let curl = format!(
-        "curl -sS --cacert network/node0/ledger.example.crt --resolve ledger.example:{port}:127.0.0.1 --noproxy '*' -b jar -c jar"
+        "curl -sS --cacert network/node0/ledger.example.crt --resolve \
+         ledger.example:{port}:127.0.0.1 --noproxy '*' -b jar -c jar"
     );
     let open = format!(r#"{curl} {url}/v1/sign-in/link -d '{{"token": "{token}"}}'"#);
-    let said =
-        type_in(&cluster, &format!("{open}; {curl} {url}/v1/me; {curl} -X POST {url}/v1/admin/stop; {open}; cat jar"));
-    for expected in [r#""identity":{"name":"admin""#, "needs a certificate", "was used before", "__Host-minidlt"] {
+    let said = type_in(
+        &cluster,
+        &format!("{open}; {curl} {url}/v1/me; {curl} -X POST {url}/v1/admin/stop; {open}; cat jar"),
+    );
+    for expected in [
+        r#""identity":{"name":"admin""#,
+        "needs a certificate",
+        "was used before",
+        "__Host-minidlt",
+    ] {
         assert!(said.contains(expected), "{expected}: {said}");
     }
     // The session came from a certificate.
     done(&cluster, "admin", &["user", "revoke-certificates", "admin@Org01"]);
-    until("it has ended", || type_in(&cluster, &format!("{curl} -i {url}/v1/me")).starts_with("HTTP/1.1 401"));
+    until("it has ended", || {
+        type_in(&cluster, &format!("{curl} -i {url}/v1/me")).starts_with("HTTP/1.1 401")
+    });
 }
 
 #[test]
@@ -130,7 +144,9 @@ fn manual_gives_a_node_an_address_for_signing_in() {
 fn manual_program_encodes_and_signs_transactions() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = blocks("node/docs/build/signing.md", PYTHON, "python\n");
-    let printed = run(python_client(&cluster).arg("-c").arg(program.replace("3401", &cluster.base_port.to_string())));
+    let printed = run(python_client(&cluster)
+        .arg("-c")
+        .arg(program.replace("3401", &cluster.base_port.to_string())));
     assert!(printed.contains(r#""accepted":3"#), "{printed}");
 }
 
@@ -154,11 +170,14 @@ fn manual_program_in_python_submits_and_verifies() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = blocks("node/docs/build/clients.md", PYTHON, "python\n");
     let printed = run(python_client(&cluster).arg("-c").arg(program));
-    let height = printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
+    let height =
+        printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
     let record = "{'ISIN': 'US0378331005', 'price': 27.18}";
     let history = "1 []\n2 [{'field': 'kg', 'from': 500, 'to': 480}]\n";
     let parties = "[0, 2] a submitter of Org02 None\n[1] a submitter of Org03 None\n";
-    let expected = format!("block {height} result ok\n{height} [{record}]\n1 new, 2 unchanged\n{history}{parties}");
+    let expected = format!(
+        "block {height} result ok\n{height} [{record}]\n1 new, 2 unchanged\n{history}{parties}"
+    );
     assert_eq!(printed, expected);
 }
 
@@ -173,7 +192,8 @@ fn manual_program_in_typescript_submits_and_verifies() {
     let program = cluster.directory.path().join("trade.mjs");
     fs::write(&program, blocks("node/docs/build/clients.md", TYPESCRIPT, "js\n")).expect("written");
     let printed = run(node(&cluster).arg(program));
-    let height = printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
+    let height =
+        printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
     let record = "{ ISIN: 'US0378331005', price: 27.18 }";
     assert_eq!(printed, format!("block {height} result ok\n{height} [ {record} ]\n"));
 }
@@ -183,11 +203,14 @@ pub fn blocks(page: &str, mark: &str, language: &str) -> String {
     let page = fs::read_to_string(root().join(page)).expect("the page");
     let marked = page.split(mark).skip(1);
     marked
-        .map(|marked| marked.split("```").nth(1).and_then(|one| one.strip_prefix(language)).expect("a block"))
+        .map(|marked| {
+            marked.split("```").nth(1).and_then(|one| one.strip_prefix(language)).expect("a block")
+        })
         .collect()
 }
 
-/// Returns all code blocks of a page that have this mark, as one script. Replaces the ports with those of the test.
+/// Returns all code blocks of a page that have this mark, as one script. Replaces the ports with
+/// those of the test.
 pub fn marked(page: &str, mark: &str, ports: &[(&str, u16)]) -> String {
     let script = with_absolute_paths(&blocks(page, mark, "sh\n"));
     ports.iter().fold(script, |script, (port, here)| script.replace(port, &here.to_string()))
@@ -195,7 +218,8 @@ pub fn marked(page: &str, mark: &str, ports: &[(&str, u16)]) -> String {
 
 /// Tests run in another directory, so paths into the repository must be absolute.
 fn with_absolute_paths(script: &str) -> String {
-    let absolute = |script: String, folder| script.replace(folder, &root().join(folder).display().to_string());
+    let absolute =
+        |script: String, folder| script.replace(folder, &root().join(folder).display().to_string());
     ["integration/", "node/samples/"].into_iter().fold(script.to_owned(), absolute)
 }
 
@@ -224,7 +248,8 @@ fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
     let at = format!("/v1/transactions/{}", id.lines().next().expect("a line"));
     let transaction = cluster.get(0, &at)["transaction"].clone();
     let endorsements = transaction["endorsements"].as_array().expect("endorsements");
-    let mut endorsers: Vec<&str> = endorsements.iter().filter_map(|one| one["endorser"]["name"].as_str()).collect();
+    let mut endorsers: Vec<&str> =
+        endorsements.iter().filter_map(|one| one["endorser"]["name"].as_str()).collect();
     endorsers.sort_unstable();
     assert_eq!(endorsers, ["node0", "node1"], "the seller's and the buyer's");
 }
@@ -245,9 +270,12 @@ fn manual_table_meets_its_type_and_loads_from_its_export() {
         echo '007,1/31/2024,L-1; L-2' >> filled.csv
         minidlt submit filled.csv --type delivery --check $trader"#;
     assert!(type_in(&cluster, script).contains(record));
-    let read = |name: &str| fs::read_to_string(cluster.directory.path().join(name)).expect("a file");
-    let (all, heading) =
-        (read("all.csv"), "height,position,index,created,id,author,type,result,content,number,sent,lots");
+    let read =
+        |name: &str| fs::read_to_string(cluster.directory.path().join(name)).expect("a file");
+    let (all, heading) = (
+        read("all.csv"),
+        "height,position,index,created,id,author,type,result,content,number,sent,lots",
+    );
     assert!(all.starts_with(heading) && all.ends_with(",007,2024-01-31,\"L-1, L-2\"\n"), "{all}");
     assert_eq!((all.lines().count(), &all), (2, &read("found.csv")));
 }
@@ -258,7 +286,8 @@ fn manual_document_goes_to_another_member() {
     let cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("node/docs/use/records.md", DOCUMENTS, &[]));
     assert!(
-        printed.contains("document report.txt, 18 bytes, SHA-256 ") && printed.ends_with("No residues found\n"),
+        printed.contains("document report.txt, 18 bytes, SHA-256 ")
+            && printed.ends_with("No residues found\n"),
         "{printed}"
     );
 }
@@ -267,9 +296,11 @@ fn manual_document_goes_to_another_member() {
 #[ignore = "full"]
 fn manual_food_chain_takes_no_code() {
     let directory = tempfile::tempdir().expect("a directory");
-    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
+    let _nodes = [0, 1, 2, 3]
+        .map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
     let port = free_base_port(4);
-    let tour = marked("node/docs/use/tour.md", FOOD, &[]).replace("--detach", &format!("--detach --base-port {port}"));
+    let tour = marked("node/docs/use/tour.md", FOOD, &[])
+        .replace("--detach", &format!("--detach --base-port {port}"));
     // What the page takes for given: records of a type without a key.
     let old = r#"
         echo '{"properties": {"number": {"type": "string"}, "product": {}, "kg": {}, "made": {}}}' > old.json
@@ -311,26 +342,36 @@ fn manual_food_chain_takes_no_code() {
 #[ignore = "full"]
 fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
     let (directory, server) = (tempfile::tempdir().expect("a directory"), Postgres::start());
-    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
+    let _nodes = [0, 1, 2, 3]
+        .map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
     let python = PathBuf::from(python()).with_file_name("");
-    let variables: String = server.variables().iter().map(|(name, value)| format!("export {name}={value}\n")).collect();
+    let variables: String =
+        server.variables().iter().map(|(name, value)| format!("export {name}={value}\n")).collect();
     let script = [
-        format!("minidlt demo --example food --dir chain --detach --base-port {} >&2\n", free_base_port(4)),
+        format!(
+            "minidlt demo --example food --dir chain --detach --base-port {} >&2\n",
+            free_base_port(4)
+        ),
         format!("{variables}export XDG_CACHE_HOME=$PWD PATH={}:$PATH\n", python.display()),
         marked("node/docs/use/sql.md", SQL, &[]),
         marked("node/docs/operate/mirror.md", SQL, &[]),
     ];
     let printed = type_at(directory.path(), &script.concat());
     // Each program lays its table out in its own way.
-    let words = printed.split([' ', '|']).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
-    let sheet = fs::read_to_string(root().join("node/samples/food/farm-lots.csv")).expect("a sheet");
-    let rye = sheet.lines().filter_map(|line| line.split_once(",rye,")?.1.split(',').next()?.parse::<u64>().ok());
+    let words =
+        printed.split([' ', '|']).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
+    let sheet =
+        fs::read_to_string(root().join("node/samples/food/farm-lots.csv")).expect("a sheet");
+    let rye = sheet
+        .lines()
+        .filter_map(|line| line.split_once(",rye,")?.1.split(',').next()?.parse::<u64>().ok());
     assert_eq!(words.matches(&format!("2026-08 rye {}", rye.sum::<u64>())).count(), 3, "{printed}");
     assert_eq!(words.matches("shipment S-5 Bakery").count(), 3, "{printed}");
     assert!(!words.contains("lot B-2") && words.contains("are what the ledger says"), "{printed}");
 }
 
-/// Runs an example of the page on balances, whose network is in `folder`. The output must have these parts in order.
+/// Runs an example of the page on balances, whose network is in `folder`. The output must have
+/// these parts in order.
 fn run_balances(mark: &str, (folder, nodes): (&str, usize), afterwards: &str, expected: &[&str]) {
     let directory = tempfile::tempdir().expect("a directory");
     let pid_file = |node| PidFile(directory.path().join(format!("{folder}/node{node}/node.pid")));
@@ -368,7 +409,8 @@ fn manual_securities_settle_after_a_break_and_a_shortfall() {
         "Harbour sees 1",
         "ok: Harbour had ",
     ];
-    let private = marked(PRIVATE_BOOKS, SECURITIES, &[]) + &marked("node/docs/audit/keepers.md", SECURITIES, &[]);
+    let private = marked(PRIVATE_BOOKS, SECURITIES, &[])
+        + &marked("node/docs/audit/keepers.md", SECURITIES, &[]);
     run_balances(SECURITIES, ("market", 9), &[afterwards, &private].concat(), &expected);
 }
 
@@ -401,10 +443,13 @@ fn manual_mass_balance_limits_deliveries_milling_and_shipments() {
 #[ignore = "full"]
 fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
     let directory = tempfile::tempdir().expect("a directory");
-    let _nodes = [0, 1, 2, 3, 4].map(|node| PidFile(directory.path().join(format!("trade/node{node}/node.pid"))));
-    let (page, detach) = ("node/docs/use/checks.md", format!("--detach --base-port {}", free_base_port(5)));
+    let _nodes = [0, 1, 2, 3, 4]
+        .map(|node| PidFile(directory.path().join(format!("trade/node{node}/node.pid"))));
+    let (page, detach) =
+        ("node/docs/use/checks.md", format!("--detach --base-port {}", free_base_port(5)));
     let text = fs::read_to_string(root().join(page)).expect("the page");
-    let checks: String = text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
+    let checks: String =
+        text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
     fs::write(directory.path().join("checks.yaml"), checks).expect("written");
     let afterwards = r#"
         sed '/^checks:/,$d' invoice.yaml | cat - ../../checks.yaml > page.yaml
@@ -414,7 +459,8 @@ fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
         minidlt demo --example invoices --dir .. --detach | tee again.txt
         eval "$(sed -n 's/^a payment that fails a check: //p' again.txt)" || true
     "#;
-    let script = marked(page, INVOICES, &[]).replace("--detach", &detach) + &marked(PRIVATE_BOOKS, FINANCING, &[]);
+    let script = marked(page, INVOICES, &[]).replace("--detach", &detach)
+        + &marked(PRIVATE_BOOKS, FINANCING, &[]);
     let printed = type_at(directory.path(), &format!("exec 2>&1\n{script}{afterwards}"));
     let expected = [
         "seller@Supplier loads invoices.csv: 5 new",
@@ -432,8 +478,12 @@ fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
         "buyer@Buyer loads payments.csv: 0 new, 1 unchanged",
         "An invoice must be paid in full: paid is 1,000; total is 158,163",
     ];
-    let (_, refusal) = printed.split_once("would no longer fit").expect("the block before the financing");
-    assert!(refusal.split_once("already financed").is_some_and(|(said, _)| !said.contains("North")), "{printed}");
+    let (_, refusal) =
+        printed.split_once("would no longer fit").expect("the block before the financing");
+    assert!(
+        refusal.split_once("already financed").is_some_and(|(said, _)| !said.contains("North")),
+        "{printed}"
+    );
     let mut rest = printed.as_str();
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
@@ -445,10 +495,16 @@ fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
 fn manual_contract_is_deployed_called_and_queried() {
     let cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("node/docs/build/contracts.md", CONTRACT, &[]));
-    assert!(printed.contains("contract registry deployed in block ") && printed.contains(", in force"), "{printed}");
+    assert!(
+        printed.contains("contract registry deployed in block ") && printed.contains(", in force"),
+        "{printed}"
+    );
     assert!(printed.contains("contract registry invoked in block "), "{printed}");
     let found = printed.lines().last().expect("an answer");
-    assert!(found.contains("\"title\":\"our genesis\"") && found.contains("trader@Org01"), "{found}");
+    assert!(
+        found.contains("\"title\":\"our genesis\"") && found.contains("trader@Org01"),
+        "{found}"
+    );
 }
 
 #[test]
@@ -483,7 +539,10 @@ fn manual_private_record_is_shown_disclosed_shared_and_purged() {
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
     }
-    assert!(!printed.contains("INV-18@Org01  revision"), "it is filtered out, and then purged: {printed}");
+    assert!(
+        !printed.contains("INV-18@Org01  revision"),
+        "it is filtered out, and then purged: {printed}"
+    );
 }
 
 /// A script is faster than people: their nodes may not have a proposal yet. So they try again.
@@ -506,7 +565,8 @@ pub fn set_order_type(cluster: &Cluster) {
 fn manual_order_is_declined_replaced_and_signed() {
     let cluster = Cluster::start(4, Mode::Bft);
     set_order_type(&cluster);
-    let printed = type_in(&cluster, &[PATIENTLY, &marked("node/docs/use/agreement.md", ORDER, &[])].concat());
+    let printed =
+        type_in(&cluster, &[PATIENTLY, &marked("node/docs/use/agreement.md", ORDER, &[])].concat());
     let expected = [
         "waits for an admin of Org02 and two treasurers of Org01",
         "declined; it has ended",
@@ -535,7 +595,10 @@ fn manual_archive_brings_back_a_network_that_lost_all_disks() {
         echo '{"price": 27.18}' | tee terms.json > invoice.txt
         minidlt submit terms.json --private-to Org03 --attach invoice.txt --wait $trader | sed -n 's/^transaction //p'"#;
     let printed = type_in(&cluster, &with_absolute_paths(before));
-    let private = format!("/v1/transactions/{}/attachments/invoice.txt", printed.lines().last().expect("an id"));
+    let private = format!(
+        "/v1/transactions/{}/attachments/invoice.txt",
+        printed.lines().last().expect("an id")
+    );
     let (height, chain) = (cluster.wait_agreed(), cluster.chain(1));
     let printed = type_in(&cluster, &marked("node/docs/operate/archive.md", ARCHIVE, &[]));
     assert!(printed.contains("ok: 1 private record and 1 attachment of Org01"), "{printed}");
@@ -546,15 +609,23 @@ fn manual_archive_brings_back_a_network_that_lost_all_disks() {
 
     let printed = type_in(&cluster, &marked("node/docs/operate/archive.md", RESTORE, &[]));
     let next = (height + 1).to_string();
-    assert!(printed.contains(&format!("minidlt start network/node3 --vote-from {next}\n")), "{printed}");
+    assert!(
+        printed.contains(&format!("minidlt start network/node3 --vote-from {next}\n")),
+        "{printed}"
+    );
     (0..4).for_each(|node| cluster.start_node_with(node, &["--vote-from", &next]));
     (0..4).for_each(|node| cluster.wait_ready(node));
     assert_eq!(cluster.chain(1), chain);
     let invoice = (200, "{\"price\": 27.18}\n".to_owned());
-    until("the other holder has it again", || cluster.request(2, "admin-Org03", &private, &[]) == invoice);
+    until("the other holder has it again", || {
+        cluster.request(2, "admin-Org03", &private, &[]) == invoice
+    });
     crate::archive::commit_one(&cluster, 3, 1);
     let printed = type_in(&cluster, "minidlt archive backup --as network/users/trader");
-    assert!(printed.contains("has all blocks up to ") && !printed.contains(", 0 of them new"), "{printed}");
+    assert!(
+        printed.contains("has all blocks up to ") && !printed.contains(", 0 of them new"),
+        "{printed}"
+    );
 }
 
 #[test]
@@ -562,29 +633,56 @@ fn manual_archive_brings_back_a_network_that_lost_all_disks() {
 fn manual_settlement_succeeds_and_fails_without_enough_cash() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("integration/contracts/README.md", SETTLEMENT, &[]));
-    let balances: Vec<Value> =
-        printed.lines().rev().take(2).map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let balances: Vec<Value> = printed
+        .lines()
+        .rev()
+        .take(2)
+        .map(|line| serde_json::from_str(line).expect("JSON"))
+        .collect();
     let held = |volume: u64| json!([{"ISIN": "US5949181045", "volume": volume}]);
-    // 9,200 securities at 39.81 each. Before, the seller had 10,000 securities, and the buyer had 400,000.00 in cash.
-    assert_eq!(balances[1], json!({"cash": "366252.00", "holdings": held(800)}), "the seller's: {printed}");
-    assert_eq!(balances[0], json!({"cash": "33748.00", "holdings": held(9200)}), "the buyer's: {printed}");
+    // 9,200 securities at 39.81 each. Before, the seller had 10,000 securities, and the buyer had
+    // 400,000.00 in cash.
+    assert_eq!(
+        balances[1],
+        json!({"cash": "366252.00", "holdings": held(800)}),
+        "the seller's: {printed}"
+    );
+    assert_eq!(
+        balances[0],
+        json!({"cash": "33748.00", "holdings": held(9200)}),
+        "the buyer's: {printed}"
+    );
 
-    // With `--fuel` there is no simulation, which would refuse the call. So the call is committed as failed.
+    // With `--fuel` there is no simulation, which would refuse the call. So the call is committed
+    // as failed.
     let before = cluster.get(0, "/v1/contracts/settlement/state")["entries"].clone();
     let trade = json!({"reference": "T-2", "trade": {
         "date": "2000-02-01", "ISIN": "US5949181045", "price": 50, "volume": 700,
         "seller": "Larkspur Capital", "buyer": "Fjord Asset Management",
     }});
     let call = cluster.directory.path().join("call.json").display().to_string();
-    let invoke =
-        ["contract", "invoke", "settlement", "settle", &trade.to_string(), "--fuel", "10000000", "--out", &call];
+    let invoke = [
+        "contract",
+        "invoke",
+        "settlement",
+        "settle",
+        &trade.to_string(),
+        "--fuel",
+        "10000000",
+        "--out",
+        &call,
+    ];
     done(&cluster, "admin", &invoke);
     done(&cluster, "admin-Org02", &["endorse", &call]);
     let said = refused(&cluster, "admin", &["send", &call]);
     assert!(said.contains("Fjord Asset Management has 33748.00, 35000.00 is to be paid"), "{said}");
     cluster.wait_agreed();
     for node in 0..cluster.size() {
-        assert_eq!(cluster.get(node, "/v1/contracts/settlement/state")["entries"], before, "node {node}");
+        assert_eq!(
+            cluster.get(node, "/v1/contracts/settlement/state")["entries"],
+            before,
+            "node {node}"
+        );
     }
     cluster.stop_and_verify(0);
 }
@@ -594,15 +692,25 @@ fn manual_settlement_succeeds_and_fails_without_enough_cash() {
 fn manual_token_signs_records_and_proposals() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "p256"]);
     cluster.start_all();
-    let printed = type_in(&cluster, &marked("node/docs/use/tokens.md", TOKEN, &[("3401", cluster.base_port)]));
-    let expected = ["1 committed", "signed by payer@Org01; the file has 0 endorsements", "the record kept in block "];
+    let printed = type_in(
+        &cluster,
+        &marked("node/docs/use/tokens.md", TOKEN, &[("3401", cluster.base_port)]),
+    );
+    let expected = [
+        "1 committed",
+        "signed by payer@Org01; the file has 0 endorsements",
+        "the record kept in block ",
+    ];
     let mut rest = printed.as_str();
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
     }
     let mut python = python_client(&cluster);
     python.env("SOFTHSM2_CONF", cluster.directory.path().join("softhsm2.conf")).env("PIN", "1234");
-    assert!(run(python.arg("-c").arg(blocks("node/docs/use/tokens.md", PYTHON, "python\n"))).starts_with("block "));
+    assert!(
+        run(python.arg("-c").arg(blocks("node/docs/use/tokens.md", PYTHON, "python\n")))
+            .starts_with("block ")
+    );
 }
 
 #[test]
@@ -613,7 +721,10 @@ fn manual_steps_let_a_fifth_organisation_join() {
     // The page uses `network/` and the default ports. Only the ports are different here.
     let ports = [("3441", own), ("3443", own + 2)];
     let _node = PidFile(cluster.directory.path().join("org05/node.pid"));
-    let printed = type_in(&cluster, &[PATIENTLY, &marked("node/docs/govern/joining.md", JOINS, &ports)].concat());
+    let printed = type_in(
+        &cluster,
+        &[PATIENTLY, &marked("node/docs/govern/joining.md", JOINS, &ports)].concat(),
+    );
     assert!(printed.contains("node       node0@Org05, version "), "{printed}");
     let roles = |node| cluster.get(node, "/v1/nodes/node0@Org05")["value"]["roles"].take();
     cluster.wait_agreed();
@@ -634,7 +745,9 @@ pub struct PidFile(pub PathBuf);
 
 impl Drop for PidFile {
     fn drop(&mut self) {
-        if let Some(process) = fs::read_to_string(&self.0).ok().and_then(|pid| pid.trim().parse::<u32>().ok()) {
+        if let Some(process) =
+            fs::read_to_string(&self.0).ok().and_then(|pid| pid.trim().parse::<u32>().ok())
+        {
             // The node may have ended already.
             let _gone_already = Command::new("kill").args(["-KILL", &process.to_string()]).status();
         }
@@ -644,10 +757,14 @@ impl Drop for PidFile {
 /// Finds the files below a directory, except what tools and earlier releases left.
 fn files(directory: &Path, found: &mut Vec<PathBuf>) {
     let skipped = ["target", "node_modules", "dist", "corpus"];
-    for entry in fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path()) {
+    for entry in
+        fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path())
+    {
         if !entry.is_dir() {
             found.push(entry);
-        } else if !directory.ends_with("released") && !skipped.iter().any(|name| entry.ends_with(name)) {
+        } else if !directory.ends_with("released")
+            && !skipped.iter().any(|name| entry.ends_with(name))
+        {
             files(&entry, found);
         }
     }
@@ -659,7 +776,9 @@ fn texts() -> Vec<(PathBuf, String)> {
     for folder in ["protocol", "config", "actors", "node", "integration"] {
         files(&root().join(folder), &mut all);
     }
-    all.into_iter().filter_map(|file| fs::read_to_string(&file).ok().map(|text| (file, text))).collect()
+    all.into_iter()
+        .filter_map(|file| fs::read_to_string(&file).ok().map(|text| (file, text)))
+        .collect()
 }
 
 /// Returns all pages, each with its text.
@@ -684,7 +803,8 @@ fn manual_links_lead_to_existing_pages_and_headings() {
         let links = text.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
         for link in links.filter(|link| !link.contains("://")) {
             let (file, heading) = link.split_once('#').unwrap_or((link, ""));
-            let target = if file.is_empty() { page.clone() } else { page.with_file_name("").join(file) };
+            let target =
+                if file.is_empty() { page.clone() } else { page.with_file_name("").join(file) };
             let has_heading = || {
                 let text = fs::read_to_string(&target).unwrap_or_default();
                 text.lines().any(|line| line.starts_with('#') && anchor(line) == heading)
@@ -702,7 +822,8 @@ fn manual_has_the_pages_that_messages_and_comments_name() {
     let mut missing = Vec::new();
     for (file, text) in texts() {
         for rest in text.split("node/docs/").skip(1) {
-            let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric() && !"/._-".contains(letter));
+            let end = rest
+                .find(|letter: char| !letter.is_ascii_alphanumeric() && !"/._-".contains(letter));
             let page = Path::new(rest[..end.unwrap_or(rest.len())].trim_end_matches('.'));
             let is_page = page.extension().is_some_and(|extension| extension == "md");
             if is_page && !root().join("node/docs").join(page).exists() {
@@ -731,10 +852,12 @@ fn manual_uses_standard_terms() {
         ("records with a key", "keyed records"),
     ];
     let mut found = Vec::new();
-    for (page, text) in pages().into_iter().filter(|(_, text)| !text.starts_with("<!-- Generated")) {
+    for (page, text) in pages().into_iter().filter(|(_, text)| !text.starts_with("<!-- Generated"))
+    {
         // Code and quoted output are exempt: released names and messages cannot change.
         let prose = text.split('`').step_by(2).flat_map(str::split_whitespace);
-        let words: Vec<_> = prose.map(|word| word.trim_matches(|letter: char| !letter.is_alphanumeric())).collect();
+        let words: Vec<_> =
+            prose.map(|word| word.trim_matches(|letter: char| !letter.is_alphanumeric())).collect();
         let prose = format!(" {} ", words.join(" ").to_lowercase());
         for (phrase, standard) in retired {
             if prose.contains(&format!(" {phrase} ")) {

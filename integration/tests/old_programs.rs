@@ -13,7 +13,9 @@ use crate::websocket::python;
 fn start(nodes: usize, rules: &str) -> Cluster {
     let mut cluster = Cluster::init_with(nodes, Mode::Bft, &["--rules", rules]);
     let types = json!({"contract": {"schema": true, "keyed": {"key": ["number"]}}});
-    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.change_genesis(|genesis| {
+        genesis.record_types = serde_json::from_value(types).expect("types")
+    });
     cluster.start_all();
     cluster
 }
@@ -31,7 +33,10 @@ fn selected_client_tests_of_the_last_release_pass_unedited() {
     script.arg("quick").arg(cluster.network().join("users")).env("TEST_PYTHON", python());
     // Its output is not captured, so that `NOT RUN` is seen.
     let status = script.status().expect("it runs");
-    assert!(status.success() || status.code() == Some(WITHOUT_HISTORY), "{status}: see its output above");
+    assert!(
+        status.success() || status.code() == Some(WITHOUT_HISTORY),
+        "{status}: see its output above"
+    );
 }
 
 #[test]
@@ -52,8 +57,9 @@ fn job_for_public_records_leaves_a_private_one_alone() {
     assert!(!run("record proof contract C-1 --public-only", 0, "").contains("holders"));
     run("record proof contract C-1", 0, "holders");
 
-    let amend =
-        |flags: &str, code, part| run(&format!("submit summary.json --type contract --amend {flags}"), code, part);
+    let amend = |flags: &str, code, part| {
+        run(&format!("submit summary.json --type contract --amend {flags}"), code, part)
+    };
     amend("--force --check", 0, "amends");
     amend("--insist --private-to Org02 --check", 0, "amends");
     amend("--insist", 2, "held privately");
@@ -67,7 +73,8 @@ fn job_for_public_records_leaves_a_private_one_alone() {
 #[ignore = "full"]
 fn keys_that_look_alike_are_refused_unasked_only_from_rules_4_on() {
     let records = [json!({"number": "011"}), json!({"number": "11"})];
-    let body = json!({"rows": records.each_ref().map(|content| json!({ "content": content }))}).to_string();
+    let body = json!({"rows": records.each_ref().map(|content| json!({ "content": content }))})
+        .to_string();
     for (rules, status) in [("3", "new"), ("4", "refused")] {
         let cluster = start(1, rules);
         let request = ["--header", "content-type: application/json", "--data", &body];
@@ -84,10 +91,12 @@ fn file_is_signed_offline_for_a_network_that_began_with_rules_4() {
     let cluster = Cluster::init_with(1, Mode::Bft, &["--rules", "4"]);
     write(&cluster, "sale.json", &json!({"price": 27}));
     expect(&cluster, "trader", "submit sale.json --out signed.json", 0, &[]);
-    let text = fs::read_to_string(cluster.directory.path().join("signed.json")).expect("it was written");
+    let text =
+        fs::read_to_string(cluster.directory.path().join("signed.json")).expect("it was written");
     let body = Draft::from_text(&text, &cluster.genesis().id()).expect("a draft").body;
     assert_eq!(body.expires, body.created.plus_millis(PROPOSAL_LIFETIME_MILLIS));
 
-    let session = Session::open(&cluster.user("trader"), None, &[], Notices::default()).expect("a user");
+    let session =
+        Session::open(&cluster.user("trader"), None, &[], Notices::default()).expect("a user");
     assert_eq!(block_on(session.rules()).expect("the genesis has them"), RulesVersion::FOURTH);
 }

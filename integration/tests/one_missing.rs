@@ -1,5 +1,5 @@
-//! One of four nodes is killed under load. In `bft` mode the others continue, and the node catches up later. In
-//! `full-consent` mode all nodes halt until it is back.
+//! One of four nodes is killed under load. In `bft` mode the others continue, and the node catches
+//! up later. In `full-consent` mode all nodes halt until it is back.
 
 use std::{
     fs,
@@ -11,7 +11,8 @@ use serde_json::json;
 
 fn submit(cluster: &Cluster, records: usize, first: usize) -> Child {
     let file = cluster.directory.path().join(format!("records-{first}.jsonl"));
-    let lines: String = (first..first + records).map(|i| format!("{{\"number\": {i}}}\n")).collect();
+    let lines: String =
+        (first..first + records).map(|i| format!("{{\"number\": {i}}}\n")).collect();
     fs::write(&file, lines).expect("the records are written");
     Command::new(binary())
         .args(["submit", "--wait", "--node", &cluster.api(0), "--as"])
@@ -27,7 +28,10 @@ fn assert_all_committed(load: Child, records: usize) {
     let output = load.wait_with_output().expect("submit ends");
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{text}");
-    assert!(text.lines().last().unwrap_or_default().contains(&format!("{records} committed")), "{text}");
+    assert!(
+        text.lines().last().unwrap_or_default().contains(&format!("{records} committed")),
+        "{text}"
+    );
 }
 
 #[test]
@@ -47,7 +51,10 @@ fn missing_node_does_not_stop_bft_and_catches_up() {
     assert_all_committed(submit(&cluster, 100, 3_200), 100);
     cluster.wait_agreed();
     let urls: Vec<String> = (0..4).map(|i| cluster.api(i)).collect();
-    let compared = run(Command::new(binary()).args(["compare", "--as"]).arg(cluster.user("admin")).args(&urls));
+    let compared = run(Command::new(binary())
+        .args(["compare", "--as"])
+        .arg(cluster.user("admin"))
+        .args(&urls));
     assert!(compared.contains("same chain"), "{compared}");
     for i in 0..4 {
         let verified = cluster.stop_and_verify(i);
@@ -60,7 +67,9 @@ fn missing_node_does_not_stop_bft_and_catches_up() {
 #[ignore = "full"]
 fn missing_proposer_is_not_waited_for_and_proposes_again_when_it_is_back() {
     let mut cluster = Cluster::init(4, Mode::Bft);
-    cluster.change_genesis(|genesis| (genesis.timeouts.propose_ms, genesis.timeouts.vote_ms) = (30_000, 30_000));
+    cluster.change_genesis(|genesis| {
+        (genesis.timeouts.propose_ms, genesis.timeouts.vote_ms) = (30_000, 30_000)
+    });
     cluster.start_all();
     let (trader, mut nonces) = (Author::of(&cluster, "trader"), 0..);
     let mut all_have_a_turn = |cluster: &Cluster| {
@@ -79,7 +88,9 @@ fn missing_proposer_is_not_waited_for_and_proposes_again_when_it_is_back() {
     cluster.start_node(3);
     until("it proposes again", || {
         all_have_a_turn(&cluster);
-        cluster.chain(0)[before..].iter().any(|block| block["proposer"].to_string().contains("node3"))
+        cluster.chain(0)[before..]
+            .iter()
+            .any(|block| block["proposer"].to_string().contains("node3"))
     });
 }
 
@@ -97,7 +108,10 @@ fn missing_node_halts_full_consent_until_it_returns() {
     let halted_at = cluster.height(0);
     let missing = cluster.get(0, "/v1/status")["consensus"]["missing"].clone();
     assert!(missing.to_string().contains("node2"), "the status names who is missing: {missing}");
-    assert!(load.try_wait().expect("submit can be asked").is_none(), "nothing is committed with one missing");
+    assert!(
+        load.try_wait().expect("submit can be asked").is_none(),
+        "nothing is committed with one missing"
+    );
     assert_eq!(cluster.height(0), halted_at);
     cluster.start_node(2);
     assert_all_committed(load, 100);

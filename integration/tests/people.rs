@@ -33,12 +33,17 @@ fn network() -> Cluster {
 fn payment_waits_for_a_second_treasurer() {
     let cluster = network();
     let path = |name: &str| cluster.directory.path().join(name).display().to_string();
-    let [schema, change, record, payment] = ["schema.json", "change.json", "record.json", "payment.json"].map(path);
+    let [schema, change, record, payment] =
+        ["schema.json", "change.json", "record.json", "payment.json"].map(path);
     fs::write(&schema, "{}").expect("written");
     fs::write(&record, r#"{"payer": "Bank"}"#).expect("written");
     let policy = r#"{"organisation_in": "/payer", "role": "treasurer", "count": 2}"#;
     let set = ["record-type", "set", "payment", "--schema", &schema, "--out", &change, "--policy"];
-    let (_, said) = minidlt(&cluster, "admin", &[&set[..], &[&policy.replace("treasurer", "tresurer")]].concat());
+    let (_, said) = minidlt(
+        &cluster,
+        "admin",
+        &[&set[..], &[&policy.replace("treasurer", "tresurer")]].concat(),
+    );
     assert!(said.contains("nobody has the role tresurer"), "{said}");
     let _if_written = fs::remove_file(&change);
     done(&cluster, "admin", &[&set[..], &[policy]].concat());
@@ -50,7 +55,9 @@ fn payment_waits_for_a_second_treasurer() {
     done(&cluster, "trader", &["submit", "--type", "payment", &record, "--out", &payment]);
     let (code, said) = minidlt(&cluster, "trader", &["policy", "explain", &payment]);
     assert!(
-        code == 1 && said.contains("it waits for one more treasurer of Bank\n") && !said.contains("/payer"),
+        code == 1
+            && said.contains("it waits for one more treasurer of Bank\n")
+            && !said.contains("/payer"),
         "{said}"
     );
     done(&cluster, "joerg", &["endorse", &payment]);
@@ -68,7 +75,8 @@ fn payment_waits_for_a_second_treasurer() {
 fn display_name_reaches_all_nodes_outlasts_a_lost_disk_and_is_erased_everywhere() {
     let mut cluster = network();
     let until_named = |cluster: &Cluster, node: usize, count: usize| {
-        let named = json!({"user": {"name": "joerg", "organisation": "Bank"}, "display_name": NAME});
+        let named =
+            json!({"user": {"name": "joerg", "organisation": "Bank"}, "display_name": NAME});
         until("the node knows it", || {
             cluster.get(node, "/v1/display-names")["display_names"] == json!(vec![&named; count])
         });
@@ -80,7 +88,14 @@ fn display_name_reaches_all_nodes_outlasts_a_lost_disk_and_is_erased_everywhere(
     }
     let put = |node, name: &str| {
         let body = json!({"display_name": name}).to_string();
-        cluster.ask(node, "joerg", "/v1/users/joerg@Bank/display-name", &["-X", "PUT", "--json", &body]).status
+        cluster
+            .ask(
+                node,
+                "joerg",
+                "/v1/users/joerg@Bank/display-name",
+                &["-X", "PUT", "--json", &body],
+            )
+            .status
     };
     assert_eq!([put(1, NAME), put(0, "J\u{202e}rg")], [403, 400]);
     let program = root().join("integration/clients/python_client.py");
@@ -88,8 +103,14 @@ fn display_name_reaches_all_nodes_outlasts_a_lost_disk_and_is_erased_everywhere(
     assert_eq!(printed, "{\"joerg@Bank\": \"\\u674e\\u660e\"}\n{}\n");
     done(&cluster, "joerg", &set);
     until_named(&cluster, 1, 1);
-    assert!(done(&cluster, "head", &["user", "list"]).contains("\nJörg Müller (joerg@Bank)  active  auditor"));
-    assert!(done(&cluster, "head", &["user", "show", "joerg@Bank"]).contains(r#""display_name": "Jörg Müller""#));
+    assert!(
+        done(&cluster, "head", &["user", "list"])
+            .contains("\nJörg Müller (joerg@Bank)  active  auditor")
+    );
+    assert!(
+        done(&cluster, "head", &["user", "show", "joerg@Bank"])
+            .contains(r#""display_name": "Jörg Müller""#)
+    );
 
     cluster.kill_node(0);
     fs::remove_dir_all(cluster.node(0).join("data")).expect("removed");
@@ -107,6 +128,13 @@ fn display_name_reaches_all_nodes_outlasts_a_lost_disk_and_is_erased_everywhere(
     cluster.start_node(0);
     cluster.wait_answers(0);
     [1, 0].into_iter().for_each(|node| until_named(&cluster, node, 0));
-    let copies = Command::new("grep").args(["-rlF", NAME]).arg(cluster.directory.path()).output().expect("grep");
-    assert_eq!((copies.status.code(), String::from_utf8_lossy(&copies.stdout).as_ref()), (Some(1), ""));
+    let copies = Command::new("grep")
+        .args(["-rlF", NAME])
+        .arg(cluster.directory.path())
+        .output()
+        .expect("grep");
+    assert_eq!(
+        (copies.status.code(), String::from_utf8_lossy(&copies.stdout).as_ref()),
+        (Some(1), "")
+    );
 }

@@ -32,11 +32,16 @@ impl Market {
     fn start() -> Self {
         let mut cluster = Cluster::init(4, Mode::Bft);
         let of = |field: &str, role: &str| json!({"organisation_in": field, "role": role});
-        let accepted = json!({"from": "offered", "to": "accepted", "policy": of("/buyer", "admin")});
+        let accepted =
+            json!({"from": "offered", "to": "accepted", "policy": of("/buyer", "admin")});
         let states = json!({"field": "status", "first": ["offered"], "steps": [accepted]});
         let types = json!({
             "deal": {"schema": {"required": ["price"]}, "keyed": {
-                "key": ["number"], "common": true, "amend": of("/buyer", "peer"), "fixed": ["buyer"], "states": states,
+                "key": ["number"],
+                "common": true,
+                "amend": of("/buyer", "peer"),
+                "fixed": ["buyer"],
+                "states": states,
             }},
             "invoice": {"schema": true, "keyed": {"key": ["number"]}},
             "memo": {"schema": true, "policy": of("/to", "admin")},
@@ -84,17 +89,25 @@ impl Market {
     /// What the trader would send for a deal: its transaction, and the content.
     fn signed(&self, seed: u8, keyed: PrivateEdit, record: &Value) -> (Vec<u8>, PrivateContent) {
         let author = Author::of(&self.0, SELLER.0);
-        let content = PrivateContent::new(author.identity.clone(), [seed; 32], Content::from_json(record));
+        let content =
+            PrivateContent::new(author.identity.clone(), [seed; 32], Content::from_json(record));
         let holders = ["Org01", "Org03"].map(|name| name.parse().expect("a name"));
         let plain = PrivateRecord::new(content.root().expect("a root"), holders.into());
-        let private = PrivateRecord { record_type: "deal".parse().ok(), keyed: Some(keyed), ..plain };
-        let body = Body { operation: Operation::Private(private.into()), ..author.body(seed.into(), &Value::Null) };
+        let private =
+            PrivateRecord { record_type: "deal".parse().ok(), keyed: Some(keyed), ..plain };
+        let body = Body {
+            operation: Operation::Private(private.into()),
+            ..author.body(seed.into(), &Value::Null)
+        };
         (author.sign(&body), content)
     }
 
     fn tag(&self, number: &str) -> Hash {
-        let rows = json!({"holders": ["Org03"], "rows": [{"content": deal(number, "to be compared")}]}).to_string();
-        let answer = self.0.ask(0, SELLER.0, "/v1/record-types/deal/compare", &["--json", &rows]).json();
+        let rows =
+            json!({"holders": ["Org03"], "rows": [{"content": deal(number, "to be compared")}]})
+                .to_string();
+        let answer =
+            self.0.ask(0, SELLER.0, "/v1/record-types/deal/compare", &["--json", &rows]).json();
         let keyed: PrivateEdit =
             serde_json::from_value(answer["rows"][0]["private"]["keyed"].clone()).expect("an edit");
         *keyed.tag().expect("a tag")
@@ -146,10 +159,15 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
     market.private(SELLER, &format!("{load} --check"), 0, "3 new, 0 unchanged, if it is submitted");
     assert_eq!(market.0.height(0), 0, "not even a secret was submitted");
     let said = thread::scope(|scope| {
-        let loading = [SELLER, BUYER].map(|party| scope.spawn(move || market.private(party, load, 0, " new, ")));
+        let loading = [SELLER, BUYER]
+            .map(|party| scope.spawn(move || market.private(party, load, 0, " new, ")));
         loading.map(|one| one.join().expect("it loads"))
     });
-    assert_eq!(said.concat().matches("transaction ").count(), 3, "each key has one winner: {said:?}");
+    assert_eq!(
+        said.concat().matches("transaction ").count(),
+        3,
+        "each key has one winner: {said:?}"
+    );
     market.private(BUYER, load, 0, "0 new, 3 unchanged");
 
     market.run(SELLER.0, load, 0, "0 new, 3 unchanged");
@@ -162,19 +180,29 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
     );
     assert!(said.contains("deal D-2: it is private, and the new rows would be public"), "{said}");
     market.run(SELLER.0, &format!("{load} --force --check"), 0, "3 new");
-    market.write("edits.json", json!(["D-9", "D-2"].map(|key| json!({"type": "deal", "create": deal(key, "1")}))));
+    market.write(
+        "edits.json",
+        json!(["D-9", "D-2"].map(|key| json!({"type": "deal", "create": deal(key, "1")}))),
+    );
     market.run(SELLER.0, "record apply ./edits.json", 2, "deal D-2 is held privately");
-    market.run(SELLER.0, "record apply ./edits.json --force --out ./public.json", 0, "creates deal D-2");
+    market.run(
+        SELLER.0,
+        "record apply ./edits.json --force --out ./public.json",
+        0,
+        "creates deal D-2",
+    );
     let rows = json!({"rows": [{"content": deal("D-2", "a guess")}]}).to_string();
     for user in ["admin-Org04", BUYER.0] {
-        let answer = market.0.ask(0, user, "/v1/record-types/deal/compare", &["--json", &rows]).json();
+        let answer =
+            market.0.ask(0, user, "/v1/record-types/deal/compare", &["--json", &rows]).json();
         assert_eq!(answer["rows"][0]["status"], "new", "{user} may read nothing at this node");
     }
 
     market.write("deals.jsonl", deal(KEY, "40"));
     market.private(SELLER, load, 2, &format!("price \"{PRICE}\" → \"40\""));
     market.write("terms.txt", PRICE);
-    let said = market.private(SELLER, &format!("{load} --amend --attach ./terms.txt"), 0, "1 amended");
+    let said =
+        market.private(SELLER, &format!("{load} --amend --attach ./terms.txt"), 0, "1 amended");
     let id = &said.split_once("transaction ").expect("an id").1[..64];
     market.run(BUYER.0, &format!("private show {id}"), 0, "attachment terms.txt");
     market.private(BUYER, &format!("record show deal {KEY}"), 0, "revision 2, by trader@Org01");
@@ -191,16 +219,23 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
 fn loser_of_a_race_is_no_record(market: &Market) {
     let creation = PrivateEdit::Create { tag: market.tag("D-4") };
     let item = |seed| {
-        let (transaction, content) = market.signed(seed, creation, &deal("D-4", &format!("bid {seed}")));
+        let (transaction, content) =
+            market.signed(seed, creation, &deal("D-4", &format!("bid {seed}")));
         codec::encode(&WithContent { transaction: transaction.into(), content: content.into() })
     };
     let both = [item(1), item(2)].concat();
-    let answer = market.0.post(0, SELLER.0, "?wait=committed&timeout=30s", "application/cbor-seq", &both).json();
+    let answer = market
+        .0
+        .post(0, SELLER.0, "?wait=committed&timeout=30s", "application/cbor-seq", &both)
+        .json();
     let all = answer["transactions"].as_array().expect("a list");
-    let failed: Vec<&Value> = all.iter().filter(|one| one["result"]["status"] == "failed").collect();
+    let failed: Vec<&Value> =
+        all.iter().filter(|one| one["result"]["status"] == "failed").collect();
     assert_eq!(failed.len(), 1, "{answer}");
     let (id, height) = (failed[0]["id"].as_str().expect("an id"), &failed[0]["height"]);
-    assert!(market.0.get(0, &format!("/v1/blocks/{height}")).to_string().contains("the key is taken"));
+    assert!(
+        market.0.get(0, &format!("/v1/blocks/{height}")).to_string().contains("the key is taken")
+    );
     let content = format!("/v1/transactions/{id}/private");
     until("its content is destroyed", || market.0.request(0, SELLER.0, &content, &[]).0 == 404);
     let late = market.0.post(0, SELLER.0, "", CBOR, &item(3));
@@ -208,17 +243,26 @@ fn loser_of_a_race_is_no_record(market: &Market) {
 
     // The refusal of this step names the present state. It is for whoever sends it.
     let void = json!({"number": "D-2", "buyer": "Org03", "price": PRICE, "status": "void"});
-    let (transaction, content) = market.signed(4, PrivateEdit::Amend { tag: market.tag("D-2"), replaces: 1 }, &void);
-    let item = codec::encode(&WithContent { transaction: transaction.into(), content: content.into() });
-    let refusals = [SELLER.0, "admin-Org04"].map(|user| market.0.post(0, user, "", CBOR, &item).problem());
+    let (transaction, content) =
+        market.signed(4, PrivateEdit::Amend { tag: market.tag("D-2"), replaces: 1 }, &void);
+    let item =
+        codec::encode(&WithContent { transaction: transaction.into(), content: content.into() });
+    let refusals =
+        [SELLER.0, "admin-Org04"].map(|user| market.0.post(0, user, "", CBOR, &item).problem());
     assert_eq!(refusals, ["bad-step", "gateway-no-holder"]);
 }
 
 fn buyer_accepts_in_person(market: &Market) {
     let accept = format!("record set deal {KEY} status=accepted");
     market.private(SELLER, &accept, 1, "needs the signature of an admin of Org03; use --propose ");
-    market.private(SELLER, &format!("{accept} --out ./accept.json"), 0, "status \"offered\" → \"accepted\"");
-    let said = market.private(SELLER, &format!("{accept} --propose"), 0, "waits for an admin of Org03");
+    market.private(
+        SELLER,
+        &format!("{accept} --out ./accept.json"),
+        0,
+        "status \"offered\" → \"accepted\"",
+    );
+    let said =
+        market.private(SELLER, &format!("{accept} --propose"), 0, "waits for an admin of Org03");
     let id = &said.split_once("proposals sign ").expect("an id").1[..64];
     let shown = || market.attempt(BUYER.0, &format!("proposals show {id}")).1;
     until("the buyer sees what it changes", || {
@@ -234,7 +278,12 @@ fn buyer_accepts_in_person(market: &Market) {
 
     // A type without a key finds its signers in the content, too.
     market.write("memo.json", json!({"to": "Org03", "about": KEY}));
-    market.private(SELLER, "submit ./memo.json --type memo", 1, "of an admin of Org03; use --propose");
+    market.private(
+        SELLER,
+        "submit ./memo.json --type memo",
+        1,
+        "of an admin of Org03; use --propose",
+    );
     market.private(BUYER, "submit ./memo.json --type memo --wait", 0, "1 committed");
 }
 
@@ -243,7 +292,10 @@ fn purge_destroys_all_revisions(market: &Market) {
     let ids: Vec<&str> = history.iter().filter_map(|one| one["transaction"].as_str()).collect();
     assert_eq!(ids.len(), 4);
     let status = market.0.get(3, &format!("/v1/transactions/{}", ids[1]));
-    assert_eq!((&status["revisions"][0]["revision"], &status["revisions"][0]["current"]), (&json!(2), &json!(4)));
+    assert_eq!(
+        (&status["revisions"][0]["revision"], &status["revisions"][0]["current"]),
+        (&json!(2), &json!(4))
+    );
     market.run("admin", &format!("private purge {} --out ./purge.json", ids[1]), 0, "");
     market.run(BUYER.0, "endorse ./purge.json", 0, "");
     market.run("admin", "send ./purge.json", 0, "purged in block");
@@ -261,24 +313,41 @@ fn purge_destroys_all_revisions(market: &Market) {
 fn others_know_nothing(Market(cluster): &Market) {
     let asked = cluster.request(0, "admin-Org04", "/v1/records/deal/D-2?holders=Org01,Org03", &[]);
     assert_eq!(asked.0, 403, "{}", asked.1);
-    assert_eq!(cluster.request(3, "admin-Org04", "/v1/records/deal/D-2?holders=Org01,Org03", &[]).0, 404);
-    assert_eq!(cluster.request(0, SELLER.0, "/v1/records/deal/D-2", &[]).0, 404, "it is no public record");
+    assert_eq!(
+        cluster.request(3, "admin-Org04", "/v1/records/deal/D-2?holders=Org01,Org03", &[]).0,
+        404
+    );
+    assert_eq!(
+        cluster.request(0, SELLER.0, "/v1/records/deal/D-2", &[]).0,
+        404,
+        "it is no public record"
+    );
     let chain = cluster.chain(0);
     let all = chain.iter().flat_map(|block| block["content"].as_array().expect("transactions"));
     let mut secrets = all.filter(|one| one["operation"]["private"]["keyed"] == "secret");
     let secret = secrets.find(|one| one["result"]["status"] == "ok").expect("a secret");
     let path = format!("/v1/transactions/{}/private", secret["id"].as_str().expect("an id"));
     let (status, said) = cluster.request(0, SELLER.0, &path, &[]);
-    assert!(secret.get("content").is_none() && status == 404 && said.contains("nobody is shown"), "{said}");
+    assert!(
+        secret.get("content").is_none() && status == 404 && said.contains("nobody is shown"),
+        "{said}"
+    );
 
     // Nor do the holders have any of it in clear, in their logs or elsewhere.
     let texts = [KEY, PRICE].map(|text| text.as_bytes().to_vec());
     let hashes = [sha256(KEY.as_bytes()), sha256(&codec::encode(&(KEY, ())))];
-    let hashes = hashes.into_iter().flat_map(|hash| [hash.to_vec(), hex::encode(hash).into_bytes()]);
+    let hashes =
+        hashes.into_iter().flat_map(|hash| [hash.to_vec(), hex::encode(hash).into_bytes()]);
     for bytes in texts.into_iter().chain(hashes) {
-        assert!([0, 3].iter().all(|node| !is_somewhere(&cluster.node(*node), &bytes)), "{}", bytes.escape_ascii());
+        assert!(
+            [0, 3].iter().all(|node| !is_somewhere(&cluster.node(*node), &bytes)),
+            "{}",
+            bytes.escape_ascii()
+        );
     }
-    assert!((0..4).all(|node| !cluster.log(node).contains(KEY) && !cluster.metrics(node).contains(KEY)));
+    assert!(
+        (0..4).all(|node| !cluster.log(node).contains(KEY) && !cluster.metrics(node).contains(KEY))
+    );
 }
 
 /// The test takes the place of the trader's gateway, which would have refused these.
@@ -286,9 +355,14 @@ fn holder_does_not_take_the_gateways_word(market: &mut Market) {
     let tag = market.tag("D-2");
     market.0.kill_node(0);
     let gateway = ByzantineNode::among(&market.0);
-    let with_status = |status: &str| json!({"number": "D-2", "buyer": "Org03", "price": PRICE, "status": status});
+    let with_status =
+        |status: &str| json!({"number": "D-2", "buyer": "Org03", "price": PRICE, "status": status});
     let lies = [
-        (PrivateEdit::Create { tag: Hash::ZERO }, deal("D-2", "again"), "its tag is not that of its key"),
+        (
+            PrivateEdit::Create { tag: Hash::ZERO },
+            deal("D-2", "again"),
+            "its tag is not that of its key",
+        ),
         (PrivateEdit::Amend { tag, replaces: 1 }, with_status("accepted"), "its `needs` are not"),
         (
             PrivateEdit::Amend { tag, replaces: 1 },

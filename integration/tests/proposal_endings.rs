@@ -52,26 +52,48 @@ impl Office {
 
     fn propose(&self, node: usize, user: &str, bytes: &[u8]) -> Answer {
         let body = format!("@{}", self.file("proposal.cbor", bytes));
-        self.0.ask(node, user, "/v1/proposals", &["--header", &format!("content-type: {CBOR}"), "--data-binary", &body])
+        self.0.ask(
+            node,
+            user,
+            "/v1/proposals",
+            &["--header", &format!("content-type: {CBOR}"), "--data-binary", &body],
+        )
     }
 
     /// Has the seller propose an order with a file to the buyer alone. Returns its id and its body.
     fn private_order(&self, number: u8) -> (Hash, Body) {
         let author = Author::of(&self.0, SELLER);
         let sha256 = Hash::from_bytes(sha256(PDF.as_bytes()));
-        let content =
-            PrivateContent::new(author.identity.clone(), [number; 32], Content::from_json(&json!({"kg": number})))
-                .with_attachments(vec![Attachment { name: "terms.pdf".into(), bytes: PDF.len() as u64, sha256 }]);
+        let content = PrivateContent::new(
+            author.identity.clone(),
+            [number; 32],
+            Content::from_json(&json!({"kg": number})),
+        )
+        .with_attachments(vec![Attachment {
+            name: "terms.pdf".into(),
+            bytes: PDF.len() as u64,
+            sha256,
+        }]);
         let holders = ["Org01", "Org03"].map(|name| name.parse().expect("a name"));
         let private = PrivateRecord::new(content.root().expect("a root"), holders.into());
-        let operation = Operation::Private(PrivateRecord { record_type: "order".parse().ok(), ..private }.into());
+        let operation = Operation::Private(
+            PrivateRecord { record_type: "order".parse().ok(), ..private }.into(),
+        );
         let body = Body { operation, ..author.body(number.into(), &Value::Null) };
         let id = id_of(&body.network, &codec::encode(&body));
-        let whole = codec::encode(&WithContent { transaction: author.sign(&body).into(), content: content.into() });
+        let whole = codec::encode(&WithContent {
+            transaction: author.sign(&body).into(),
+            content: content.into(),
+        });
         assert_eq!(self.propose(1, "admin-Org02", &whole).problem(), "gateway-no-holder");
         assert_eq!(self.propose(0, SELLER, &whole).problem(), "attachment-missing");
         let upload = ["--upload-file", &self.file("terms.pdf", PDF)];
-        assert_eq!(self.0.ask(0, SELLER, &format!("/v1/transactions/{id}/attachments/terms.pdf"), &upload).status, 204);
+        assert_eq!(
+            self.0
+                .ask(0, SELLER, &format!("/v1/transactions/{id}/attachments/terms.pdf"), &upload)
+                .status,
+            204
+        );
         assert_eq!(self.propose(0, SELLER, &whole).json()["waits_for"], "an admin of Org03");
         until("the buyer has it", || self.terms(&id).body == PDF);
         (id, body)
@@ -106,7 +128,9 @@ impl Office {
     }
 
     fn files_at(&self, node: usize) -> usize {
-        fs::read_dir(self.0.node(node).join("data/private.attachments")).expect("a directory").count()
+        fs::read_dir(self.0.node(node).join("data/private.attachments"))
+            .expect("a directory")
+            .count()
     }
 }
 
@@ -117,22 +141,33 @@ fn proposed_document_is_read_before_it_is_signed() {
     let author = Author::of(&office.0, SELLER);
     let [(signed, body), (withdrawn, _)] = [1, 2].map(|number| {
         let sha256 = Hash::from_bytes(sha256(PDF.as_bytes()));
-        let documents = vec![Attachment { name: "terms.pdf".into(), bytes: PDF.len() as u64, sha256 }];
+        let documents =
+            vec![Attachment { name: "terms.pdf".into(), bytes: PDF.len() as u64, sha256 }];
         let contents = vec![Content::from_json(&json!({"kg": number}))];
-        let operation = Operation::Record { record_type: "order".parse().ok(), contents, documents };
+        let operation =
+            Operation::Record { record_type: "order".parse().ok(), contents, documents };
         let body = Body { operation, ..author.body(number, &Value::Null) };
         let id = id_of(&body.network, &codec::encode(&body));
         assert_eq!(office.propose(0, SELLER, &author.sign(&body)).problem(), "attachment-missing");
         let upload = ["--upload-file", &office.file("terms.pdf", PDF)];
         assert_eq!(
-            office.0.ask(0, SELLER, &format!("/v1/transactions/{id}/attachments/terms.pdf"), &upload).status,
+            office
+                .0
+                .ask(0, SELLER, &format!("/v1/transactions/{id}/attachments/terms.pdf"), &upload)
+                .status,
             204
         );
-        assert_eq!(office.propose(0, SELLER, &author.sign(&body)).json()["waits_for"], "an admin of Org03");
+        assert_eq!(
+            office.propose(0, SELLER, &author.sign(&body)).json()["waits_for"],
+            "an admin of Org03"
+        );
         until("the buyer has it", || office.terms(&id).body == PDF);
         (id, body)
     });
-    assert_eq!(office.propose(2, BUYER, &author.sign_with(&body, [&Author::of(&office.0, BUYER)])).status, 202);
+    assert_eq!(
+        office.propose(2, BUYER, &author.sign_with(&body, [&Author::of(&office.0, BUYER)])).status,
+        202
+    );
     office.ends(&signed, "committed", "committed in block");
     done(&office.0, SELLER, &["proposals", "withdraw", &withdrawn.to_string()]);
     until("only the committed one has a file", || (0..4).all(|node| office.files_at(node) == 1));
@@ -144,12 +179,16 @@ fn proposed_document_is_read_before_it_is_signed() {
 #[ignore = "full"]
 fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
     let mut office = Office::start();
-    let [(signed, body), (withdrawn, _), (misfit, _)] = [1, 2, 3].map(|number| office.private_order(number));
+    let [(signed, body), (withdrawn, _), (misfit, _)] =
+        [1, 2, 3].map(|number| office.private_order(number));
     assert_eq!(office.seen((2, BUYER), &signed)["content"]["record"], json!({"kg": 1}));
     for (node, outsider) in [(2, "admin-Org04"), (3, "admin-Org04"), (3, BUYER)] {
         let listed = office.0.ask(node, outsider, "/v1/proposals", &[]).json();
         assert_eq!((&listed["changes"], &listed["proposals"]), (&json!(0), &json!([])));
-        assert_eq!(office.0.ask(node, outsider, &format!("/v1/proposals/{signed}"), &[]).status, 404);
+        assert_eq!(
+            office.0.ask(node, outsider, &format!("/v1/proposals/{signed}"), &[]).status,
+            404
+        );
     }
 
     // The proposals are still there, and their contents are not.
@@ -157,18 +196,29 @@ fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
     office.0.lose_private_records(2);
     office.0.start_node(2);
     office.0.wait_ready(2);
-    until("the buyer has them again", || [signed, withdrawn, misfit].iter().all(|id| office.terms(id).body == PDF));
+    until("the buyer has them again", || {
+        [signed, withdrawn, misfit].iter().all(|id| office.terms(id).body == PDF)
+    });
 
     let endorsed = Author::of(&office.0, SELLER).sign_with(&body, [&Author::of(&office.0, BUYER)]);
     assert_eq!(office.propose(2, BUYER, &endorsed).status, 202);
     office.ends(&signed, "committed", "committed in block");
     done(&office.0, SELLER, &["proposals", "withdraw", &withdrawn.to_string()]);
     office.ends(&withdrawn, "withdrawn", "withdrawn by Org01");
-    let stricter = office.file("order.json", json!({"properties": {"kg": {"maximum": 2}}}).to_string());
-    agree(&office.0, 0, &["record-type", "set", "order", "--schema", &stricter], "admin", &["admin-Org02", BUYER]);
+    let stricter =
+        office.file("order.json", json!({"properties": {"kg": {"maximum": 2}}}).to_string());
+    agree(
+        &office.0,
+        0,
+        &["record-type", "set", "order", "--schema", &stricter],
+        "admin",
+        &["admin-Org02", BUYER],
+    );
     office.ends(&misfit, "failed", "its record type has changed");
 
-    until("only the committed one has a file", || [0, 1, 2, 3].map(|node| office.files_at(node)) == [1, 0, 1, 0]);
+    until("only the committed one has a file", || {
+        [0, 1, 2, 3].map(|node| office.files_at(node)) == [1, 0, 1, 0]
+    });
     for id in [withdrawn, misfit] {
         assert!(office.seen((2, BUYER), &id).get("content").is_none());
     }
@@ -187,21 +237,45 @@ fn both_sides_are_told_why_a_proposal_ends_and_only_they_get_remarks() {
     let office = Office::start();
     let (seller, buyer) = (Author::of(&office.0, SELLER), Author::of(&office.0, BUYER));
     let propose = |body: Body| {
-        let id: Hash =
-            serde_json::from_value(office.propose(0, SELLER, &seller.sign(&body)).json()["id"].clone()).expect("an id");
-        until("all have it", || [1, 2, 3].iter().all(|node| office.seen((*node, "admin"), &id)["id"] == json!(id)));
+        let id: Hash = serde_json::from_value(
+            office.propose(0, SELLER, &seller.sign(&body)).json()["id"].clone(),
+        )
+        .expect("an id");
+        until("all have it", || {
+            [1, 2, 3].iter().all(|node| office.seen((*node, "admin"), &id)["id"] == json!(id))
+        });
         (id, body)
     };
-    done(&office.0, SELLER, &["submit", &office.file("lot.json", r#"{"lot": "L-1"}"#), "--type", "lot", "--wait"]);
+    done(
+        &office.0,
+        SELLER,
+        &["submit", &office.file("lot.json", r#"{"lot": "L-1"}"#), "--type", "lot", "--wait"],
+    );
     let amendment = |kg: u64| {
-        let edit = json!({"type": "lot", "replaces": 1, "before": {"lot": "L-1"}, "content": {"lot": "L-1", "kg": kg}});
+        let edit = json!({
+            "type": "lot",
+            "replaces": 1,
+            "before": {"lot": "L-1"},
+            "content": {"lot": "L-1", "kg": kg},
+        });
         propose(seller.body_of(kg, &json!({"revise": [edit]})))
     };
-    let order = |nonce| propose(seller.body_of(nonce, &json!({"record": {"type": "order", "contents": [{"kg": 1}]}})));
-    let ((_, winner), (stale, _), (declined, _), (orphan, _)) = (amendment(1), amendment(2), order(3), order(4));
+    let order = |nonce| {
+        propose(
+            seller.body_of(nonce, &json!({"record": {"type": "order", "contents": [{"kg": 1}]}})),
+        )
+    };
+    let ((_, winner), (stale, _), (declined, _), (orphan, _)) =
+        (amendment(1), amendment(2), order(3), order(4));
 
-    assert_eq!(office.say((1, "admin-Org02"), &declined, NoteKind::Decline, "mine").problem(), "bad-note");
-    assert_eq!(office.say((2, BUYER), &declined, NoteKind::Remark, "between ourselves").status, 200);
+    assert_eq!(
+        office.say((1, "admin-Org02"), &declined, NoteKind::Decline, "mine").problem(),
+        "bad-note"
+    );
+    assert_eq!(
+        office.say((2, BUYER), &declined, NoteKind::Remark, "between ourselves").status,
+        200
+    );
     assert_eq!(office.say((2, BUYER), &declined, NoteKind::Decline, "too late").status, 200);
     office.ends(&declined, "declined", "declined by admin-Org03@Org03");
     let notes = |side| office.seen(side, &declined)["notes"].as_array().map_or(0, Vec::len);
@@ -224,7 +298,8 @@ fn replacement_is_shown_only_once_the_original_is_withdrawn_on_the_ledger() {
     let (seller, buyer) = (Author::of(&office.0, SELLER), Author::of(&office.0, BUYER));
     let seen = |id: &Hash| office.seen((2, BUYER), id);
     let propose = |kg: u64| {
-        let body = seller.body_of(kg, &json!({"record": {"type": "order", "contents": [{"kg": kg}]}}));
+        let body =
+            seller.body_of(kg, &json!({"record": {"type": "order", "contents": [{"kg": kg}]}}));
         assert_eq!(office.propose(0, SELLER, &seller.sign(&body)).status, 202);
         let id = id_of(&body.network, &codec::encode(&body));
         until("the buyer has it", || seen(&id)["id"] == json!(id));
@@ -236,11 +311,14 @@ fn replacement_is_shown_only_once_the_original_is_withdrawn_on_the_ledger() {
         office.0.ask(0, SELLER, "/v1/transactions", &flags)
     };
     let withdraw = |id: &Hash| {
-        let withdrawal = json!({"withdraw": {"proposal": id, "user": seller.identity, "replaced": true}});
+        let withdrawal =
+            json!({"withdraw": {"proposal": id, "user": seller.identity, "replaced": true}});
         let body = seller.body_of(9, &withdrawal);
         if submit(&seller.sign(&body)).status < 300 {
             let path = format!("/v1/transactions/{}", id_of(&body.network, &codec::encode(&body)));
-            until("the withdrawal is decided", || office.0.ask(0, SELLER, &path, &[]).json()["status"] != "pending");
+            until("the withdrawal is decided", || {
+                office.0.ask(0, SELLER, &path, &[]).json()["status"] != "pending"
+            });
             office.0.wait_agreed();
         }
     };

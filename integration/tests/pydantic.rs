@@ -40,15 +40,30 @@ fn amounts_are_compared_by_value_or_their_type_is_refused() {
     let cluster = start("5");
     let file = |name: &str| cluster.directory.path().join(format!("{name}.yaml"));
     let plain = fs::read_to_string(file("plain-validation")).expect("a type");
-    let converted = plain.replace("self.paid <= self.total", "decimal(self.paid) <= decimal(self.total)");
+    let converted =
+        plain.replace("self.paid <= self.total", "decimal(self.paid) <= decimal(self.total)");
     fs::write(file("converted"), converted).expect("written");
-    for name in ["plain-validation", "plain-serialization", "bounded-validation", "bounded-serialization"] {
-        expect(&cluster, "admin", &format!("record-type set {name} --from {name}.yaml"), 2, &[ADVICE]);
+    for name in
+        ["plain-validation", "plain-serialization", "bounded-validation", "bounded-serialization"]
+    {
+        expect(
+            &cluster,
+            "admin",
+            &format!("record-type set {name} --from {name}.yaml"),
+            2,
+            &[ADVICE],
+        );
     }
     for name in ["declared-validation", "declared-serialization", "converted"] {
         expect(&cluster, "admin", &format!("record-type set {name} --from {name}.yaml"), 0, &[]);
         expect(&cluster, "trader", &format!("submit 95.00.json --type {name} --wait"), 0, &[]);
-        expect(&cluster, "trader", &format!("submit 1000.00.json --type {name} --wait"), 2, &["is 1,000"]);
+        expect(
+            &cluster,
+            "trader",
+            &format!("submit 1000.00.json --type {name} --wait"),
+            2,
+            &["is 1,000"],
+        );
     }
 }
 
@@ -56,6 +71,12 @@ fn amounts_are_compared_by_value_or_their_type_is_refused() {
 #[ignore = "full"]
 fn fourth_rules_compare_them_as_text_with_a_warning() {
     let cluster = start("4");
-    expect(&cluster, "admin", "record-type set bill --from plain-validation.yaml", 0, &["warning", ADVICE]);
+    expect(
+        &cluster,
+        "admin",
+        "record-type set bill --from plain-validation.yaml",
+        0,
+        &["warning", ADVICE],
+    );
     expect(&cluster, "trader", "submit 1000.00.json --type bill --wait", 0, &["warning", ADVICE]);
 }

@@ -1,6 +1,6 @@
-//! Record types through the command line, on four nodes. Setting a type needs the consent of three admins. A trade
-//! needs the consent of the seller's and the buyer's organisations. A record that does not fit its schema is refused
-//! with the reason.
+//! Record types through the command line, on four nodes. Setting a type needs the consent of three
+//! admins. A trade needs the consent of the seller's and the buyer's organisations. A record that
+//! does not fit its schema is refused with the reason.
 
 use std::fs;
 
@@ -25,7 +25,9 @@ fn file(cluster: &Cluster, name: &str, content: &Value) -> String {
 fn agree(cluster: &Cluster, words: &[&str]) -> String {
     let out = cluster.directory.path().join("change.json").display().to_string();
     done(cluster, "admin", &[words, &["--out", &out]].concat());
-    ["admin-Org02", "admin-Org03"].iter().for_each(|endorser| drop(done(cluster, endorser, &["endorse", &out])));
+    ["admin-Org02", "admin-Org03"]
+        .iter()
+        .for_each(|endorser| drop(done(cluster, endorser, &["endorse", &out])));
     done(cluster, "admin", &["send", &out])
 }
 
@@ -33,14 +35,25 @@ fn trade(price: f64) -> Value {
     json!({"ISIN": "US0378331005", "price": price, "seller": "Org01", "buyer": "Org02"})
 }
 
-/// Signs a record of a type without the program under test, and submits it. Returns the status, the problem type and
-/// its detail.
-fn submitted(cluster: &Cluster, node: usize, of: &str, nonce: u64, content: &Value) -> (u16, String, String) {
+/// Signs a record of a type without the program under test, and submits it. Returns the status, the
+/// problem type and its detail.
+fn submitted(
+    cluster: &Cluster,
+    node: usize,
+    of: &str,
+    nonce: u64,
+    content: &Value,
+) -> (u16, String, String) {
     let author = Author::of(cluster, "trader");
     let contents = vec![Content::from_json(content)];
-    let operation = Operation::Record { record_type: Some(of.parse().expect("a name")), contents, documents: vec![] };
+    let operation = Operation::Record {
+        record_type: Some(of.parse().expect("a name")),
+        contents,
+        documents: vec![],
+    };
     let body = Body { operation, ..author.body(nonce, content) };
-    let answer = cluster.post(node, "trader", "?wait=committed&timeout=30s", CBOR, &author.sign(&body));
+    let answer =
+        cluster.post(node, "trader", "?wait=committed&timeout=30s", CBOR, &author.sign(&body));
     let detail = answer.json()["detail"].as_str().unwrap_or_default().to_owned();
     let problem = if answer.status < 300 { String::new() } else { answer.problem() };
     (answer.status, problem, detail)
@@ -52,17 +65,28 @@ fn record_type_enforces_schema_and_consent_of_both_parties() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let schema = json!({
         "type": "object",
-        "properties": {"ISIN": {"pattern": "^[A-Z]{2}[A-Z0-9]{9}[0-9]$"}, "price": {"exclusiveMinimum": 0}},
+        "properties": {
+            "ISIN": {"pattern": "^[A-Z]{2}[A-Z0-9]{9}[0-9]$"},
+            "price": {"exclusiveMinimum": 0},
+        },
         "required": ["ISIN", "price", "seller", "buyer"],
     });
     let path = file(&cluster, "trade.schema.json", &schema);
     let side = |at: &str| json!({"organisation_in": at, "role": "admin"});
     let policy = json!({"all": [side("/seller"), side("/buyer")]}).to_string();
 
-    // An invalid schema is refused before anybody signs it. A change without enough consent is refused, too.
-    let odd = file(&cluster, "odd.json", &json!({"properties": {"day": {"fromat": "date", "$ref": "day.json"}}}));
+    // An invalid schema is refused before anybody signs it. A change without enough consent is
+    // refused, too.
+    let odd = file(
+        &cluster,
+        "odd.json",
+        &json!({"properties": {"day": {"fromat": "date", "$ref": "day.json"}}}),
+    );
     let said = refused(&cluster, "admin", &["record-type", "set", "odd", "--schema", &odd]);
-    assert!(said.contains("at /properties/day/$ref: ") && said.contains("at /properties/day/fromat: "), "{said}");
+    assert!(
+        said.contains("at /properties/day/$ref: ") && said.contains("at /properties/day/fromat: "),
+        "{said}"
+    );
     let alone = ["record-type", "set", "trade", "--schema", &path, "--policy", &policy];
     let said = refused(&cluster, "admin", &alone);
     assert!(said.contains("policy 'policies' is not met; missing: "), "{said}");
@@ -76,25 +100,34 @@ fn record_type_enforces_schema_and_consent_of_both_parties() {
     let honest = file(&cluster, "trade.json", &trade(27.18));
     let said = done(&cluster, "trader", &["submit", "--type", "note", "--wait", &honest]);
     assert!(said.contains("1 committed, 0 rejected, 0 dumped"), "{said}");
-    let id = said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("its id").to_owned();
+    let id =
+        said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("its id").to_owned();
     let receipt = cluster.directory.path().join("receipt.json").display().to_string();
     done(&cluster, "trader", &["receipt", "--out", &receipt, &id]);
 
     // With a policy, both parties must sign.
-    let (code, said) = minidlt(&cluster, "trader", &["submit", "--type", "trade", "--wait", &honest]);
+    let (code, said) =
+        minidlt(&cluster, "trader", &["submit", "--type", "trade", "--wait", &honest]);
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("0 committed, 1 rejected, 0 dumped"), "{said}");
     assert!(said.contains("missing: admin of Org01, admin of Org02"), "{said}");
-    assert!(said.contains("needs the signature of an admin of Org01 and an admin of Org02; use --propose "), "{said}");
+    assert!(
+        said.contains(
+            "needs the signature of an admin of Org01 and an admin of Org02; use --propose "
+        ),
+        "{said}"
+    );
     let out = cluster.directory.path().join("signed.json").display().to_string();
     let said = done(&cluster, "trader", &["submit", "--type", "trade", "--out", &out, &honest]);
     assert!(said.starts_with("1 record to be kept; have "), "{said}");
     done(&cluster, "admin", &["endorse", &out]);
     let (code, said) = minidlt(&cluster, "trader", &["policy", "explain", &out]);
     assert_eq!(code, 1, "{said}");
-    for line in
-        ["policy of record type 'trade': not met", "met     admin of Org01: admin@Org01", "missing admin of Org02"]
-    {
+    for line in [
+        "policy of record type 'trade': not met",
+        "met     admin of Org01: admin@Org01",
+        "missing admin of Org02",
+    ] {
         assert!(said.contains(line), "{line} in {said}");
     }
     let said = done(&cluster, "admin-Org02", &["endorse", &out]);
@@ -107,7 +140,8 @@ fn record_type_enforces_schema_and_consent_of_both_parties() {
         let nonce = 10 + node as u64;
         let (status, problem, detail) = submitted(&cluster, node, "note", nonce, &trade(-1.0));
         assert_eq!((status, problem.as_str()), (422, "record-does-not-fit"), "{detail}");
-        let reason = "record 0 does not fit the schema of record type 'note': at /price: must be > 0 but got -1.0";
+        let reason = "record 0 does not fit the schema of record type 'note': at /price: must be > \
+                      0 but got -1.0";
         assert_eq!(detail, reason);
         let (status, problem, _) = submitted(&cluster, node, "other", nonce, &trade(1.0));
         assert_eq!((status, problem.as_str()), (422, "unknown-record-type"));
@@ -135,10 +169,13 @@ fn suspended_and_resumed(cluster: &Cluster) {
 fn what_is_told_and_proven(cluster: &Cluster, receipt: &str) {
     cluster.wait_agreed();
     let list = cluster.get(0, "/v1/record-types");
-    (1..NODES).for_each(|node| assert_eq!(cluster.get(node, "/v1/record-types"), list, "node {node}"));
+    (1..NODES)
+        .for_each(|node| assert_eq!(cluster.get(node, "/v1/record-types"), list, "node {node}"));
     let said = done(cluster, "trader", &["record-type", "list"]);
     assert!(said.lines().any(|line| line == "note  active  no policy  revision 2"), "{said}");
-    let shown: Value = serde_json::from_str(&done(cluster, "trader", &["record-type", "show", "trade"])).expect("JSON");
+    let shown: Value =
+        serde_json::from_str(&done(cluster, "trader", &["record-type", "show", "trade"]))
+            .expect("JSON");
     assert_eq!(shown["schema"]["required"], json!(["ISIN", "price", "seller", "buyer"]));
     let history = done(cluster, "trader", &["record-type", "history", "note"]);
     assert_eq!(history.lines().count(), 3, "{history}");
@@ -149,11 +186,19 @@ fn what_is_told_and_proven(cluster: &Cluster, receipt: &str) {
         out
     });
     let genesis = cluster.network().join("genesis.yaml").display().to_string();
-    let checked = cluster.minidlt(&["verify-receipt", receipt, &proofs[0], &proofs[1], "--genesis", &genesis]);
+    let checked = cluster.minidlt(&[
+        "verify-receipt",
+        receipt,
+        &proofs[0],
+        &proofs[1],
+        "--genesis",
+        &genesis,
+    ]);
     let said = String::from_utf8_lossy(&checked.stdout).into_owned();
     assert!(checked.status.success(), "{checked:?}");
     assert!(
-        said.contains("ok: record-type/trade is {\"policy\":{\"all\":[") && said.contains("\"required\":[\"ISIN\""),
+        said.contains("ok: record-type/trade is {\"policy\":{\"all\":[")
+            && said.contains("\"required\":[\"ISIN\""),
         "{said}"
     );
     assert!(said.contains("ok: there is no record-type/none as of block "), "{said}");
@@ -167,7 +212,8 @@ fn new_schema_removes_a_policy_only_in_plain_sight() {
         let schema = json!({"type": "object", "properties": {"amount": {"minimum": least}}});
         file(&cluster, &format!("least-{least}.json"), &schema)
     });
-    let set = |schema: usize| ["record-type", "set", "settlement", "--schema", schemas[schema].as_str()];
+    let set =
+        |schema: usize| ["record-type", "set", "settlement", "--schema", schemas[schema].as_str()];
     let policy = r#"{"organisation":"Org02","role":"admin"}"#;
     agree(&cluster, &[&set(0)[..], &["--policy", policy]].concat());
     cluster.wait_agreed();
@@ -183,11 +229,12 @@ fn new_schema_removes_a_policy_only_in_plain_sight() {
 
     // The author is warned, and those who are to sign see what would be gone.
     let (said, id) = propose(&set(1));
-    let warning = format!("minidlt: warning: this removes the policy {policy} of record type settlement, ");
+    let warning =
+        format!("minidlt: warning: this removes the policy {policy} of record type settlement, ");
     assert!(said.contains(&warning) && said.contains("to keep it, add --keep"), "{said}");
     let lines = format!(
-        "record-type/settlement:\n  policy: now {policy}; afterwards none, so only its author signs a record\n  \
-         schema at /properties/amount/minimum: now 0; afterwards 1\n"
+        "record-type/settlement:\n  policy: now {policy}; afterwards none, so only its author \
+         signs a record\n  schema at /properties/amount/minimum: now 0; afterwards 1\n"
     );
     for words in [["proposals", "show", &id], ["proposals", "sign", &id]] {
         let said = done(&cluster, "admin-Org02", &words);
@@ -198,7 +245,10 @@ fn new_schema_removes_a_policy_only_in_plain_sight() {
     let (said, id) = propose(&[&set(2)[..], &["--keep"]].concat());
     assert!(!said.contains("warning"), "{said}");
     let said = done(&cluster, "admin-Org02", &["proposals", "sign", &id]);
-    assert!(said.contains("record-type/settlement:\n  schema at ") && !said.contains("policy: now"), "{said}");
+    assert!(
+        said.contains("record-type/settlement:\n  schema at ") && !said.contains("policy: now"),
+        "{said}"
+    );
     done(&cluster, "admin-Org03", &["proposals", "sign", &id]);
     // If its node did not know the other signature yet, the command did not wait for the commit.
     until("it is committed", || cluster.get(0, "/v1/proposals")["proposals"] == json!([]));

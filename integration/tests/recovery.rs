@@ -1,4 +1,5 @@
-//! A network loses two of four validators, and is recovered as the manual says. Nothing that it had disappears.
+//! A network loses two of four validators, and is recovered as the manual says. Nothing that it had
+//! disappears.
 
 use std::fs;
 
@@ -62,7 +63,12 @@ fn answers(cluster: &Cluster, node: usize, last: u64, private: &str) -> Vec<Valu
     let chain = cluster.chain(node);
     for block in &chain[..last as usize] {
         answers.push(json!([block["hash"], block["previous"]]));
-        for id in block["content"].as_array().expect("transactions").iter().filter_map(|one| one["id"].as_str()) {
+        for id in block["content"]
+            .as_array()
+            .expect("transactions")
+            .iter()
+            .filter_map(|one| one["id"].as_str())
+        {
             answers.push(get(&format!("/v1/transactions/{id}/receipt")));
         }
     }
@@ -72,11 +78,16 @@ fn answers(cluster: &Cluster, node: usize, last: u64, private: &str) -> Vec<Valu
 
 /// The second page of a list and of a search: its path, and the field that has its items.
 fn second_pages(cluster: &Cluster) -> [(String, &'static str); 2] {
-    [("/v1/records/lot?limit=1", "records"), ("/v1/transactions?type=lot&limit=1", "transactions")].map(
-        |(path, items)| {
-            (format!("{path}&after={}", cluster.get(0, path)["next"].as_str().expect("a second page")), items)
-        },
-    )
+    [("/v1/records/lot?limit=1", "records"), ("/v1/transactions?type=lot&limit=1", "transactions")]
+        .map(|(path, items)| {
+            (
+                format!(
+                    "{path}&after={}",
+                    cluster.get(0, path)["next"].as_str().expect("a second page")
+                ),
+                items,
+            )
+        })
 }
 
 #[test]
@@ -89,7 +100,9 @@ fn recovered_network_answers_as_before_and_goes_on() {
     let last = cluster.wait_agreed();
     let before = [0, 1].map(|node| answers(&cluster, node, last, &private));
     let pages = second_pages(&cluster);
-    let read_on = |cluster: &Cluster| pages.each_ref().map(|(path, items)| cluster.get(0, path)[items][0].clone());
+    let read_on = |cluster: &Cluster| {
+        pages.each_ref().map(|(path, items)| cluster.get(0, path)[items][0].clone())
+    };
     let second = read_on(&cluster);
     assert!(second.iter().all(Value::is_object), "{second:?}");
     let public = cluster.get(0, "/v1/blocks/1")["content"][0]["id"].clone();
@@ -98,21 +111,32 @@ fn recovered_network_answers_as_before_and_goes_on() {
     for node in 0..4 {
         cluster.kill_node(node);
     }
-    [2, 3].iter().for_each(|node| fs::remove_dir_all(cluster.node(*node).join("data")).expect("removed"));
+    [2, 3]
+        .iter()
+        .for_each(|node| fs::remove_dir_all(cluster.node(*node).join("data")).expect("removed"));
 
     type_in(&cluster, &marked("node/docs/operate/recovery-genesis.md", RECOVERY, &[]));
     [0, 1].iter().for_each(|node| cluster.start_node(*node));
     [0, 1].iter().for_each(|node| cluster.wait_ready(*node));
     until("the successor decides a block by itself", || cluster.height(0) > last);
     let recovery = &cluster.get(0, "/v1/status")["recoveries"][0];
-    assert_eq!((&recovery["height"], recovery["without"].as_array().map(Vec::len)), (&json!(last), Some(2)));
+    assert_eq!(
+        (&recovery["height"], recovery["without"].as_array().map(Vec::len)),
+        (&json!(last), Some(2))
+    );
     assert_eq!(&cluster.get(0, &format!("/v1/blocks/{}", last + 1))["recovery"], recovery);
     assert_eq!(answers(&cluster, 0, last, &private), before[0]);
     assert_eq!(read_on(&cluster), second, "cursors go on");
-    minidlt_integration::run(console::tests(&cluster, &["recovery"], "trader").env("TEST_PRIVATE", &private));
-    let sent = cluster.get(0, &format!("/v1/transactions/{}/receipt", public.as_str().expect("an id")));
+    minidlt_integration::run(
+        console::tests(&cluster, &["recovery"], "trader").env("TEST_PRIVATE", &private),
+    );
+    let sent =
+        cluster.get(0, &format!("/v1/transactions/{}/receipt", public.as_str().expect("an id")));
     let sent = STANDARD.decode(sent["transaction"].as_str().expect("base64")).expect("base64");
-    assert_eq!(cluster.post(0, "admin", "", "application/cbor", &sent).json()["status"], "committed");
+    assert_eq!(
+        cluster.post(0, "admin", "", "application/cbor", &sent).json()["status"],
+        "committed"
+    );
     run(&cluster, &format!("{export} after.jsonl; cmp before.jsonl after.jsonl"));
 
     // A node with nothing but its vote log fetches the old blocks, and its private records.
@@ -125,7 +149,10 @@ fn recovered_network_answers_as_before_and_goes_on() {
         answers.retain(|answer| answer.get("minidlt_receipt").is_none());
         answers
     };
-    assert_eq!(without_certificates(answers(&cluster, 1, last, &private)), without_certificates(before[1].clone()));
+    assert_eq!(
+        without_certificates(answers(&cluster, 1, last, &private)),
+        without_certificates(before[1].clone())
+    );
 
     let printed = run(
         &cluster,
@@ -138,11 +165,15 @@ fn recovered_network_answers_as_before_and_goes_on() {
             for proof in lot old; do minidlt verify-receipt $proof.proof --genesis network/genesis.yaml; done"
         ),
     );
-    assert!(printed.contains("kg 7 → 8") && printed.contains("ok: revision 3 of lot L-1@Org01"), "{printed}");
+    assert!(
+        printed.contains("kg 7 → 8") && printed.contains("ok: revision 3 of lot L-1@Org01"),
+        "{printed}"
+    );
     agree(&cluster, 0, &["private", "purge", &private], "admin", &["admin-Org02"]);
     for (node, user) in [(0, "admin"), (1, "admin-Org02")] {
         until("it is destroyed", || {
-            cluster.request(node, user, &format!("/v1/transactions/{private}/private"), &[]).0 != 200
+            cluster.request(node, user, &format!("/v1/transactions/{private}/private"), &[]).0
+                != 200
         });
     }
 
@@ -151,8 +182,14 @@ fn recovered_network_answers_as_before_and_goes_on() {
     let ca = cluster.network().join("ca.crt").display().to_string();
     let through = ["--node", &cluster.api(0), "--ca", &ca];
     let file = cluster.directory.path().join("resume.json").display().to_string();
-    done(&cluster, "admin-Org04", &[&["node", "resume", "node3@Org04", "--out", &file], &through[..]].concat());
-    ["admin", "admin-Org02"].iter().for_each(|admin| drop(done(&cluster, admin, &["endorse", &file])));
+    done(
+        &cluster,
+        "admin-Org04",
+        &[&["node", "resume", "node3@Org04", "--out", &file], &through[..]].concat(),
+    );
+    ["admin", "admin-Org02"]
+        .iter()
+        .for_each(|admin| drop(done(&cluster, admin, &["endorse", &file])));
     done(&cluster, "admin-Org04", &[&["send", &file], &through[..]].concat());
     // Three validators decide nothing without it.
     run(&cluster, "for kg in 1 2 3; do minidlt record set lot L-1 kg=$kg $trader; done");

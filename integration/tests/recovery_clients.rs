@@ -1,4 +1,5 @@
-//! Streams and submissions of all clients that are under way when a network halts, and is recovered.
+//! Streams and submissions of all clients that are under way when a network halts, and is
+//! recovered.
 
 use std::{fs, process::Command};
 
@@ -42,14 +43,22 @@ fn wait_for(command: &mut Foreground, part: &str) {
     }
 }
 
-/// Submits files with this many records while no block can be decided, and interrupts that when two more of each wait.
+/// Submits files with this many records while no block can be decided, and interrupts that when two
+/// more of each wait.
 fn interrupt(cluster: &Cluster, commands: &[&[&str]], count: u64) -> String {
-    let records: String = (0..count).map(|number| format!("{{\"number\": {number}, \"price\": 7}}\n")).collect();
+    let records: String =
+        (0..count).map(|number| format!("{{\"number\": {number}, \"price\": 7}}\n")).collect();
     let mut said = String::new();
     for (words, waiting) in commands.iter().zip([2, 4]) {
         fs::write(cluster.directory.path().join(words[1]), &records).expect("written");
-        let mut submit = start(cluster, program(&[]), &[words, &["--node", &cluster.api(0), "--as"][..]].concat());
-        until("they wait for a block", || cluster.get(0, "/v1/status")["mempool"]["transactions"] == waiting);
+        let mut submit = start(
+            cluster,
+            program(&[]),
+            &[words, &["--node", &cluster.api(0), "--as"][..]].concat(),
+        );
+        until("they wait for a block", || {
+            cluster.get(0, "/v1/status")["mempool"]["transactions"] == waiting
+        });
         assert_ne!(submit.interrupt(), Some(0));
         said += &submit.seen.join("\n");
     }
@@ -62,8 +71,15 @@ fn streams_and_submissions_cross_a_recovery() {
     let mut cluster = Cluster::init_with(3, Mode::Bft, &["--keys", "ed25519"]);
     cluster.start_all();
     type_in(&cluster, LOTS);
-    agree(&cluster, 0, &["record-type", "set", "lot", "--from", "lot.yaml"], "admin", &["admin-Org02"]);
-    let mut clients = [in_python, in_typescript].map(|client| start(&cluster, client(&cluster), &["follow"]));
+    agree(
+        &cluster,
+        0,
+        &["record-type", "set", "lot", "--from", "lot.yaml"],
+        "admin",
+        &["admin-Org02"],
+    );
+    let mut clients =
+        [in_python, in_typescript].map(|client| start(&cluster, client(&cluster), &["follow"]));
     let watch = |cluster: &Cluster| start(cluster, program(&[]), &["watch", "--from", "1", "--as"]);
     let old_watch = watch(&cluster);
     done(&cluster, "trader", &["submit", "lots.jsonl", "--type", "lot"]);
@@ -87,7 +103,10 @@ fn streams_and_submissions_cross_a_recovery() {
 
     type_in(&cluster, "cp old.yaml network/genesis.yaml");
     let said = refused(&cluster, "trader", &["blocks"]);
-    assert!(said.contains(&recovered) && said.contains("replace it with the recovery genesis"), "{said}");
+    assert!(
+        said.contains(&recovered) && said.contains("replace it with the recovery genesis"),
+        "{said}"
+    );
     type_in(&cluster, "cp new.yaml network/genesis.yaml");
 
     cluster.wait_agreed();
@@ -96,7 +115,10 @@ fn streams_and_submissions_cross_a_recovery() {
     cluster.resume_node(1);
     let anew = "signed before the network was recovered, and now signed again: 2 records";
     assert!(said.contains(anew), "{said}");
-    assert!(!done(&cluster, "trader", HIDDEN).contains(anew), "the second interruption left them as they are");
+    assert!(
+        !done(&cluster, "trader", HIDDEN).contains(anew),
+        "the second interruption left them as they are"
+    );
     assert!(done(&cluster, "trader", PRIVATE).contains(anew));
     done(&cluster, "trader", &["record", "set", "lot", "L-1", "kg=2"]);
     let head = cluster.wait_agreed();
@@ -108,20 +130,31 @@ fn streams_and_submissions_cross_a_recovery() {
         assert_eq!(numbers, [0, 1, 2, 3], "each once: {record}");
     }
 
-    let count = |command: &Foreground, part: &str| command.seen.iter().filter(|line| line.contains(part)).count();
+    let count = |command: &Foreground, part: &str| {
+        command.seen.iter().filter(|line| line.contains(part)).count()
+    };
     let never = format!("never will be: {recovered}");
-    let refusal = format!("{recovered}, and the transaction was signed with the genesis file from before");
+    let refusal =
+        format!("{recovered}, and the transaction was signed with the genesis file from before");
     for mut client in clients {
-        [&format!("block {head}."), "revision 2."].iter().for_each(|part| wait_for(&mut client, part));
-        let lines = |first| client.seen.iter().filter(|line| line.starts_with(first)).cloned().collect::<Vec<_>>();
-        assert_eq!(lines("block "), (1..=head).map(|height| format!("block {height}.")).collect::<Vec<_>>());
+        [&format!("block {head}."), "revision 2."]
+            .iter()
+            .for_each(|part| wait_for(&mut client, part));
+        let lines = |first| {
+            client.seen.iter().filter(|line| line.starts_with(first)).cloned().collect::<Vec<_>>()
+        };
+        assert_eq!(
+            lines("block "),
+            (1..=head).map(|height| format!("block {height}.")).collect::<Vec<_>>()
+        );
         assert_eq!(lines("revision "), ["revision 1.", "revision 2."]);
         let told = ["this stream continues", "resumed: committed in ", &never, &refusal];
         assert_eq!(told.map(|part| count(&client, part)), [2, 1, 1, 1], "{:#?}", client.seen);
     }
     for (mut watch, warnings) in [(old_watch, 1), (watch(&cluster), 0)] {
         wait_for(&mut watch, &format!("{head:>8}  "));
-        let heights = watch.seen.iter().filter_map(|line| line.split_whitespace().next()?.parse().ok());
+        let heights =
+            watch.seen.iter().filter_map(|line| line.split_whitespace().next()?.parse().ok());
         assert_eq!(heights.collect::<Vec<u64>>(), (1..=head).collect::<Vec<_>>());
         let told = [&recovered, "first block after a recovery without node2@Org03"];
         assert_eq!(told.map(|part| count(&watch, part)), [warnings, 1], "{:#?}", watch.seen);

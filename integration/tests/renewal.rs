@@ -1,5 +1,5 @@
-//! Certificate renewal without a restart. The certificates of running nodes are renewed under load, one after another.
-//! A node with an expired certificate takes part again once it is renewed.
+//! Certificate renewal without a restart. The certificates of running nodes are renewed under load,
+//! one after another. A node with an expired certificate takes part again once it is renewed.
 
 use std::{
     net::TcpStream,
@@ -43,10 +43,11 @@ fn serial(cluster: &Cluster, i: usize, port: u16) -> Option<String> {
     Some(stream.ssl().peer_certificate()?.serial_number().to_bn().ok()?.to_string())
 }
 
-/// Starts a client that opens a new connection for each request, to each node in turn, until `end` is set. Every
-/// request must be answered. Returns their number.
+/// Starts a client that opens a new connection for each request, to each node in turn, until `end`
+/// is set. Every request must be answered. Returns their number.
 fn newcomer(cluster: &Cluster, end: Arc<AtomicBool>) -> thread::JoinHandle<usize> {
-    let mut clients: Vec<Client> = (0..NODES).map(|i| Client::new(cluster, i, "admin").patient()).collect();
+    let mut clients: Vec<Client> =
+        (0..NODES).map(|i| Client::new(cluster, i, "admin").patient()).collect();
     thread::spawn(move || {
         let mut answered = 0;
         while !end.load(Ordering::Relaxed) {
@@ -81,7 +82,9 @@ fn certificate_renewal_under_load_interrupts_no_client() {
         }
         let known = load.known();
         for port in ports {
-            until("the new certificate is shown", || serial(&cluster, i, port).is_some_and(|found| found != before[0]));
+            until("the new certificate is shown", || {
+                serial(&cluster, i, port).is_some_and(|found| found != before[0])
+            });
         }
         until("the load goes on", || load.known() > known);
         let own = &cluster.get(i, "/v1/status")["certificates"]["own"]["days_left"];
@@ -109,24 +112,35 @@ fn command_after(log: &str, words: &str) -> Vec<String> {
 fn certificate_that_expired_is_renewed_with_the_logged_command() {
     const NODE: usize = 3;
     let mut cluster = Cluster::init(NODES, Mode::Bft);
-    Credentials::issue_until(&cluster, "node3", &organisation(NODE), -60).write(&cluster.node(NODE));
+    Credentials::issue_until(&cluster, "node3", &organisation(NODE), -60)
+        .write(&cluster.node(NODE));
     let node = cluster.node(NODE).display().to_string();
     let checked = cluster.minidlt(&["check-config", &node]);
     let said = String::from_utf8_lossy(&checked.stderr).into_owned();
     assert_eq!(checked.status.code(), Some(2), "{said}");
-    assert!(said.contains("tls.crt expired on ") && said.contains("; renew it: minidlt renew "), "{said}");
+    assert!(
+        said.contains("tls.crt expired on ") && said.contains("; renew it: minidlt renew "),
+        "{said}"
+    );
 
     (0..NODES).for_each(|i| cluster.start_node(i));
     (0..NODE).for_each(|i| cluster.wait_ready(i));
     let load = Load::start(&cluster, Plan { through: &[0, 1, 2], ..Plan::default() });
     until("three go on", || load.known() > 20);
-    until("it says what is wrong", || cluster.log(NODE).contains("has run out: no node and no client connects"));
+    until("it says what is wrong", || {
+        cluster.log(NODE).contains("has run out: no node and no client connects")
+    });
     let error = || cluster.get(0, "/v1/status")["peers"][2]["last_error"].to_string();
-    until("the others refuse it", || error().contains("certificate for node3@Org04 that it shows was refused"));
+    until("the others refuse it", || {
+        error().contains("certificate for node3@Org04 that it shows was refused")
+    });
     assert!(!cluster.is_ready(NODE));
     let refused = cluster.samples(0, &[REFUSED]).value(&counted(REFUSED, "untrusted-certificate"));
     assert!(refused >= 1.0, "it is counted");
-    assert!(TcpStream::connect(("127.0.0.1", cluster.api_port(NODE))).is_ok(), "it runs all the while");
+    assert!(
+        TcpStream::connect(("127.0.0.1", cluster.api_port(NODE))).is_ok(),
+        "it runs all the while"
+    );
 
     let pid = cluster.pid(NODE);
     let command = command_after(&cluster.log(NODE), "has run out: no node");
@@ -151,8 +165,12 @@ fn node_is_not_ready_while_its_certificate_is_expired() {
     cluster.wait_ready(0);
     clock.set("+7200");
     until("it is not ready", || !cluster.is_ready(0));
-    let answer = run(Command::new("curl").args(["--silent", &format!("{}/readyz", cluster.health(0))]));
-    assert!(answer.contains("certificate has expired") && answer.contains(r#""started":true"#), "{answer}");
+    let answer =
+        run(Command::new("curl").args(["--silent", &format!("{}/readyz", cluster.health(0))]));
+    assert!(
+        answer.contains("certificate has expired") && answer.contains(r#""started":true"#),
+        "{answer}"
+    );
     run(&mut renew(&cluster, 0));
     cluster.wait_ready(0);
 }

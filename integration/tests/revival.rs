@@ -1,5 +1,6 @@
-//! Recovery of a network that has permanently lost too many members to decide anything. The others sign a recovery
-//! genesis without them, and the chain goes on. `recovery.rs` tests that nothing disappears.
+//! Recovery of a network that has permanently lost too many members to decide anything. The others
+//! sign a recovery genesis without them, and the chain goes on. `recovery.rs` tests that nothing
+//! disappears.
 
 use std::{
     fs::{self, File},
@@ -65,8 +66,8 @@ fn members(cluster: &Cluster, lists: &[&str]) -> Value {
 
 const UNCHANGED: [&str; 3] = ["users", "organisations", "policies"];
 
-/// Creates a network with some transactions, and then removes the nodes `gone` with their data and keys. The keys of its
-/// members are of this kind.
+/// Creates a network with some transactions, and then removes the nodes `gone` with their data and
+/// keys. The keys of its members are of this kind.
 fn halted(mode: Mode, keys: &str, gone: &[usize]) -> Revival {
     let mut cluster = Cluster::init_with(NODES, mode, &["--keys", keys]);
     if mode == Mode::Bft {
@@ -78,10 +79,22 @@ fn halted(mode: Mode, keys: &str, gone: &[usize]) -> Revival {
     // Changes a member, so that the state differs from that at genesis.
     done(
         &cluster,
-        &[&"user", &"change", &"trader@Org01", &"--roles", &"submitter,auditor", &"--as", &cluster.user("admin")],
+        &[
+            &"user",
+            &"change",
+            &"trader@Org01",
+            &"--roles",
+            &"submitter,auditor",
+            &"--as",
+            &cluster.user("admin"),
+        ],
     );
     cluster.wait_agreed();
-    let (id, _) = memory.0.iter().find(|(_, fate)| !fate.committed.is_empty()).expect("one that was committed");
+    let (id, _) = memory
+        .0
+        .iter()
+        .find(|(_, fate)| !fate.committed.is_empty())
+        .expect("one that was committed");
     let receipt = cluster.directory.path().join("receipt.json");
     done(&cluster, &[&"receipt", &"--as", &trader, &"--out", &receipt, id]);
     let members = members(&cluster, &UNCHANGED);
@@ -118,10 +131,12 @@ impl Revival {
         })
     }
 
-    /// Creates a recovery genesis. Admins of the first three organisations sign it, each after comparing it with a copy
-    /// of the ledger. An admin whose node is gone uses another member's copy.
+    /// Creates a recovery genesis. Admins of the first three organisations sign it, each after
+    /// comparing it with a copy of the ledger. An admin whose node is gone uses another member's
+    /// copy.
     fn agree(&self) {
-        let without: Vec<String> = self.gone.iter().map(|node| format!("node{node}@Org0{}", node + 1)).collect();
+        let without: Vec<String> =
+            self.gone.iter().map(|node| format!("node{node}@Org0{}", node + 1)).collect();
         let (from, without) = (self.ledger(0), without.join(","));
         let made = done(
             &self.cluster,
@@ -138,36 +153,64 @@ impl Revival {
                 &self.successor,
             ],
         );
-        assert!(made.contains("not enough yet: ") && made.contains("policy 'organisations' is not met"), "{made}");
-        let early = refused(&self.cluster, &[&"check-config", &self.cluster.node(0), &"--genesis", &self.successor]);
+        assert!(
+            made.contains("not enough yet: ") && made.contains("policy 'organisations' is not met"),
+            "{made}"
+        );
+        let early = refused(
+            &self.cluster,
+            &[&"check-config", &self.cluster.node(0), &"--genesis", &self.successor],
+        );
         assert!(early.contains("policy 'organisations' is not met"), "{early}");
         for organisation in 0..3 {
-            let copy = self.ledger(*self.left.iter().rev().find(|node| **node <= organisation).unwrap_or(&0));
+            let copy = self
+                .ledger(*self.left.iter().rev().find(|node| **node <= organisation).unwrap_or(&0));
             let said = done(
                 &self.cluster,
-                &[&"revive", &"sign", &self.successor, &"--as", &self.admin(organisation), &"--from", &copy],
+                &[
+                    &"revive",
+                    &"sign",
+                    &self.successor,
+                    &"--as",
+                    &self.admin(organisation),
+                    &"--from",
+                    &copy,
+                ],
             );
-            assert_eq!(said.contains("may take the place of the genesis file"), organisation == 2, "{said}");
+            assert_eq!(
+                said.contains("may take the place of the genesis file"),
+                organisation == 2,
+                "{said}"
+            );
         }
     }
 
-    /// Replaces the genesis file with the recovery genesis and restarts all remaining nodes with it.
+    /// Replaces the genesis file with the recovery genesis and restarts all remaining nodes with
+    /// it.
     fn begin(&mut self) {
-        fs::rename(&self.genesis, self.cluster.directory.path().join("before.yaml")).expect("moved");
+        fs::rename(&self.genesis, self.cluster.directory.path().join("before.yaml"))
+            .expect("moved");
         fs::rename(&self.successor, &self.genesis).expect("moved");
         let unprepared = refused(&self.cluster, &[&"start", &self.cluster.node(0)]);
         assert!(unprepared.contains("which the genesis file's carries on"), "{unprepared}");
-        assert!(unprepared.contains("from a backup or a snapshot, first remove signer-0.log"), "{unprepared}");
+        assert!(
+            unprepared.contains("from a backup or a snapshot, first remove signer-0.log"),
+            "{unprepared}"
+        );
         for node in self.left.clone() {
             let (directory, from) = (self.cluster.node(node), self.ledger(node));
             let said = done(&self.cluster, &[&"restore", &directory, &"--from", &from]);
-            assert!(said.contains(" has the chain up to block ") && !said.contains("--vote-from"), "{said}");
+            assert!(
+                said.contains(" has the chain up to block ") && !said.contains("--vote-from"),
+                "{said}"
+            );
             self.cluster.start_node(node);
         }
         self.left.iter().for_each(|node| self.cluster.wait_ready(*node));
     }
 
-    /// Checks that the network decides again, has all its members and policies, and accepts earlier receipts.
+    /// Checks that the network decides again, has all its members and policies, and accepts earlier
+    /// receipts.
     fn carries_on(mut self, through: &'static [usize]) {
         assert_eq!(members(&self.cluster, &UNCHANGED), self.members, "with their revisions");
         let nodes = self.cluster.get(0, "/v1/nodes").to_string();
@@ -178,15 +221,20 @@ impl Revival {
         let (status, body) = self.cluster.request(0, "admin-Org04", "/v1/status", &[]);
         assert_eq!(status, 200, "{body}");
         let status = self.cluster.get(0, "/v1/status");
-        assert!(status["predecessor"]["height"].as_u64().is_some_and(|height| height > 0), "{status}");
+        assert!(
+            status["predecessor"]["height"].as_u64().is_some_and(|height| height > 0),
+            "{status}"
+        );
         let said = done(&self.cluster, &[&"status", &"--as", &self.cluster.user("trader")]);
         assert!(said.contains("carries on "), "{said}");
 
-        let said = done(&self.cluster, &[&"verify-receipt", &self.receipt, &"--genesis", &self.genesis]);
+        let said =
+            done(&self.cluster, &[&"verify-receipt", &self.receipt, &"--genesis", &self.genesis]);
         let network = status["predecessor"]["network"].as_str().expect("an id");
         assert!(said.starts_with("ok: transaction ") && said.contains(network), "{said}");
         self.cluster.wait_agreed();
-        let chains: Vec<Vec<Value>> = self.left.iter().map(|node| self.cluster.chain(*node)).collect();
+        let chains: Vec<Vec<Value>> =
+            self.left.iter().map(|node| self.cluster.chain(*node)).collect();
         memory.0.extend(self.memory.0);
         let verdict = checker::compare(&chains, &memory);
         let faults = [&verdict.lost, &verdict.duplicated, &verdict.forks, &verdict.others];
@@ -194,13 +242,25 @@ impl Revival {
         for node in self.left.clone() {
             assert_eq!(self.cluster.stop_node(node), 0);
             run(program(&[]).arg("verify").arg(self.cluster.node(node)));
-            // As earlier releases did, older rules keep the old chain apart, too. The new genesis file verifies it.
-            let kept = fs::read_dir(self.cluster.node(node).join("data/predecessors")).into_iter().flatten().flatten();
+            // As earlier releases did, older rules keep the old chain apart, too. The new genesis
+            // file verifies it.
+            let kept = fs::read_dir(self.cluster.node(node).join("data/predecessors"))
+                .into_iter()
+                .flatten()
+                .flatten();
             let kept: Vec<PathBuf> = kept.map(|entry| entry.path()).collect();
             assert_eq!(kept.len(), usize::from(self.cluster.genesis().rules < RulesVersion::THIRD));
             for kept in kept {
-                let said = run(program(&[]).arg("verify").arg("--data").arg(kept).arg("--genesis").arg(&self.genesis));
-                assert!(said.contains("101 transactions") && said.contains("carried on after block "), "{said}");
+                let said = run(program(&[])
+                    .arg("verify")
+                    .arg("--data")
+                    .arg(kept)
+                    .arg("--genesis")
+                    .arg(&self.genesis));
+                assert!(
+                    said.contains("101 transactions") && said.contains("carried on after block "),
+                    "{said}"
+                );
             }
         }
     }
@@ -224,8 +284,8 @@ fn recovery_genesis_continues_with_two_nodes_in_bft() {
     revival.carries_on(&[0, 1]);
 }
 
-/// Before an admin signs, the program compares the recovery genesis with the admin's own copy of the ledger. A file
-/// that does not fit is refused.
+/// Before an admin signs, the program compares the recovery genesis with the admin's own copy of
+/// the ledger. A file that does not fit is refused.
 #[test]
 #[ignore = "full"]
 fn recovery_genesis_that_does_not_fit_is_not_signed() {
@@ -251,7 +311,15 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
     assert!(elsewhere.contains("network"), "{elsewhere}");
     let stranger = refused(
         cluster,
-        &[&"revive", &"sign", &revival.successor, &"--as", &other.user("admin"), &"--from", &revival.ledger(1)],
+        &[
+            &"revive",
+            &"sign",
+            &revival.successor,
+            &"--as",
+            &other.user("admin"),
+            &"--from",
+            &revival.ledger(1),
+        ],
     );
     assert!(stranger.contains("the recovery genesis continues "), "{stranger}");
     let out = minidlt(
@@ -270,7 +338,8 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
     assert_eq!(out.status.code(), Some(2), "it is not overwritten: {out:?}");
 }
 
-/// A recovery genesis is not signed if it lacks blocks that the signer has, or if its time is in the future.
+/// A recovery genesis is not signed if it lacks blocks that the signer has, or if its time is in
+/// the future.
 #[test]
 #[ignore = "full"]
 fn recovery_genesis_that_lacks_blocks_is_not_signed() {
@@ -284,13 +353,17 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
     let ledger = |node: usize| cluster.node(node).join("data/ledger");
     let make = |node: usize, name: &str| {
         let out = cluster.directory.path().join(name);
-        done(&cluster, &[&"revive", &"make", &"--from", &ledger(node), &"--genesis", &genesis, &"--out", &out]);
+        done(
+            &cluster,
+            &[&"revive", &"make", &"--from", &ledger(node), &"--genesis", &genesis, &"--out", &out],
+        );
         out
     };
     let admin = cluster.user("admin-Org02");
     let refuses = |file: &PathBuf, words: &str| {
         let before = fs::read(file).expect("the successor");
-        let sign: &[&dyn AsRef<Path>] = &[&"revive", &"sign", file, &"--as", &admin, &"--from", &ledger(1)];
+        let sign: &[&dyn AsRef<Path>] =
+            &[&"revive", &"sign", file, &"--as", &admin, &"--from", &ledger(1)];
         let output = minidlt(&cluster, sign);
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.code() == Some(1) && said.contains(words), "{words}: {output:?}");
@@ -305,7 +378,8 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
     fs::write(&early, text.replacen(created, &format!("{created}0"), 1)).expect("written");
     refuses(&early, "ahead of this machine's clock");
 
-    // While one admin compares the successor, another one signs it. The lock lets the first one write last.
+    // While one admin compares the successor, another one signs it. The lock lets the first one
+    // write last.
     let turn = File::open(cluster.directory.path()).expect("the directory");
     turn.lock().expect("locked");
     let mut first = program(&[]);

@@ -1,5 +1,5 @@
-//! Versions of the rules. A new network begins with the newest. In an older one, members agree on it, it comes in force
-//! on all nodes, and blocks are judged by it.
+//! Versions of the rules. A new network begins with the newest. In an older one, members agree on
+//! it, it comes in force on all nodes, and blocks are judged by it.
 
 use std::{fs, io::Write as _, time::Instant};
 
@@ -49,7 +49,10 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
     assert_eq!(rules_of(&[founding, &format!("{genesis} --rules 1")]), RulesVersion::FIRST);
 
     let refusals = [
-        ("init --keys ed25519 --rules 1", "version 1 of the rules does not support ed25519 keys; use --rules 2"),
+        (
+            "init --keys ed25519 --rules 1",
+            "version 1 of the rules does not support ed25519 keys; use --rules 2",
+        ),
         ("init --rules 0", "this program supports versions 1 to "),
         ("init --rules 99", "this program supports versions 1 to "),
         (&format!("{founding} --rules 1"), "each passes it to minidlt genesis"),
@@ -57,7 +60,10 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
     for (line, cause) in refusals {
         let refused = command(&format!("{line} --dir network")).output().expect("it runs");
         let said = String::from_utf8_lossy(&refused.stderr);
-        assert!(refused.status.code() == Some(2) && said.contains(cause) && !network.exists(), "{line}: {said}");
+        assert!(
+            refused.status.code() == Some(2) && said.contains(cause) && !network.exists(),
+            "{line}: {said}"
+        );
     }
 }
 
@@ -76,7 +82,8 @@ fn rules_in_force_can_be_adopted_in_every_way() {
     let height = cluster.wait_agreed();
     done(&cluster, "admin", &[&adopt[..], &["--propose"]].concat());
     for (node, endorser) in (1..).zip(endorsers) {
-        let id = || cluster.get(node, "/v1/proposals")["proposals"][0]["id"].as_str().map(str::to_owned);
+        let id =
+            || cluster.get(node, "/v1/proposals")["proposals"][0]["id"].as_str().map(str::to_owned);
         until("the proposal has come", || id().is_some());
         done(&cluster, endorser, &["proposals", "sign", &id().expect("it waits")]);
     }
@@ -91,11 +98,19 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     let mut cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let all_know = |node| {
         rules(&cluster, node)
-            == json!({"version": 1, "known": LATEST, "agreed": [], "waits_for": [], "left_behind": []})
+            == json!({
+                "version": 1,
+                "known": LATEST,
+                "agreed": [],
+                "waits_for": [],
+                "left_behind": [],
+            })
     };
     (0..NODES).for_each(|node| until("all programs know the rules", || all_know(node)));
     let said = done(&cluster, "trader", &["status"]);
-    let line = format!("rules      version 1; version {LATEST} is to agree on: minidlt rules adopt {LATEST}\n");
+    let line = format!(
+        "rules      version 1; version {LATEST} is to agree on: minidlt rules adopt {LATEST}\n"
+    );
     assert!(said.contains(&line), "{said}");
     let (code, said) = minidlt(&cluster, "admin", &["rules", "adopt", &UNKNOWN.to_string()]);
     assert_eq!(
@@ -110,16 +125,23 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
         fs::write(&path, content.to_string()).expect("written");
         path.display().to_string()
     };
-    let schema = file("account.json", json!({"properties": {"account": {"maximum": 9_007_199_254_740_993_u64}}}));
+    let schema = file(
+        "account.json",
+        json!({"properties": {"account": {"maximum": 9_007_199_254_740_993_u64}}}),
+    );
     let set = ["record-type", "set", "account", "--schema", &schema];
     let (code, said) = minidlt(&cluster, "admin", &set);
     assert_eq!((code, said.contains("numbers are not compared exactly")), (2, true), "{said}");
-    assert!(said.contains("account.json: /properties/account/maximum is 9007199254740993: from "), "{said}");
+    assert!(
+        said.contains("account.json: /properties/account/maximum is 9007199254740993: from "),
+        "{said}"
+    );
 
     // It need not be the newest version.
     let endorsers = ["admin-Org02", "admin-Org03"];
     let agreed = agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &endorsers);
-    (0..NODES).for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == 2));
+    (0..NODES)
+        .for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == 2));
     agree(&cluster, 0, &set, "admin", &endorsers);
     let submit = |account: u64| {
         let record = file("record.json", json!({ "account": account }));
@@ -128,18 +150,25 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     let (code, said) = submit(9_007_199_254_740_993);
     assert_eq!(code, 0, "{said}");
     let (code, said) = submit(9_007_199_254_740_994);
-    assert_eq!((code, said.contains("must be <=9007199254740993, but got 9007199254740994")), (2, true), "{said}");
+    assert_eq!(
+        (code, said.contains("must be <=9007199254740993, but got 9007199254740994")),
+        (2, true),
+        "{said}"
+    );
 
     cluster.wait_agreed();
     let chain = cluster.chain(0);
-    // If a slow machine loses the first round after the agreement, that block still follows the old rules.
-    let first = chain.iter().position(|block| block["rules"] == 2).expect("a block by the new rules");
+    // If a slow machine loses the first round after the agreement, that block still follows the old
+    // rules.
+    let first =
+        chain.iter().position(|block| block["rules"] == 2).expect("a block by the new rules");
     let (old, new) = chain.split_at(first);
     assert!(old.iter().all(|block| block["rules"].is_null()), "agreed in block {agreed}: {old:?}");
     assert!(new[0]["height"].as_u64() > Some(agreed), "agreed in block {agreed}: {new:?}");
     assert!(new.iter().all(|block| block["rules"] == 2), "all programs knew the rules: {new:?}");
     assert!(cluster.log(0).contains("version 2 of the rules is in force"));
-    // A node that starts anew reads the version from its ledger, and every block is judged by its own.
+    // A node that starts anew reads the version from its ledger, and every block is judged by its
+    // own.
     cluster.stop_and_verify(3);
     cluster.start_node(3);
     cluster.wait_ready(3);
@@ -152,7 +181,13 @@ fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
     let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--rules", "1"]);
     (0..3).for_each(|node| cluster.start_node(node));
     (0..3).for_each(|node| cluster.wait_ready(node));
-    agree(&cluster, 0, &["rules", "adopt", &LATEST.to_string()], "admin", &["admin-Org02", "admin-Org03"]);
+    agree(
+        &cluster,
+        0,
+        &["rules", "adopt", &LATEST.to_string()],
+        "admin",
+        &["admin-Org02", "admin-Org03"],
+    );
     let trades = cluster.trades().display().to_string();
     let submit = ["submit", "--wait", &trades];
     done(&cluster, "trader", &submit);
@@ -160,12 +195,15 @@ fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
         "waits_for": [{"name": "node3", "organisation": "Org04"}], "left_behind": []});
     assert_eq!(rules(&cluster, 0), waiting);
     let said = done(&cluster, "trader", &["status"]);
-    let line = format!("rules      version 1; version {LATEST} is agreed on; it waits for node3@Org04\n");
+    let line =
+        format!("rules      version 1; version {LATEST} is agreed on; it waits for node3@Org04\n");
     assert!(said.contains(&line), "{said}");
     cluster.start_node(3);
     cluster.wait_ready(3);
     // Nothing is submitted any more.
-    (0..NODES).for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == LATEST.get()));
+    (0..NODES).for_each(|node| {
+        until("the rules are in force", || rules(&cluster, node)["version"] == LATEST.get())
+    });
 }
 
 #[test]

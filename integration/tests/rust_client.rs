@@ -1,5 +1,6 @@
 //! The client for Rust, as a program uses it.
 
+#[rustfmt::skip]
 #[path = "../../node/clients/rust/examples/tour.rs"]
 #[expect(dead_code, reason = "its `main` only reads the arguments")]
 mod example;

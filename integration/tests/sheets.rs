@@ -1,5 +1,5 @@
-//! Sheets as people keep them: they grow, have lines, and spell one name in several ways. All runs with public types and
-//! books, and again with private ones.
+//! Sheets as people keep them: they grow, have lines, and spell one name in several ways. All runs
+//! with public types and books, and again with private ones.
 
 use std::fs;
 
@@ -26,14 +26,22 @@ fn types() -> [(&'static str, Value); 5] {
         json!({"schema": {"properties": fields}, "keyed": keyed})
     };
     let text = json!({"type": "string"});
-    let lines =
-        json!({"type": "array", "items": {"properties": {"sku": text, "to": text, "count": {"type": "number"}}}});
-    let of_lines = json!([{"book": "stock", "each": "/lines", "asset": "/sku", "to": "/to", "amount": "/count"}]);
+    let lines = json!({
+        "type": "array",
+        "items": {"properties": {"sku": text, "to": text, "count": {"type": "number"}}},
+    });
+    let of_lines = json!([
+        {"book": "stock", "each": "/lines", "asset": "/sku", "to": "/to", "amount": "/count"},
+    ]);
     let of_product = json!([{"book": "stock", "asset": "/product", "to": "Shop", "amount": "1"}]);
     let states = |first: Value| {
         let steps = json!([
             {"from": "reported", "to": "approved", "fields": ["slip"]},
-            {"from": "approved", "to": "paid", "policy": {"organisation_in": "/payer", "role": "submitter"}},
+            {
+                "from": "approved",
+                "to": "paid",
+                "policy": {"organisation_in": "/payer", "role": "submitter"},
+            },
         ]);
         json!({"states": {"field": "status", "first": first, "steps": steps}})
     };
@@ -59,17 +67,24 @@ impl Office {
     fn start(is_private: bool) -> Self {
         let mut cluster = Cluster::init_from(NETWORK, 2, Mode::Bft);
         cluster.change_genesis(|genesis| {
-            let issuers = ["Depot", "Shop"].map(|name| json!({"organisation": name, "role": "admin"}));
+            let issuers =
+                ["Depot", "Shop"].map(|name| json!({"organisation": name, "role": "admin"}));
             let mut book = json!({"decimals": 0, "issue": {"any": issuers}});
             if is_private {
                 book["keeper"] = "Depot".into();
             }
-            genesis.books.insert("stock".parse().expect("a name"), serde_json::from_value(book).expect("a book"));
+            genesis.books.insert(
+                "stock".parse().expect("a name"),
+                serde_json::from_value(book).expect("a book"),
+            );
             for (name, mut file) in types() {
                 if is_private {
                     file["keyed"]["private"] = json!({"holders": ["Depot", "Shop"]});
                 }
-                genesis.record_types.insert(name.parse().expect("a name"), serde_json::from_value(file).expect(name));
+                genesis.record_types.insert(
+                    name.parse().expect("a name"),
+                    serde_json::from_value(file).expect(name),
+                );
             }
         });
         cluster.start_all();
@@ -132,21 +147,49 @@ fn suspicious_names_open_a_balance_only_on_purpose(office: &Office) {
     ] {
         let rows = format!("{NOTES} N-2,W-1,Shop,1 N-3,EUR,Shop,2 N-3,{cells},9");
         for user in [DEPOT, SHOP] {
-            office.load(user, "note", &rows, 2, &["line 4", cause, "1 record with", "--accept-keys"]);
+            office.load(
+                user,
+                "note",
+                &rows,
+                2,
+                &["line 4", cause, "1 record with", "--accept-keys"],
+            );
         }
     }
-    office.load(SHOP, "note --amend", &format!("{NOTES} N-1,0123,Shop/007,5"), 2, &[r#"looks like "00123""#]);
+    office.load(
+        SHOP,
+        "note --amend",
+        &format!("{NOTES} N-1,0123,Shop/007,5"),
+        2,
+        &[r#"looks like "00123""#],
+    );
     let content = json!({"id": "N-2", "lines": [{"sku": "123", "to": "Shop", "count": 1}]});
     office.write("edits.json", &json!([{"type": "note", "create": content}]).to_string());
     office.run(SHOP, "record apply edits.json", 1, &[r#"looks like "00123""#]);
     office.load(SHOP, "note --accept-keys", &format!("{NOTES} N-2,123,Shop,1"), 0, &["1 new"]);
-    office.load(SHOP, "note", &format!("{NOTES} N-3,123,Shop/8,1 N-3,W-2,Shop/007,2"), 0, &["1 new"]);
+    office.load(
+        SHOP,
+        "note",
+        &format!("{NOTES} N-3,123,Shop/8,1 N-3,W-2,Shop/007,2"),
+        0,
+        &["1 new"],
+    );
 }
 
 fn a_misspelt_balance_does_not_look_empty(office: &Office) {
     for command in ["balance history stock", "balance list stock"] {
-        office.run(SHOP, &format!("{command} --asset eur"), 2, &[r#"no asset "eur"; did you mean "EUR"?"#]);
-        office.run(SHOP, &format!("{command} --asset EUR --account Shop/7"), 2, &[r#"did you mean "Shop/007"?"#]);
+        office.run(
+            SHOP,
+            &format!("{command} --asset eur"),
+            2,
+            &[r#"no asset "eur"; did you mean "EUR"?"#],
+        );
+        office.run(
+            SHOP,
+            &format!("{command} --asset EUR --account Shop/7"),
+            2,
+            &[r#"did you mean "Shop/007"?"#],
+        );
         office.run(SHOP, &format!("{command} --asset 123 --account Shop/007"), 0, &[]);
         office.run(SHOP, &format!("{command} --asset USD"), 0, &[]);
     }
@@ -155,9 +198,27 @@ fn a_misspelt_balance_does_not_look_empty(office: &Office) {
 fn one_record_is_one_asset(office: &Office) {
     office.load(SHOP, "product", "id B-1 B-2 b-2", 0, &["3 new"]);
     office.load(DEPOT, "product", "id B-2", 0, &["1 new"]);
-    office.load(SHOP, "receipt", "id,product R-1,B-1 R-2,B-1@Shop", 2, &["line 3", "which another row has"]);
-    office.load(SHOP, "receipt", "id,product R-1,B-1 R-2,B-2@Shop R-3,B-2@Depot R-4,b-2", 0, &["4 new"]);
-    office.load(SHOP, "receipt", "id,product R-5,B-1@Shop R-6,B-2", 2, &[r#"like "B-1""#, r#"like "B-2@"#]);
+    office.load(
+        SHOP,
+        "receipt",
+        "id,product R-1,B-1 R-2,B-1@Shop",
+        2,
+        &["line 3", "which another row has"],
+    );
+    office.load(
+        SHOP,
+        "receipt",
+        "id,product R-1,B-1 R-2,B-2@Shop R-3,B-2@Depot R-4,b-2",
+        0,
+        &["4 new"],
+    );
+    office.load(
+        SHOP,
+        "receipt",
+        "id,product R-5,B-1@Shop R-6,B-2",
+        2,
+        &[r#"like "B-1""#, r#"like "B-2@"#],
+    );
 }
 
 fn errors_of_moves_name_their_line(office: &Office) {
@@ -177,7 +238,8 @@ fn errors_of_moves_name_their_line(office: &Office) {
 
 /// Checks the last sheet without a network.
 fn check_offline(office: &Office, record_type: &str) -> String {
-    let (_, definition) = types().into_iter().find(|(name, _)| *name == record_type).expect("a type");
+    let (_, definition) =
+        types().into_iter().find(|(name, _)| *name == record_type).expect("a type");
     let mut file = definition["keyed"].clone();
     file["schema"] = definition["schema"].clone();
     office.write("type.yaml", &file.to_string());
@@ -185,14 +247,35 @@ fn check_offline(office: &Office, record_type: &str) -> String {
 }
 
 fn a_sheet_grows_while_its_records_take_steps(office: &Office) {
-    office.load(SHOP, "estimate", "id,payer May,Shop", 2, &[r#"'status'; it can have "reported" or "approved""#]);
+    office.load(
+        SHOP,
+        "estimate",
+        "id,payer May,Shop",
+        2,
+        &[r#"'status'; it can have "reported" or "approved""#],
+    );
     office.load(SHOP, "reading", "id,payer May,Shop", 0, &["1 new"]);
     office.run(SHOP, "record step reading approved slip=S-1", 0, &["1 record approved"]);
     office.load(SHOP, "reading", "id,payer May,Shop June,Shop", 0, &["1 new, 1 unchanged"]);
     assert!(check_offline(office, "reading").contains("2 records fit"));
-    office.load(SHOP, "reading", "id,payer,status,slip May,Shop,, July,Shop,,", 0, &["1 new, 1 unchanged"]);
-    office.load(SHOP, "reading", "id,payer,status,slip May,Shop,reported,", 2, &["A row without 'status' keeps"]);
-    office.write("whole.json", r#"[{"id": "May", "payer": "Depot"}, {"id": "June", "payer": "Shop"}]"#);
+    office.load(
+        SHOP,
+        "reading",
+        "id,payer,status,slip May,Shop,, July,Shop,,",
+        0,
+        &["1 new, 1 unchanged"],
+    );
+    office.load(
+        SHOP,
+        "reading",
+        "id,payer,status,slip May,Shop,reported,",
+        2,
+        &["A row without 'status' keeps"],
+    );
+    office.write(
+        "whole.json",
+        r#"[{"id": "May", "payer": "Depot"}, {"id": "June", "payer": "Shop"}]"#,
+    );
     office.run(SHOP, "submit whole.json --type reading --amend", 0, &["1 amended, 1 unchanged"]);
     office.run(SHOP, "record show reading May", 0, &["approved", "S-1"]);
     office.run(SHOP, "record show reading July", 0, &["reported"]);

@@ -1,5 +1,5 @@
-//! Errors at the start of a node. The node reports the reason in one line, with the setting and the path or address,
-//! and exits with code 2. It starts once the problem is solved.
+//! Errors at the start of a node. The node reports the reason in one line, with the setting and the
+//! path or address, and exits with code 2. It starts once the problem is solved.
 
 use std::{
     fs::{self, File, Permissions},
@@ -14,10 +14,12 @@ use minidlt_integration::{Cluster, Mode, PATIENCE, not_run, output_within, progr
 /// The node that cannot start.
 const NODE: usize = 1;
 
-/// Starts the node through another command. It must exit at once with code 2 and one line that contains all `parts`.
+/// Starts the node through another command. It must exit at once with code 2 and one line that
+/// contains all `parts`.
 fn assert_refused_by(cluster: &Cluster, words: &[&str], what: &str, parts: &[&str]) {
     let output = output_within(program(words).arg("start").arg(cluster.node(NODE)), PATIENCE);
-    let (said, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let (said, errors) =
+        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert_eq!(output.status.code(), Some(2), "{what}: {errors}");
     assert_eq!(said, "", "{what}");
     assert_eq!(errors.lines().count(), 1, "{what}: one line says it all: {errors}");
@@ -55,7 +57,12 @@ fn start_up_errors_are_reported_in_one_line() {
 
     ports_in_use(&cluster);
     let little = ["prlimit", "--as=60000000000", "--"];
-    assert_refused_by(&cluster, &little, "too little address space", &["contracts cannot run here", "ulimit -v"]);
+    assert_refused_by(
+        &cluster,
+        &little,
+        "too little address space",
+        &["contracts cannot run here", "ulimit -v"],
+    );
     keys_that_cannot_be_used(&cluster);
     the_signers_log_in_use(&cluster);
     cluster.start_node(NODE);
@@ -72,14 +79,19 @@ fn ports_in_use(cluster: &Cluster) {
     for (key, port) in ports {
         let _held = TcpListener::bind(("127.0.0.1", port)).expect("the port is free");
         let address = format!("127.0.0.1:{port}: ");
-        assert_refused(cluster, key, &[&format!("{key}: "), &address, "is another program using it?"]);
+        assert_refused(
+            cluster,
+            key,
+            &[&format!("{key}: "), &address, "is another program using it?"],
+        );
     }
 }
 
 fn keys_that_cannot_be_used(cluster: &Cluster) {
     let (node, key) = (cluster.node(NODE), cluster.node(NODE).join("node.key"));
     let named = [format!("key in {}: ", text(&node.join("config.yaml"))), text(&key)];
-    let refused = |what: &str, why: &str| assert_refused(cluster, what, &[&named[0], &named[1], why]);
+    let refused =
+        |what: &str, why: &str| assert_refused(cluster, what, &[&named[0], &named[1], why]);
     let original = fs::read(&key).expect("the key");
 
     set_mode(&key, 0o644);
@@ -96,7 +108,9 @@ fn keys_that_cannot_be_used(cluster: &Cluster) {
     fs::remove_dir(&key).expect("removed");
 
     let another = fs::read(cluster.node(0).join("node.key")).expect("another's key");
-    for (what, bytes, why) in [("junk", &b"junk"[..], "no private key"), ("another's", &another[..], "node1@Org02")] {
+    for (what, bytes, why) in
+        [("junk", &b"junk"[..], "no private key"), ("another's", &another[..], "node1@Org02")]
+    {
         fs::write(&key, bytes).expect("written");
         set_mode(&key, 0o600);
         refused(what, why);
@@ -111,7 +125,10 @@ fn unreadable_key(cluster: &Cluster, parts: &[&str]) {
     let words = if is_root { WITHOUT } else { &[] };
     let tried = || Command::new(WITHOUT[0]).args(&WITHOUT[1..]).arg("true").output();
     if is_root && !tried().is_ok_and(|output| output.status.success()) {
-        return not_run("a key that its owner may not read", "this is root, and setpriv cannot make it less");
+        return not_run(
+            "a key that its owner may not read",
+            "this is root, and setpriv cannot make it less",
+        );
     }
     assert_refused_by(cluster, words, "its owner may not read the key", parts);
 }
@@ -144,7 +161,11 @@ fn data_of_another(cluster: &mut Cluster) {
     replace(&own, &data(&other, NODE));
     assert_refused(cluster, "data of another network", &["data_dir: ", &ledger, &ours, &theirs]);
     replace(&own, &data(cluster, 0));
-    assert_refused(cluster, "data of another node", &["data_dir: ", &ledger, "node0@Org01", "node1@Org02"]);
+    assert_refused(
+        cluster,
+        "data of another node",
+        &["data_dir: ", &ledger, "node0@Org01", "node1@Org02"],
+    );
 }
 
 /// Each of a node's directories may be a disk of its own, or have what an operator left there.
@@ -153,9 +174,20 @@ fn data_of_another(cluster: &mut Cluster) {
 fn foreign_entries_in_a_nodes_directories_are_left_alone() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     assert_eq!(cluster.stop_node(0), 0);
-    let directories = ["", "backups", "contracts", "index", "ledger", "private", "private.attachments", "proposals"];
+    let directories = [
+        "",
+        "backups",
+        "contracts",
+        "index",
+        "ledger",
+        "private",
+        "private.attachments",
+        "proposals",
+    ];
     let names = ["lost+found/#17", ".snapshot/monday", "notes.txt", ".notes.unfinished"];
-    let all = directories.map(|directory| names.map(|name| data(&cluster, 0).join(directory).join(name))).concat();
+    let all = directories
+        .map(|directory| names.map(|name| data(&cluster, 0).join(directory).join(name)))
+        .concat();
     for file in &all {
         fs::create_dir_all(file.parent().expect("a directory"))
             .and_then(|()| fs::write(file, "mine"))
@@ -165,7 +197,8 @@ fn foreign_entries_in_a_nodes_directories_are_left_alone() {
     cluster.start_node(0);
     cluster.wait_ready(0);
     assert!(cluster.log(0).contains("is rebuilt"), "{}", cluster.log(0));
-    let backup = cluster.ask(0, "admin", "/v1/admin/backup", &["--json", r#"{"directory": "monday"}"#]);
+    let backup =
+        cluster.ask(0, "admin", "/v1/admin/backup", &["--json", r#"{"directory": "monday"}"#]);
     assert_eq!(backup.status, 200, "{backup:?}");
     cluster.stop_and_verify(0);
     for file in &all {

@@ -1,4 +1,5 @@
-//! Statements through the commands: as the manual shows them, and after pruning, a change of validators and a recovery.
+//! Statements through the commands: as the manual shows them, and after pruning, a change of
+//! validators and a recovery.
 
 use std::fs;
 
@@ -31,7 +32,11 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     cluster.configure(0, "prune_after_seconds: 1\n");
     cluster.start_all();
     type_in(&cluster, &marked("node/docs/govern/record-types.md", TYPES, &[]));
-    says(&cluster, "fails minidlt statement --type trade --out none $trader", &["set trade --keep --tally"]);
+    says(
+        &cluster,
+        "fails minidlt statement --type trade --out none $trader",
+        &["set trade --keep --tally"],
+    );
     let shown = [
         "ok: all 2 records of type trade that concern Org01 from ",
         r#"1 is private: only "note.txt", "price" can be seen."#,
@@ -47,19 +52,36 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     old_private_revisions_are_not_taken_for_current(&cluster);
 
     let end = now().millis();
-    let late =
-        format!("fails minidlt statement --type trade --until {} --out none $trader; test ! -e none", end + 60_000);
+    let late = format!(
+        "fails minidlt statement --type trade --until {} --out none $trader; test ! -e none",
+        end + 60_000
+    );
     says(&cluster, &late, &["the last block is of "]);
     let slips = "fails minidlt statement --type trade --since 20270101 --out none $trader
         fails minidlt statement --type lot --key L-19 --out none $trader
         minidlt statement --type lot --key L-18 --out found $trader
         minidlt statement --type trade --disclose prise --out slip $trader 2>&1
         $verify slip trades.statement 2>&1";
-    says(&cluster, slips, &["with its dashes", "with --private-to", "check the spelling", "warning: the periods of "]);
+    says(
+        &cluster,
+        slips,
+        &["with its dashes", "with --private-to", "check the spelling", "warning: the periods of "],
+    );
     let other = cluster.directory.path().join("other").display().to_string();
-    let words = ["statement", "--type", "trade", "--disclose", "price", "--out", &other, "--node", &cluster.api(0)];
+    let words = [
+        "statement",
+        "--type",
+        "trade",
+        "--disclose",
+        "price",
+        "--out",
+        &other,
+        "--node",
+        &cluster.api(0),
+    ];
     assert_ne!(minidlt(&cluster, "admin-Org03", &words).0, 0, "not at another organisation's node");
-    let refused = cluster.ask(0, "admin-Org03", "/v1/record-types/trade/statement?disclose=price", &[]);
+    let refused =
+        cluster.ask(0, "admin-Org03", "/v1/record-types/trade/statement?disclose=price", &[]);
     assert_eq!(refused.status, 403, "{refused:?}");
 
     agree(&cluster, 0, &["private", "purge", &private], "admin", &["admin-Org02"]);
@@ -83,17 +105,40 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     says(&cluster, &both, &proven);
 
     (0..4).for_each(|node| cluster.kill_node(node));
-    [2, 3].iter().for_each(|node| fs::remove_dir_all(cluster.node(*node).join("data")).expect("removed"));
-    type_in(&cluster, &marked("node/docs/operate/recovery-genesis.md", RECOVERY, &[]).replace(",node3@Org04", ""));
+    [2, 3]
+        .iter()
+        .for_each(|node| fs::remove_dir_all(cluster.node(*node).join("data")).expect("removed"));
+    type_in(
+        &cluster,
+        &marked("node/docs/operate/recovery-genesis.md", RECOVERY, &[]).replace(",node3@Org04", ""),
+    );
     [0, 1].iter().for_each(|node| cluster.start_node(*node));
     [0, 1].iter().for_each(|node| cluster.wait_ready(*node));
-    says(&cluster, "$verify second none first; minidlt submit sale.json --type trade --wait $trader", &proven);
+    says(
+        &cluster,
+        "$verify second none first; minidlt submit sale.json --type trade --wait $trader",
+        &proven,
+    );
     let said = says(&cluster, &both, &proven);
-    assert_eq!(said.matches("ok: all 2 records of type trade").count(), 2, "the second goes across it:\n{said}");
-    let recovery = ["none is missing, except any that were lost in a recovery", "The network was recovered at "];
+    assert_eq!(
+        said.matches("ok: all 2 records of type trade").count(),
+        2,
+        "the second goes across it:\n{said}"
+    );
+    let recovery = [
+        "none is missing, except any that were lost in a recovery",
+        "The network was recovered at ",
+    ];
     says(&cluster, "$verify second", &recovery);
-    says(&cluster, "minidlt statement --type lot --key L-0 --out history $trader; $verify history", &recovery);
-    assert!(!says(&cluster, "$verify first lot.statement", &[]).contains("recover"), "they end before it");
+    says(
+        &cluster,
+        "minidlt statement --type lot --key L-0 --out history $trader; $verify history",
+        &recovery,
+    );
+    assert!(
+        !says(&cluster, "$verify first lot.statement", &[]).contains("recover"),
+        "they end before it"
+    );
     assert_eq!(cluster.stop_node(0), 0);
     says(&cluster, "minidlt verify network/node0", &["ok: "]);
 }
@@ -116,7 +161,8 @@ fn documents_are_told_from_other_files(cluster: &Cluster, private: &str) {
 
 fn histories_are_made_by_key(cluster: &Cluster) {
     let file = cluster.directory.path().join("lot.yaml");
-    fs::write(&file, "{schema: {properties: {number: {}, kg: {}}}, key: [number]}").expect("written");
+    fs::write(&file, "{schema: {properties: {number: {}, kg: {}}}, key: [number]}")
+        .expect("written");
     let set = ["record-type", "set", "lot", "--from", &file.display().to_string()];
     agree(cluster, 0, &set, "admin", &["admin-Org02", "admin-Org03"]);
     let script = r#"
@@ -141,5 +187,9 @@ fn old_private_revisions_are_not_taken_for_current(cluster: &Cluster) {
         minidlt receipt $id --out old.receipt $trader
         $verify old.proof old.receipt"#;
     let said = says(cluster, script, &["is superseded by revision 2"]);
-    assert_eq!(said.matches("does not show whether revision 1 is still current").count(), 2, "{said}");
+    assert_eq!(
+        said.matches("does not show whether revision 1 is still current").count(),
+        2,
+        "{said}"
+    );
 }

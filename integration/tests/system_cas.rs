@@ -1,4 +1,5 @@
-//! Parsing the system's CAs takes longer than most commands do, and neither a node nor its clients trust them.
+//! Parsing the system's CAs takes longer than most commands do, and neither a node nor its clients
+//! trust them.
 
 use std::process::Command;
 

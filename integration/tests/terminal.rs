@@ -31,7 +31,11 @@ fn assert_escaped(said: &str) {
 fn on_terminal(cluster: &Cluster, words: &str) -> String {
     let mut script = Command::new("script");
     script.env("PROGRAM", binary()).current_dir(cluster.directory.path());
-    run(script.args(["-qec", &format!("\"$PROGRAM\" {words} --as network/users/trader"), "/dev/null"]))
+    run(script.args([
+        "-qec",
+        &format!("\"$PROGRAM\" {words} --as network/users/trader"),
+        "/dev/null",
+    ]))
 }
 
 #[test]
@@ -47,27 +51,46 @@ fn control_characters_of_others_are_escaped_and_programs_get_the_same_values() {
     };
     submit(&[]);
     let id = submit(&["--private-to", "Org01"]);
-    fs::write(path("contract.wasm"), wat::parse_str(CONTRACT).expect("WebAssembly")).expect("written");
+    fs::write(path("contract.wasm"), wat::parse_str(CONTRACT).expect("WebAssembly"))
+        .expect("written");
     let policy = r#"{"organisation": "Org01", "role": "admin"}"#;
     done(
         &cluster,
         "admin",
-        &["contract", "deploy", "hostile", "--module", "contract.wasm", "--version", "1", "--policy", policy],
+        &[
+            "contract",
+            "deploy",
+            "hostile",
+            "--module",
+            "contract.wasm",
+            "--version",
+            "1",
+            "--policy",
+            policy,
+        ],
     );
 
     let said = |words: &str| done(&cluster, "trader", &words.split(' ').collect::<Vec<_>>());
-    ["transactions", "transactions --json", "blocks --from 1"].iter().for_each(|words| assert_escaped(&said(words)));
-    for (words, value) in [(&*format!("private show {id}"), record), ("contract query hostile json", json!(HOSTILE))] {
+    ["transactions", "transactions --json", "blocks --from 1"]
+        .iter()
+        .for_each(|words| assert_escaped(&said(words)));
+    for (words, value) in
+        [(&*format!("private show {id}"), record), ("contract query hostile json", json!(HOSTILE))]
+    {
         let said = said(words);
         assert_escaped(&said);
-        assert_eq!(serde_json::from_str::<Value>(said.lines().next().expect("a line")).expect("JSON"), value);
+        assert_eq!(
+            serde_json::from_str::<Value>(said.lines().next().expect("a line")).expect("JSON"),
+            value
+        );
     }
     let failed = refused(&cluster, "trader", &["contract", "query", "hostile", "refuse"]);
     assert!(failed.contains("27.18") && !failed.contains('\u{202e}'), "{failed:?}");
 
     // What escapes would spoil is left as it is, except on a terminal.
     let receipt = format!("receipt {id} --disclose price");
-    for words in ["contract query hostile text", &receipt, &format!("{receipt} --out /dev/stdout")] {
+    for words in ["contract query hostile text", &receipt, &format!("{receipt} --out /dev/stdout")]
+    {
         assert!(said(words).contains(HOSTILE), "{words}");
         assert_escaped(&on_terminal(&cluster, words));
     }

@@ -1,4 +1,5 @@
-//! What the commands tell those who sign for a book with an authority. The client core's tests have the variety.
+//! What the commands tell those who sign for a book with an authority. The client core's tests have
+//! the variety.
 
 use std::fs;
 
@@ -57,8 +58,10 @@ impl Office {
     fn close(&self, through: &str) {
         let author = Author::of(&self.0, CENTRE);
         let closing = json!({"change": {"close_book": {"name": "cash", "through": through}}});
-        let body =
-            Body { operation: serde_json::from_value(closing).expect("a change"), ..author.body(1, &json!(null)) };
+        let body = Body {
+            operation: serde_json::from_value(closing).expect("a change"),
+            ..author.body(1, &json!(null))
+        };
         let signed = codec::encode(&SignedTransaction::sign(&body, &author.key));
         let answer = self.0.post(0, CENTRE, "?wait=committed&timeout=30s", CBOR, &signed);
         assert_eq!(answer.json()["result"]["status"], "ok", "{answer:?}");
@@ -68,7 +71,12 @@ impl Office {
     #[track_caller]
     fn define(&self, command: &str, name: &str, text: &str, told: &[&str]) {
         self.write(&format!("{name}.yaml"), text);
-        self.run(CENTRE, &format!("{command} set {name} --from {name}.yaml --out {name}.tx"), 0, told);
+        self.run(
+            CENTRE,
+            &format!("{command} set {name} --from {name}.yaml --out {name}.tx"),
+            0,
+            told,
+        );
         self.run(FIRM, &format!("endorse {name}.tx"), 0, told);
         self.run(CENTRE, &format!("send {name}.tx"), 0, &[]);
     }
@@ -83,16 +91,39 @@ fn signers_see_the_powers_and_acts_of_an_authority() {
     definitions_are_explained(&office);
     run_skips_a_planted_limit(&office);
     dates_are_refused_by_their_lines(&office);
-    office.run(FIRM, "organisation remove Centre --out remove.tx", 0, &["credit limits will stay for ever"]);
+    office.run(
+        FIRM,
+        "organisation remove Centre --out remove.tx",
+        0,
+        &["credit limits will stay for ever"],
+    );
 }
 
 fn definitions_are_explained(office: &Office) {
-    office.write("cash.yaml", &format!("decimals: 2\nauthority: {{any: [{ADMIN}, {{majority: registrar}}]}}"));
-    office.run(CENTRE, "book set cash --from cash.yaml --propose", 1, &["'authority': nobody has the role registrar"]);
-    office.define("book", "cash", &format!("decimals: 2\ndated: true\nauthority: {ADMIN}"), &[NOTICE]);
+    office.write(
+        "cash.yaml",
+        &format!("decimals: 2\nauthority: {{any: [{ADMIN}, {{majority: registrar}}]}}"),
+    );
+    office.run(
+        CENTRE,
+        "book set cash --from cash.yaml --propose",
+        1,
+        &["'authority': nobody has the role registrar"],
+    );
+    office.define(
+        "book",
+        "cash",
+        &format!("decimals: 2\ndated: true\nauthority: {ADMIN}"),
+        &[NOTICE],
+    );
     office.write("act.yaml", &ACT.replace("self.sum > 0", "self.smu > 0"));
     office.run(CENTRE, "record-type set act --from act.yaml", 2, &["the 'when'", "at position"]);
-    office.define("record-type", "act", ACT, &["credit limit of /sum of /unit, when self.sum > 0", "freezes Firm"]);
+    office.define(
+        "record-type",
+        "act",
+        ACT,
+        &["credit limit of /sum of /unit, when self.sum > 0", "freezes Firm"],
+    );
     office.define("record-type", "bill", BILL, &["with the value date /day, reversed if"]);
 
     office.run(FIRM, "record-type list", 0, &["moves in cash"]);
@@ -105,7 +136,12 @@ fn run_skips_a_planted_limit(office: &Office) {
     office.write("acts.csv", "id,unit,sum\nL-1,EUR,100\n");
     let said = office.run(FIRM, "submit acts.csv --type act", 0, &[NOTICE, rise]);
     assert!(!said.contains("receives") && !said.contains("issued"), "{said}");
-    office.run(CENTRE, "record step act granted", 1, &[&format!("you have not agreed that {rise}")]);
+    office.run(
+        CENTRE,
+        "record step act granted",
+        1,
+        &[&format!("you have not agreed that {rise}")],
+    );
     assert!(!office.run(CENTRE, "record step act granted --consent", 0, &[rise]).contains(NOTICE));
 }
 
@@ -114,11 +150,19 @@ fn dates_are_refused_by_their_lines(office: &Office) {
         office.write("bills.csv", &format!("id,lines.day,lines.sum\n{rows}"));
         office.run(FIRM, "submit bills.csv --type bill", code, parts);
     };
-    load("B-1,2020-01-10,30\nB-1,9999-01-10,5\n", 2, &["line 3", "at /lines/1/day", "after tomorrow"]);
+    load(
+        "B-1,2020-01-10,30\nB-1,9999-01-10,5\n",
+        2,
+        &["line 3", "at /lines/1/day", "after tomorrow"],
+    );
     load("B-1,2020-01-10,30\n", 0, &[NOTICE, "Firm pays 30 of EUR"]);
     office.close("2020-01-31");
     load("B-1,2020-01-10,30\n", 0, &["1 unchanged"]);
-    load("B-2,2020-02-10,1\nB-2,2020-01-11,5\n", 2, &["line 3", "at /lines/1/day", "closed through 2020-01-31"]);
+    load(
+        "B-2,2020-02-10,1\nB-2,2020-01-11,5\n",
+        2,
+        &["line 3", "at /lines/1/day", "closed through 2020-01-31"],
+    );
 
     // Nothing of it was ever issued.
     office.write("acts.csv", "id,unit,sum\nL-2,eur,100\n");

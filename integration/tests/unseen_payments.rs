@@ -26,15 +26,23 @@ impl Office {
         let step = |from: &str, to: &str| json!({"from": from, "to": to, "policy": agent});
         let record_type = |moved: &Value, first_step: Value| {
             let steps = [first_step, step("ready", "done"), step("new", "rejected")];
-            let states = json!({"field": "status", "first": ["new"], "posted": ["done"], "steps": steps});
-            let mut keyed = json!({"key": ["id"], "common": true, "moves": [moved], "states": states});
+            let states =
+                json!({"field": "status", "first": ["new"], "posted": ["done"], "steps": steps});
+            let mut keyed =
+                json!({"key": ["id"], "common": true, "moves": [moved], "states": states});
             if is_private {
                 keyed["private"] = json!({"holders": ["Agent", "Member"]});
             }
             json!({"schema": {}, "keyed": keyed})
         };
         let issue = json!({"book": "cash", "asset": "USD", "to": "/to", "amount": "/amount"});
-        let payment = json!({"book": "cash", "asset": "USD", "from": "/from", "to": "/to", "amount": "/amount"});
+        let payment = json!({
+            "book": "cash",
+            "asset": "USD",
+            "from": "/from",
+            "to": "/to",
+            "amount": "/amount",
+        });
         let types = json!({
             "deposit": record_type(&issue, step("new", "ready")),
             "payment": record_type(&payment, step("new", "ready")),
@@ -61,7 +69,8 @@ impl Office {
 
     #[track_caller]
     fn load(&self, user: &str, record_type: &str, rows: &[Value], parts: &[&str]) {
-        fs::write(self.0.directory.path().join("rows.json"), json!(rows).to_string()).expect("written");
+        fs::write(self.0.directory.path().join("rows.json"), json!(rows).to_string())
+            .expect("written");
         self.run(user, &format!("submit rows.json --type {record_type}"), 0, parts);
     }
 }
@@ -81,9 +90,15 @@ fn commands_sign_only_what_was_seen_in_public_and_private_books() {
 }
 
 fn run_skips_a_planted_issue(office: &Office) {
-    office.load(AGENT, "deposit", &[row("D-1", "", "Member", 100)], &["Member is issued 100 of USD"]);
+    office.load(
+        AGENT,
+        "deposit",
+        &[row("D-1", "", "Member", 100)],
+        &["Member is issued 100 of USD"],
+    );
     office.load(MEMBER, "deposit", &[row("D-2", "", "Member", 9_000)], &[]);
-    let listed = "deposit D-2: you have not agreed that 9,000 of USD (book cash) is issued to Member";
+    let listed =
+        "deposit D-2: you have not agreed that 9,000 of USD (book cash) is issued to Member";
     office.run(AGENT, "record step deposit ready", 1, &["1 record ready", listed, "--consent"]);
     office.run(AGENT, "record step deposit done", 0, &["1 record done"]);
 }
@@ -103,23 +118,43 @@ fn run_skips_planted_and_uncovered_payments(office: &Office) {
         1,
         &["3 records ready", "P-4: you have not agreed that Agent pays 20"],
     );
-    office.run(AGENT, "record step payment ready --where id:eq:P-4 --consent", 0, &["Agent pays 20 of USD"]);
+    office.run(
+        AGENT,
+        "record step payment ready --where id:eq:P-4 --consent",
+        0,
+        &["Agent pays 20 of USD"],
+    );
     office.run(AGENT, "record step payment rejected", 0, &["1 record rejected"]);
-    office.run(AGENT, "record step payment done", 1, &["3 records done", "payment P-1: Member has", "needs 101"]);
-    let statement = office.run(MEMBER, "balance history cash --asset USD --json", 0, &[r#""balance":"70""#]);
+    office.run(
+        AGENT,
+        "record step payment done",
+        1,
+        &["3 records done", "payment P-1: Member has", "needs 101"],
+    );
+    let statement =
+        office.run(MEMBER, "balance history cash --asset USD --json", 0, &[r#""balance":"70""#]);
     assert!(!statement.contains(r#""balance":"220""#), "{statement}");
 }
 
 fn clerk_corrects_the_break_of_an_admin(office: &Office) {
     let trade = |amount| [row("T-1", "Agent", "Member", amount)];
     office.load(MEMBER, "trade", &trade(7), &["1 unmatched"]);
-    office.run(CLERK, "record step trade ready", 1, &["T-1: you have not agreed that Agent pays 7"]);
+    office.run(
+        CLERK,
+        "record step trade ready",
+        1,
+        &["T-1: you have not agreed that Agent pays 7"],
+    );
     office.load(AGENT, "trade", &trade(60), &["1 break"]);
     office.load(CLERK, "trade", &trade(5), &["1 break"]);
     until("only the corrected break waits", || {
         let breaks = office.run(MEMBER, "proposals list --breaks", 0, &[]);
         breaks.contains("7 → 5") && !breaks.contains("7 → 60")
     });
-    assert!(!office.run(AGENT, "proposals list --ended", 0, &["replaced"]).contains("not on the ledger"));
+    assert!(
+        !office
+            .run(AGENT, "proposals list --ended", 0, &["replaced"])
+            .contains("not on the ledger")
+    );
     office.load(MEMBER, "trade", &trade(5), &["1 signed", "Member receives 5 of USD"]);
 }

@@ -1,5 +1,5 @@
-//! The stream of blocks, read by a common websocket library. The client gets every block once, in order, each linked to
-//! the previous one, while the chain grows.
+//! The stream of blocks, read by a common websocket library. The client gets every block once, in
+//! order, each linked to the previous one, while the chain grows.
 
 use std::{
     env,
@@ -10,9 +10,11 @@ use minidlt_integration::{Author, CBOR, Cluster, Load, Mode, Plan, root, until};
 use minidlt_protocol::transaction::{Content, Operation};
 use serde_json::json;
 
-/// A Python with the packages of `clients/requirements.txt`. `integration/test.sh` creates it and sets this variable.
+/// A Python with the packages of `clients/requirements.txt`. `integration/test.sh` creates it and
+/// sets this variable.
 pub fn python() -> String {
-    env::var("TEST_PYTHON").expect("TEST_PYTHON names a Python with packages; integration/test.sh installs them")
+    env::var("TEST_PYTHON")
+        .expect("TEST_PYTHON names a Python with packages; integration/test.sh installs them")
 }
 
 #[test]
@@ -30,7 +32,9 @@ fn websocket_client_gets_every_block_once_in_order() {
     load.finish();
     let end = cluster.wait_agreed();
     let middle = end / 2;
-    let output = client(&cluster, 1, end, &format!("?from={middle}")).wait_with_output().expect("python ends");
+    let output = client(&cluster, 1, end, &format!("?from={middle}"))
+        .wait_with_output()
+        .expect("python ends");
     check(&output, middle, end);
 }
 
@@ -41,15 +45,22 @@ fn websocket_client_gets_ids_of_blocks_beyond_its_limit() {
     let trader = Author::of(&cluster, "trader");
     let mut body = trader.body(1, &json!({}));
     // JSON needs six characters for this one.
-    body.operation = Operation::records(vec![Content::from_json(&json!("\u{1}".repeat(60_000))); 4]);
-    let committed = cluster.post(0, "trader", "?wait=committed&timeout=30s", CBOR, &trader.sign(&body));
+    body.operation =
+        Operation::records(vec![Content::from_json(&json!("\u{1}".repeat(60_000))); 4]);
+    let committed =
+        cluster.post(0, "trader", "?wait=committed&timeout=30s", CBOR, &trader.sign(&body));
     assert_eq!(committed.status, 200, "{committed:?}");
     let height = committed.json()["height"].as_u64().expect("a height");
     let block = cluster.ask(0, "trader", &format!("/v1/blocks/{height}"), &[]);
-    assert!(block.body.len() > 1 << 20, "a frame of the whole block is too large: {}", block.body.len());
+    assert!(
+        block.body.len() > 1 << 20,
+        "a frame of the whole block is too large: {}",
+        block.body.len()
+    );
     // The next block certifies the results of this one.
     let last = height + 1;
-    let output = client(&cluster, 0, last, "?from=0&view=ids").wait_with_output().expect("python ends");
+    let output =
+        client(&cluster, 0, last, "?from=0&view=ids").wait_with_output().expect("python ends");
     let blocks = blocks(&output, 0, last);
     assert_eq!(blocks[usize::try_from(height).expect("a small one")][3], "1", "{blocks:?}");
 }
@@ -71,10 +82,13 @@ fn client(cluster: &Cluster, node: usize, last: u64, query: &str) -> Child {
 
 /// Splits the client's output into fields. Each line is a block.
 fn blocks(output: &Output, first: u64, last: u64) -> Vec<Vec<String>> {
-    let (text, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let (text, errors) =
+        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{errors}");
-    let blocks: Vec<Vec<String>> = text.lines().map(|line| line.split(' ').map(str::to_owned).collect()).collect();
-    let heights: Vec<u64> = blocks.iter().map(|block| block[0].parse().expect("a height")).collect();
+    let blocks: Vec<Vec<String>> =
+        text.lines().map(|line| line.split(' ').map(str::to_owned).collect()).collect();
+    let heights: Vec<u64> =
+        blocks.iter().map(|block| block[0].parse().expect("a height")).collect();
     assert_eq!(heights, (first..=last).collect::<Vec<_>>(), "every block once, in order");
     blocks
 }

@@ -8,7 +8,8 @@ use std::{
 const SAMPLES: &str = "../samples";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // Not the whole folder: the quick start writes a journal there. The README lists each new example.
+    // Not the whole folder: the quick start writes a journal there. The README lists each new
+    // example.
     println!("cargo::rerun-if-changed={SAMPLES}/README.md");
     let mut files = Vec::new();
     collect(Path::new(SAMPLES), &mut files)?;
@@ -17,7 +18,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for path in &files {
         let name = path.strip_prefix(SAMPLES)?;
         if name.iter().count() > 1 {
-            list += &format!("({name:?}, include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/\", {path:?}))),\n");
+            list += &format!(
+                "({name:?}, include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/\", \
+                 {path:?}))),\n"
+            );
         }
     }
     Ok(fs::write(Path::new(&env::var("OUT_DIR")?).join("examples.rs"), format!("&[{list}]"))?)

@@ -16,7 +16,8 @@ pub async fn print(
     headings: Vec<(String, bool)>,
     mut next: impl AsyncFnMut() -> Result<Option<Vec<Value>>, Failure>,
 ) -> Result<(), Failure> {
-    let mut rows: Vec<Vec<Value>> = vec![headings.iter().map(|(name, _)| name.as_str().into()).collect()];
+    let mut rows: Vec<Vec<Value>> =
+        vec![headings.iter().map(|(name, _)| name.as_str().into()).collect()];
     while rows.len() <= MEASURED_ROWS
         && let Some(row) = next().await?
     {
@@ -24,14 +25,17 @@ pub async fn print(
     }
     let shown = |cell: &Value| say::one_line(&text_of(cell.clone()));
     let column = |at: usize| {
-        let width = rows.iter().map(|row| shown(&row[at]).chars().count()).max().unwrap_or_default();
+        let width =
+            rows.iter().map(|row| shown(&row[at]).chars().count()).max().unwrap_or_default();
         (width.min(WIDEST), headings[at].1 || rows.iter().any(|row| row[at].is_number()))
     };
     let columns: Vec<(usize, bool)> = (0..headings.len()).map(column).collect();
     let print = |row: &Vec<Value>| {
-        let cells = row.iter().map(shown).zip(&columns).map(|(cell, &(width, has_numbers))| match has_numbers {
-            true => format!("{cell:>width$}"),
-            false => format!("{cell:width$}"),
+        let cells = row.iter().map(shown).zip(&columns).map(|(cell, &(width, has_numbers))| {
+            match has_numbers {
+                true => format!("{cell:>width$}"),
+                false => format!("{cell:width$}"),
+            }
         });
         writeln!(say::out(), "{}", cells.collect::<Vec<_>>().join("  ").trim_end())
     };

@@ -13,13 +13,15 @@ use crate::{failure::Failure, say};
 pub enum Example {
     /// A farm, a mill, a bakery and a shop, with lots and shipments
     Food,
-    /// A supplier, a buyer, two banks and a registry, with private invoices that are financed only once
+    /// A supplier, a buyer, two banks and a registry, with private invoices that are financed only
+    /// once
     Invoices,
     /// A depository, a regulator and seven firms, who match and settle the sample trades in private
     Securities,
     /// The food chain with balances: nobody ships, mills or delivers more than they have
     MassBalance,
-    /// Three companies and a clearing centre, with credit limits, freezes, value dates and netting in private
+    /// Three companies and a clearing centre, with credit limits, freezes, value dates and netting
+    /// in private
     Clearing,
     /// A supplier and a buyer, with e-invoices and a bank statement in XML
     EInvoices,

@@ -1,6 +1,9 @@
-//! Runs the check of a whole chain for a command: shows its progress, and lets it end in order at a signal.
+//! Runs the check of a whole chain for a command: shows its progress, and lets it end in order at a
+//! signal.
 
-use std::{cell::RefCell, error::Error, ops::ControlFlow, panic, sync::OnceLock, thread, time::Instant};
+use std::{
+    cell::RefCell, error::Error, ops::ControlFlow, panic, sync::OnceLock, thread, time::Instant,
+};
 
 use minidlt_actors::{
     fatal,
@@ -16,7 +19,8 @@ use crate::{
     say,
 };
 
-/// The first signal has the work save its checkpoint, or remove its temporary files. A second one ends the process.
+/// The first signal has the work save its checkpoint, or remove its temporary files. A second one
+/// ends the process.
 pub fn run<T: Send, E: Error + Send + 'static>(
     scratch: ScratchSpace,
     work: impl FnOnce(&Options<'_>) -> Result<T, E> + Send,
@@ -67,7 +71,9 @@ fn show(shown: &mut Option<StageMeter>, progress: Progress) {
         Progress::At { stage, done, total, share } => (stage, done, total, share),
         Progress::Resumed(height) => {
             *shown = None;
-            return say::note(format_args!("resuming after block {height}, the last one verified by an earlier run"));
+            return say::note(format_args!(
+                "resuming after block {height}, the last one verified by an earlier run"
+            ));
         }
     };
     let (unit, what, shift) = match stage {
@@ -77,10 +83,16 @@ fn show(shown: &mut Option<StageMeter>, progress: Progress) {
         Stage::Search => ("blocks", "checked again, to find a wrong row", 0),
     };
     // By transactions alone, a few with thousands of records each would promise days.
-    let share = if stage == Stage::Blocks { share.midpoint(done as f64 / total.max(1) as f64) } else { share };
+    let share = if stage == Stage::Blocks {
+        share.midpoint(done as f64 / total.max(1) as f64)
+    } else {
+        share
+    };
     drop(shown.take_if(|shown| shown.stage != stage));
     let begin = || StageMeter { stage, meter: Meter::new(unit), began: (Instant::now(), share) };
     let StageMeter { meter, began: (since, from), .. } = shown.get_or_insert_with(begin);
-    let left = time_left(since.elapsed(), *from, share).map(|left| format!(", {left} left")).unwrap_or_default();
+    let left = time_left(since.elapsed(), *from, share)
+        .map(|left| format!(", {left} left"))
+        .unwrap_or_default();
     meter.update(done >> shift, total >> shift, &format!("{what}{left}"));
 }

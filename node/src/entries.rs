@@ -2,12 +2,18 @@
 
 use std::io::Write as _;
 
-use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, block_on, time::rfc3339};
+use minidlt_client::{
+    ClientError, NodeClient, api::record_types::record_type, block_on, time::rfc3339,
+};
 use minidlt_protocol::{
     contract::Contract,
-    registry::{Book, EntryKey, KeyRules, Node, Organisation, PolicyEntry, User, default_policy, policies},
+    registry::{
+        Book, EntryKey, KeyRules, Node, Organisation, PolicyEntry, User, default_policy, policies,
+    },
 };
-use minidlt_wire::{Changes, DisplayNames, HistoricChange, HistoryQuery, ListedRecordType, NamedEntry};
+use minidlt_wire::{
+    Changes, DisplayNames, HistoricChange, HistoryQuery, ListedRecordType, NamedEntry,
+};
 use serde_json::{Value, json};
 
 use crate::{
@@ -86,7 +92,10 @@ async fn list(node: &NodeClient, kind: Kind) -> Result<Vec<String>, ClientError>
     })
 }
 
-fn user_line(user @ User { standing, roles, gateways, revision, .. }: &User, called: &DisplayNames) -> String {
+fn user_line(
+    user @ User { standing, roles, gateways, revision, .. }: &User,
+    called: &DisplayNames,
+) -> String {
     format!(
         "{}  {standing}  {}  through {}  revision {revision}",
         called.show(&user.identity()),
@@ -97,7 +106,11 @@ fn user_line(user @ User { standing, roles, gateways, revision, .. }: &User, cal
 
 fn node_line(node @ Node { standing, roles, address, revision, .. }: &Node) -> String {
     let place = if address.is_empty() { "only dials out".into() } else { format!("at {address}") };
-    let candidate = if node.candidate { "  validator once caught up and connected with all validators" } else { "" };
+    let candidate = if node.candidate {
+        "  validator once caught up and connected with all validators"
+    } else {
+        ""
+    };
     format!(
         "{}  {standing}  {}  {place}{candidate}  revision {revision}",
         node.identity(),
@@ -105,7 +118,9 @@ fn node_line(node @ Node { standing, roles, address, revision, .. }: &Node) -> S
     )
 }
 
-fn organisation_line(one @ Organisation { name, standing, former_ca, revision, .. }: &Organisation) -> String {
+fn organisation_line(
+    one @ Organisation { name, standing, former_ca, revision, .. }: &Organisation,
+) -> String {
     let former = if former_ca.is_some() { "  with its former CA" } else { "" };
     let host = one.host().map(|host| format!("  hosted by {host}")).unwrap_or_default();
     let vote = if one.non_voting { "  no vote" } else { "" };
@@ -114,25 +129,32 @@ fn organisation_line(one @ Organisation { name, standing, former_ca, revision, .
 
 /// Those that were set, and then the others that every network has.
 fn policy_lines(set: &[NamedEntry<PolicyEntry>]) -> Vec<String> {
-    let unset = policies::ALL.iter().filter(|name| set.iter().all(|one| one.name.as_str() != **name));
+    let unset =
+        policies::ALL.iter().filter(|name| set.iter().all(|one| one.name.as_str() != **name));
     let unset = unset.map(|name| format!("{name}  {}  by default", json!(default_policy())));
-    let set = set
-        .iter()
-        .map(|NamedEntry { name, entry }| format!("{name}  {}  revision {}", json!(entry.policy), entry.revision));
+    let set = set.iter().map(|NamedEntry { name, entry }| {
+        format!("{name}  {}  revision {}", json!(entry.policy), entry.revision)
+    });
     set.chain(unset).collect()
 }
 
 fn type_line(listed: &ListedRecordType) -> String {
-    let ListedRecordType { name, policy, keyed, indexes, checks, tally_since, standing, revision } = listed;
+    let ListedRecordType { name, policy, keyed, indexes, checks, tally_since, standing, revision } =
+        listed;
     let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
     let mut more = String::new();
     if let Some(KeyRules { key, common, references, states, private, moves, .. }) = keyed {
         more += &format!("  {}key {}", if *common { "common " } else { "" }, names(key));
         more.extend(references.iter().map(|(field, target)| format!("  {field} → {target}")));
         more.extend(states.iter().map(|states| format!("  states in {}", states.field)));
-        more.extend((!moves.is_empty()).then(|| format!("  moves in {}", names(moves.iter().map(|one| &one.book)))));
+        more.extend(
+            (!moves.is_empty())
+                .then(|| format!("  moves in {}", names(moves.iter().map(|one| &one.book)))),
+        );
         more.extend(private.iter().map(|it| format!("  private to {}", names(&it.holders))));
-        more.extend(private.iter().flat_map(|it| &it.readers).map(|reader| format!("  read by {reader}")));
+        more.extend(
+            private.iter().flat_map(|it| &it.readers).map(|reader| format!("  read by {reader}")),
+        );
     }
     more.extend((!indexes.is_empty()).then(|| format!("  indexes {}", names(indexes))));
     more.extend((!checks.is_empty()).then(|| format!("  checks {}", checks.len())));
@@ -141,25 +163,35 @@ fn type_line(listed: &ListedRecordType) -> String {
 }
 
 fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
-    let Book { decimals, issue, spend, assets, keeper, revision, authority, dated, closed_through } = entry;
+    let Book { decimals, issue, spend, assets, keeper, revision, authority, dated, closed_through } =
+        entry;
     let issue = match issue {
         None if authority.is_some() && assets.is_none() => "by its authority".into(),
         _ => names(issue.iter().map(|policy| json!(policy))),
     };
-    let mut more = String::from_iter(authority.iter().map(|policy| format!("  authority {}", json!(policy))));
+    let mut more =
+        String::from_iter(authority.iter().map(|policy| format!("  authority {}", json!(policy))));
     more.extend(dated.then_some("  dated"));
     more.extend(closed_through.map(|day| format!("  closed through {day}")));
     let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();
-    let keeper = keeper.as_ref().map(|keeper| format!("  private, keeper {keeper}")).unwrap_or_default();
-    format!("{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}{keeper}{more}  revision {revision}")
+    let keeper =
+        keeper.as_ref().map(|keeper| format!("  private, keeper {keeper}")).unwrap_or_default();
+    format!(
+        "{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}{keeper}{more}  revision \
+         {revision}"
+    )
 }
 
 fn contract_line(NamedEntry { name, entry }: &NamedEntry<Contract>) -> String {
     let Contract { version, module, standing, policy, revision, proposal, proposed, .. } = entry;
     let proposed = proposed.as_ref().map_or(version, |update| &update.version);
-    let proposed = proposal.map(|id| format!("  version {proposed} is proposed by {id}")).unwrap_or_default();
+    let proposed =
+        proposal.map(|id| format!("  version {proposed} is proposed by {id}")).unwrap_or_default();
     let (standing, functions, policy) = (word(standing), names(&module.functions), json!(policy));
-    format!("{name}  {standing}  version {version}  {functions}  {policy}  revision {revision}{proposed}")
+    format!(
+        "{name}  {standing}  version {version}  {functions}  {policy}  revision \
+         {revision}{proposed}"
+    )
 }
 
 fn names(all: impl IntoIterator<Item = impl ToString>) -> String {
@@ -181,13 +213,17 @@ impl EntryAction {
                 let node = connect.node().await?;
                 // Lists of record types leave out the schemas.
                 let found = match &key {
-                    EntryKey::RecordType(name) => record_type(&node, name).await?.map(|(_, shown)| shown),
+                    EntryKey::RecordType(name) => {
+                        record_type(&node, name).await?.map(|(_, shown)| shown)
+                    }
                     _ => node.raw_entry(&key).await?,
                 };
                 let mut entry = match found {
                     Some(entry) => entry,
-                    None => default_of(&key)
-                        .ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key: key.clone() })?,
+                    None => default_of(&key).ok_or_else(|| ClientError::NoEntry {
+                        url: node.url().to_string(),
+                        key: key.clone(),
+                    })?,
                 };
                 if let EntryKey::User(user) = &key
                     && let Some(name) = node.display_names().await?.of(user)
@@ -195,7 +231,9 @@ impl EntryAction {
                     entry["display_name"] = json!(name);
                 }
                 // Nodes leave it out as long as it is 0, and a change must name it.
-                if matches!(kind, Kind::User | Kind::Node | Kind::Organisation) && entry["revision"].is_null() {
+                if matches!(kind, Kind::User | Kind::Node | Kind::Organisation)
+                    && entry["revision"].is_null()
+                {
                     entry["revision"] = 0.into();
                 }
                 writeln!(say::lines(), "{entry:#}")?;
@@ -218,7 +256,8 @@ fn default_of(key: &EntryKey) -> Option<Value> {
         .then(|| json!({ "name": name, "policy": default_policy() }))
 }
 
-/// Prints a history, one change a line. `page` gets its first page, or the one that follows another.
+/// Prints a history, one change a line. `page` gets its first page, or the one that follows
+/// another.
 pub async fn print_history<F>(page: F) -> Result<(), Failure>
 where
     F: AsyncFn(&HistoryQuery) -> Result<Changes<Value>, ClientError>,
@@ -238,7 +277,11 @@ where
 fn line_of(change: &HistoricChange<Value>) -> String {
     let HistoricChange { height, created, id, author, endorsers, operation, value, .. } = change;
     let endorsers: Vec<String> = endorsers.iter().map(ToString::to_string).collect();
-    let endorsers = if endorsers.is_empty() { String::new() } else { format!(" endorsed by {}", endorsers.join(", ")) };
+    let endorsers = if endorsers.is_empty() {
+        String::new()
+    } else {
+        format!(" endorsed by {}", endorsers.join(", "))
+    };
     let value = value.as_ref().map(|value| format!("  {}", value_text(value))).unwrap_or_default();
     format!("block {height}  {}  {author}{endorsers}  {operation}  {id}{value}", rfc3339(*created))
 }
@@ -253,15 +296,25 @@ mod tests {
     #[test]
     fn entries_are_listed_one_a_line() {
         let mut genesis = genesis();
-        let user = User { standing: MemberStatus::Suspended, revision: 2, ..genesis.users.remove(0) };
+        let user =
+            User { standing: MemberStatus::Suspended, revision: 2, ..genesis.users.remove(0) };
         assert_eq!(
             user_line(&user, &DisplayNames::default()),
             "trader@Org01  suspended  admin,submitter  through none  revision 2"
         );
-        assert_eq!(node_line(&genesis.nodes[0]), "node1@Org01  active  peer,orderer  at localhost:3412  revision 0");
-        let organisation = Organisation { former_ca: Some("…".into()), ..genesis.organisations.remove(0) };
-        assert_eq!(organisation_line(&organisation), "Org01  active  with its former CA  revision 0");
-        assert!(policy_lines(&[]).contains(&"policies  {\"majority\":\"admin\"}  by default".into()));
+        assert_eq!(
+            node_line(&genesis.nodes[0]),
+            "node1@Org01  active  peer,orderer  at localhost:3412  revision 0"
+        );
+        let organisation =
+            Organisation { former_ca: Some("…".into()), ..genesis.organisations.remove(0) };
+        assert_eq!(
+            organisation_line(&organisation),
+            "Org01  active  with its former CA  revision 0"
+        );
+        assert!(
+            policy_lines(&[]).contains(&"policies  {\"majority\":\"admin\"}  by default".into())
+        );
         let trade = ListedRecordType {
             name: name("trade"),
             policy: None,
@@ -275,10 +328,20 @@ mod tests {
         assert_eq!(type_line(&trade), "trade  suspended  no policy  revision 3");
         let (id, author) = (genesis.id(), user.identity());
         let mut keeper = json!({
-            "name": "keeper", "version": "1.0", "standing": "active", "policy": {"majority": "admin"}, "revision": 2,
-            "module": {"hash": id, "bytes": 1, "work": 1, "functions": ["all", "keep"]}, "author": author
+            "name": "keeper",
+            "version": "1.0",
+            "standing": "active",
+            "policy": {"majority": "admin"},
+            "revision": 2,
+            "module": {
+                "hash": id,
+                "bytes": 1,
+                "work": 1,
+                "functions": ["all", "keep"],
+            }, "author": author
         });
-        let line_of = |entry: &Value| contract_line(&serde_json::from_value(entry.clone()).unwrap());
+        let line_of =
+            |entry: &Value| contract_line(&serde_json::from_value(entry.clone()).unwrap());
         let line = "keeper  active  version 1.0  all,keep  {\"majority\":\"admin\"}  revision 2";
         assert_eq!(line_of(&keeper), line);
         keeper["proposal"] = json!(id);

@@ -1,6 +1,7 @@
 //! Why a command ended without success, and the only place where errors become exit codes.
 //!
-//! Errors of the layers below are sorted here. A command's own errors are sorted by the constructor that they use.
+//! Errors of the layers below are sorted here. A command's own errors are sorted by the constructor
+//! that they use.
 
 use std::{error::Error, fmt, io};
 
@@ -23,7 +24,8 @@ use crate::say;
 /// Shown by `minidlt --help`.
 pub fn exit_codes() -> String {
     let (failed, misused) = (End::Failed.code(), End::Misused.code());
-    let [ctrl_c, hang_up, terminate] = [Signal::Interrupt, Signal::HangUp, Signal::Terminate].map(Signal::exit_code);
+    let [ctrl_c, hang_up, terminate] =
+        [Signal::Interrupt, Signal::HangUp, Signal::Terminate].map(Signal::exit_code);
     format!(
         "Exit codes:
   0    Success
@@ -34,7 +36,8 @@ pub fn exit_codes() -> String {
 }
 
 /// Takes the place of an error that would repeat a private key.
-const KEY_GIVEN: &str = "a private key was given as a value, and is not shown here; give the path of its file instead";
+const KEY_GIVEN: &str =
+    "a private key was given as a value, and is not shown here; give the path of its file instead";
 
 /// How a command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -100,7 +103,11 @@ impl Failure {
         if self.end != End::NobodyReads && !self.reported {
             let said = format!("minidlt: {self}");
             // `bench` adds the end of a node's log.
-            if self.error.is::<BenchError>() { said.lines().for_each(say::note) } else { say::note(said) }
+            if self.error.is::<BenchError>() {
+                said.lines().for_each(say::note)
+            } else {
+                say::note(said)
+            }
         }
         self.code()
     }
@@ -115,8 +122,8 @@ impl Failure {
         matches!(self.end, End::Interrupted(_))
     }
 
-    /// A node's settings are wrong, and somebody has to correct them. Only a certificate that is not valid yet may be right
-    /// later: after a reboot, the machine's clock may not be set yet.
+    /// A node's settings are wrong, and somebody has to correct them. Only a certificate that is
+    /// not valid yet may be right later: after a reboot, the machine's clock may not be set yet.
     pub fn of_node(error: ConfigError) -> Self {
         match error.problem() {
             Problem::NotYetValid { .. } => Self::failed(error),
@@ -131,7 +138,8 @@ impl Failure {
 }
 
 impl fmt::Display for Failure {
-    /// Somebody may have given a private key itself, and errors name what was given. It must not get into logs.
+    /// Somebody may have given a private key itself, and errors name what was given. It must not
+    /// get into logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let said = self.error.to_string();
         f.write_str(if may_be_secret(&said) { KEY_GIVEN } else { &said })
@@ -151,7 +159,8 @@ impl From<ConfigError> for Failure {
     }
 }
 
-/// The operator has to correct what stops a node from starting, except an address that the machine may get later.
+/// The operator has to correct what stops a node from starting, except an address that the machine
+/// may get later.
 impl From<StartError> for Failure {
     fn from(error: StartError) -> Self {
         match error {
@@ -230,7 +239,9 @@ impl From<ArchiveError> for Failure {
             ArchiveError::Follow(FollowError::Client(error)) => error.into(),
             ArchiveError::Occupied(_)
             | ArchiveError::OtherNetwork { .. }
-            | ArchiveError::Follow(FollowError::Outdated { .. } | FollowError::OtherChain(_)) => Self::usage(error),
+            | ArchiveError::Follow(FollowError::Outdated { .. } | FollowError::OtherChain(_)) => {
+                Self::usage(error)
+            }
             _ => Self::failed(error),
         }
     }
@@ -240,7 +251,9 @@ impl From<DeliveryError> for Failure {
     fn from(error: DeliveryError) -> Self {
         match error {
             DeliveryError::Client(error) => error.into(),
-            DeliveryError::Follow { error: ref cause, .. } if !matches!(**cause, FollowError::OtherChain(_)) => {
+            DeliveryError::Follow { error: ref cause, .. }
+                if !matches!(**cause, FollowError::OtherChain(_)) =>
+            {
                 Self::failed(error)
             }
             DeliveryError::Occupied(_) | DeliveryError::Follow { .. } => Self::usage(error),
@@ -277,9 +290,10 @@ impl From<LayoutError> for Failure {
             | LayoutError::Ahead(_)
             | LayoutError::Config(_) => Self::usage(error),
             LayoutError::Stopped(signal) => Self::interrupted(signal, error),
-            LayoutError::Io { .. } | LayoutError::Openssl(_) | LayoutError::Yaml(_) | LayoutError::Name(_) => {
-                Self::failed(error)
-            }
+            LayoutError::Io { .. }
+            | LayoutError::Openssl(_)
+            | LayoutError::Yaml(_)
+            | LayoutError::Name(_) => Self::failed(error),
         }
     }
 }
@@ -288,7 +302,9 @@ impl From<BenchError> for Failure {
     fn from(error: BenchError) -> Self {
         match error {
             BenchError::Client(error) => error.into(),
-            BenchError::Transaction(_) | BenchError::Unsigned | BenchError::AnotherContract(_) => Self::usage(error),
+            BenchError::Transaction(_) | BenchError::Unsigned | BenchError::AnotherContract(_) => {
+                Self::usage(error)
+            }
             BenchError::Interrupted { signal, .. } => Self::interrupted(signal, error),
             BenchError::File { .. }
             | BenchError::Init(_)
@@ -309,7 +325,8 @@ impl From<BenchError> for Failure {
 /// If the result cannot be printed, the command has failed, unless the reader stopped early.
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
-        let end = if error.kind() == io::ErrorKind::BrokenPipe { End::NobodyReads } else { End::Failed };
+        let end =
+            if error.kind() == io::ErrorKind::BrokenPipe { End::NobodyReads } else { End::Failed };
         Self::new(error, end)
     }
 }
@@ -330,9 +347,12 @@ impl Misuse {
         let mut paragraphs = text.split("\n\n");
         let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
         let mut said = words(paragraphs.next().unwrap_or_default().trim_start_matches("error: "));
-        let tips = paragraphs.flat_map(str::lines).filter_map(|line| line.trim_start().strip_prefix("tip: "));
+        let tips = paragraphs
+            .flat_map(str::lines)
+            .filter_map(|line| line.trim_start().strip_prefix("tip: "));
         tips.for_each(|tip| said.push_str(&format!(" ({})", words(tip))));
-        let help = command.map_or_else(|| "minidlt help".into(), |command| format!("minidlt {command} --help"));
+        let help = command
+            .map_or_else(|| "minidlt help".into(), |command| format!("minidlt {command} --help"));
         Self::Refused { said, help }
     }
 }
@@ -360,10 +380,17 @@ mod tests {
         };
         assert_eq!(code(config()), 2);
         assert_eq!(code(ClientError::Config(config())), 2, "a user's directory");
-        assert_eq!(code(BenchError::Client(ClientError::Config(config()))), 2, "also under the bench");
+        assert_eq!(
+            code(BenchError::Client(ClientError::Config(config()))),
+            2,
+            "also under the bench"
+        );
         assert_eq!(code(ClientError::Url("foo".into())), 2);
         assert_eq!(code(ClientError::Unreadable { path: "ca.crt".into(), reason: missing() }), 2);
-        assert_eq!(code(ClientError::Content { path: "ca.crt".into(), what: "no certificate".into() }), 2);
+        assert_eq!(
+            code(ClientError::Content { path: "ca.crt".into(), what: "no certificate".into() }),
+            2
+        );
         let record = minidlt_import::RecordError::Io { file: "f.csv".into(), reason: missing() };
         assert_eq!(code(ClientError::Record(record)), 2, "a missing input file");
         assert_eq!(code(LayoutError::Exists(PathBuf::from("network"))), 2);
@@ -379,13 +406,25 @@ mod tests {
         };
         let missing = failed(io::ErrorKind::AddrNotAvailable);
         assert_eq!(missing.code(), 1, "systemd tries again");
-        assert!(missing.to_string().starts_with("api_listen: 10.0.0.5:3401: this machine has no such address"));
+        assert!(
+            missing
+                .to_string()
+                .starts_with("api_listen: 10.0.0.5:3401: this machine has no such address")
+        );
         assert_eq!(failed(io::ErrorKind::AddrInUse).code(), 2);
         let wrong = |problem| {
             let problem = Box::new(problem);
-            Failure::of_node(ConfigError::Key { key: "tls".into(), origin: Origin::Flag("--tls".into()), problem })
+            Failure::of_node(ConfigError::Key {
+                key: "tls".into(),
+                origin: Origin::Flag("--tls".into()),
+                problem,
+            })
         };
-        assert_eq!(wrong(Problem::NotYetValid { path: "tls.crt".into(), when: "2027".into() }).code(), 1, "its clock");
+        assert_eq!(
+            wrong(Problem::NotYetValid { path: "tls.crt".into(), when: "2027".into() }).code(),
+            1,
+            "its clock"
+        );
         assert_eq!(wrong(Problem::Missing).code(), 2);
     }
 
@@ -394,10 +433,19 @@ mod tests {
         let url = || "https://localhost:3401".to_owned();
         assert_eq!(code(ClientError::Unreachable { url: url(), reason: "refused".into() }), 1);
         let problem = Refusal::of_status(404, "Not Found");
-        assert_eq!(code(ClientError::Refused { url: url(), problem: problem.into(), retry_after: None }), 1);
-        assert_eq!(code(ClientError::OtherNetwork { url: url(), theirs: "a".into(), ours: "b".into() }), 1);
+        assert_eq!(
+            code(ClientError::Refused { url: url(), problem: problem.into(), retry_after: None }),
+            1
+        );
+        assert_eq!(
+            code(ClientError::OtherNetwork { url: url(), theirs: "a".into(), ours: "b".into() }),
+            1
+        );
         let full = || io::Error::from(io::ErrorKind::StorageFull);
-        assert_eq!(code(ClientError::File { path: "out".into(), action: "be written", reason: full() }), 1);
+        assert_eq!(
+            code(ClientError::File { path: "out".into(), action: "be written", reason: full() }),
+            1
+        );
         assert_eq!(code(LayoutError::Io { path: "network".into(), error: full() }), 1);
         assert_eq!(code(full()), 1);
     }
@@ -407,6 +455,10 @@ mod tests {
         assert_eq!(code(LayoutError::Stopped(Signal::Interrupt)), 130);
         assert_eq!(code(LayoutError::Stopped(Signal::Terminate)), 143);
         assert_eq!(code(LayoutError::Stopped(Signal::HangUp)), 129);
-        assert_eq!(code(io::Error::from(io::ErrorKind::BrokenPipe)), 0, "a reader that has left is no failure");
+        assert_eq!(
+            code(io::Error::from(io::ErrorKind::BrokenPipe)),
+            0,
+            "a reader that has left is no failure"
+        );
     }
 }

@@ -16,7 +16,10 @@ use crate::failure::Failure;
 struct ListenError(SocketAddr, io::Error);
 
 /// Serves `/healthz`, `/readyz` and `/metrics`, if an address was given.
-pub fn serve(address: Option<SocketAddr>, report: impl Fn() -> Report + Clone + Send + 'static) -> Result<(), Failure> {
+pub fn serve(
+    address: Option<SocketAddr>,
+    report: impl Fn() -> Report + Clone + Send + 'static,
+) -> Result<(), Failure> {
     let Some(address) = address else { return Ok(()) };
     let started = TcpListener::bind(address).and_then(|listener| start_reports(report, listener));
     started.map(drop).map_err(|error| Failure::usage(ListenError(address, error)))
@@ -30,5 +33,7 @@ pub fn gauge(name: &str, help: &str, value: u64) -> String {
 /// The same with several values, each after its labels in braces.
 pub fn gauges(name: &str, help: &str, values: impl IntoIterator<Item = (String, u64)>) -> String {
     let head = format!("# HELP minidlt_{name} {help}\n# TYPE minidlt_{name} gauge\n");
-    values.into_iter().fold(head, |text, (labels, value)| format!("{text}minidlt_{name}{labels} {value}\n"))
+    values
+        .into_iter()
+        .fold(head, |text, (labels, value)| format!("{text}minidlt_{name}{labels} {value}\n"))
 }

@@ -25,10 +25,18 @@ pub fn document(name: &str, bytes: u64, sha256: &Hash) -> String {
 pub fn block_line(block: &BlockOutline) -> String {
     match block {
         AnyBlock::Block(block) => {
-            let line = line(block.height, block.hash, block.content.len(), Some(&block.proposer), block.created);
+            let line = line(
+                block.height,
+                block.hash,
+                block.content.len(),
+                Some(&block.proposer),
+                block.created,
+            );
             line + &recovery_note(block.recovery.as_ref())
         }
-        AnyBlock::Genesis(block) => line(block.height, block.hash, block.content.len(), None, block.created),
+        AnyBlock::Genesis(block) => {
+            line(block.height, block.hash, block.content.len(), None, block.created)
+        }
     }
 }
 
@@ -45,7 +53,13 @@ fn recovery_note(recovery: Option<&Recovery>) -> String {
     format!("  first block after a recovery{lost}; the network's id is now {after}")
 }
 
-fn line(height: Height, hash: Hash, transactions: usize, proposer: Option<&Identity>, created: Timestamp) -> String {
+fn line(
+    height: Height,
+    hash: Hash,
+    transactions: usize,
+    proposer: Option<&Identity>,
+    created: Timestamp,
+) -> String {
     let proposer = proposer.map_or_else(|| "genesis".into(), Identity::to_string);
     format!("{height:>8}  {hash}  {transactions:>5} transactions  {proposer}  {}", rfc3339(created))
 }
@@ -53,8 +67,9 @@ fn line(height: Height, hash: Hash, transactions: usize, proposer: Option<&Ident
 /// Most edits of a transaction that are told.
 const TOLD_EDITS: usize = 10;
 
-/// The edits of a transaction in words: those at these places, or all if there are none. Those that `revisions` has, in the
-/// same order, are marked if they are superseded. `None` for another operation.
+/// The edits of a transaction in words: those at these places, or all if there are none. Those that
+/// `revisions` has, in the same order, are marked if they are superseded. `None` for another
+/// operation.
 pub fn edits_told(
     transaction: &Value,
     places: &[usize],
@@ -69,14 +84,22 @@ pub fn edits_told(
         places.iter().filter_map(|at| edits.get(*at)).collect()
     };
     let lines = edits.into_iter().enumerate().map(|(nth, edit)| {
-        let since = revisions.get(nth).and_then(superseded).map(|how| format!(" ({how})")).unwrap_or_default();
+        let since = revisions
+            .get(nth)
+            .and_then(superseded)
+            .map(|how| format!(" ({how})"))
+            .unwrap_or_default();
         keys.tell(edit, &author.organisation) + &since
     });
     Some(listed(lines, TOLD_EDITS))
 }
 
 /// What an organisation pays and receives by a transaction, whose private records make these edits.
-pub fn payments((draft, private): (&Draft, &[Option<Edit>]), organisation: &Name, keys: &Keys) -> Vec<String> {
+pub fn payments(
+    (draft, private): (&Draft, &[Option<Edit>]),
+    organisation: &Name,
+    keys: &Keys,
+) -> Vec<String> {
     match keys.catalog().payments_of(draft, private, organisation) {
         Ok(payments) => payments.into_iter().map(|payment| one_line(&payment.text)).collect(),
         Err(error) => vec![one_line(&format!("this moves amounts that cannot be shown: {error}"))],
@@ -85,11 +108,15 @@ pub fn payments((draft, private): (&Draft, &[Option<Edit>]), organisation: &Name
 
 /// The public edits of a transaction, also in a batch.
 pub fn edits_of(transaction: &Value) -> Option<&Value> {
-    transaction["operation"].get("revise").or_else(|| transaction["operation"]["batch"].get("edits"))
+    transaction["operation"]
+        .get("revise")
+        .or_else(|| transaction["operation"]["batch"].get("edits"))
 }
 
 /// What has become of a revision, if it is no longer current.
-pub fn superseded(RevisionStatus { revision, current, cancelled, .. }: &RevisionStatus) -> Option<String> {
+pub fn superseded(
+    RevisionStatus { revision, current, cancelled, .. }: &RevisionStatus,
+) -> Option<String> {
     let how = if *cancelled { ", which cancelled the record" } else { "" };
     (current > revision).then(|| format!("superseded by revision {current}{how}"))
 }

@@ -16,5 +16,9 @@ pub fn open(node: &Settings) -> Option<Reader> {
     // A running node may remove a file meanwhile.
     let open = || peek(&directory, Arc::new(node.genesis.clone()));
     let opened = directory.exists().then(|| open().or_else(|_| open()))?;
-    opened.inspect_err(|error| say::warn(format_args!("the genesis file is used instead of the ledger: {error}"))).ok()
+    opened
+        .inspect_err(|error| {
+            say::warn(format_args!("the genesis file is used instead of the ledger: {error}"))
+        })
+        .ok()
 }

@@ -1,7 +1,8 @@
 //! The log of a node: one line for each event, on standard error.
 //!
-//! A message says all by itself. Its named fields (`info!(peer:%; "…")`) repeat what a program filters by, and
-//! appear only in JSON. Use these names, and give them nothing that a message may not have: no key, no private content.
+//! A message says all by itself. Its named fields (`info!(peer:%; "…")`) repeat what a program
+//! filters by, and appear only in JSON. Use these names, and give them nothing that a message may
+//! not have: no key, no private content.
 //!
 //! | field | is |
 //! |---|---|
@@ -34,21 +35,21 @@ use serde_json::{Map, Value};
 
 use crate::say::escaped_lines;
 
-/// The longest message, and the longest field, in JSON. Even if all their bytes need escapes, a line stays below the
-/// 48 KiB at which the journal divides it (LineMax= in journald.conf(5)).
+/// The longest message, and the longest field, in JSON. Even if all their bytes need escapes, a
+/// line stays below the 48 KiB at which the journal divides it (LineMax= in journald.conf(5)).
 const MESSAGE_BYTES: usize = 4 << 10;
 const FIELD_BYTES: usize = 512;
 
-/// Starts the logger. It prints everything that passes the `log` crate's own limit, because this limit can change while
-/// the node runs.
+/// Starts the logger. It prints everything that passes the `log` crate's own limit, because this
+/// limit can change while the node runs.
 pub fn to_stderr(level: LevelFilter, format: LogFormat) {
     let is_journal = journal_reads_stderr();
     env_logger::Builder::new()
         .format(move |out, record| writeln!(out, "{}", line(record, format, is_journal)))
         .filter_level(LevelFilter::Trace)
         .filter_module("arc_malachitebft", LevelFilter::Warn)
-        // This module warns about bad signatures when the node replays its own votes that are not signed yet. Votes of
-        // other validators are checked before they reach it.
+        // This module warns about bad signatures when the node replays its own votes that are not
+        // signed yet. Votes of other validators are checked before they reach it.
         .filter_module("arc_malachitebft_core_consensus::handle::vote", LevelFilter::Error)
         .filter_module("informalsystems_malachitebft", LevelFilter::Warn)
         .filter_module("actix_server", LevelFilter::Warn)
@@ -58,19 +59,24 @@ pub fn to_stderr(level: LevelFilter, format: LogFormat) {
     log::set_max_level(level);
 }
 
-/// Whether systemd's journal reads the standard error of this process (JOURNAL_STREAM in systemd.exec(5)). The variable
-/// alone does not prove this: a service may have started this process with its output redirected.
+/// Whether systemd's journal reads the standard error of this process (JOURNAL_STREAM in
+/// systemd.exec(5)). The variable alone does not prove this: a service may have started this
+/// process with its output redirected.
 #[expect(clippy::disallowed_methods, reason = "nothing is written")]
 fn journal_reads_stderr() -> bool {
     let Ok(journal) = env::var("JOURNAL_STREAM") else { return false };
-    let own = io::stderr().as_fd().try_clone_to_owned().map(File::from).and_then(|stream| stream.metadata());
+    let own = io::stderr()
+        .as_fd()
+        .try_clone_to_owned()
+        .map(File::from)
+        .and_then(|stream| stream.metadata());
     own.is_ok_and(|own| journal == format!("{}:{}", own.dev(), own.ino()))
 }
 
 fn line(record: &Record<'_>, format: LogFormat, is_journal: bool) -> String {
     let (level, now) = (record.level(), || time::rfc3339(time::now()));
-    // The journal adds the time itself, and reads the level from the beginning of a line (SyslogLevelPrefix= in
-    // systemd.exec(5)). These are the priorities of syslog(3).
+    // The journal adds the time itself, and reads the level from the beginning of a line
+    // (SyslogLevelPrefix= in systemd.exec(5)). These are the priorities of syslog(3).
     let priority = match level {
         Level::Error => 3,
         Level::Warn => 4,
@@ -85,14 +91,14 @@ fn line(record: &Record<'_>, format: LogFormat, is_journal: bool) -> String {
     }
 }
 
-/// Begins each line of a message with the level. Otherwise the journal would give further lines a default level, or one
-/// that their text happens to begin with.
+/// Begins each line of a message with the level. Otherwise the journal would give further lines a
+/// default level, or one that their text happens to begin with.
 fn levelled(priority: u8, message: &str) -> String {
     format!("<{priority}>{}", escaped_lines(message, &format!("\n<{priority}>    ")))
 }
 
-/// `[2026-03-01T12:00:00.250Z INFO ] message`. Further lines of a message are indented, so that none looks like an
-/// event.
+/// `[2026-03-01T12:00:00.250Z INFO ] message`. Further lines of a message are indented, so that
+/// none looks like an event.
 fn dated(time: &str, level: Level, message: &str) -> String {
     format!("[{time} {level:<5}] {}", escaped_lines(message, "\n    "))
 }
@@ -111,7 +117,8 @@ struct Event<'a> {
 struct Fields(Map<String, Value>);
 
 impl VisitSource<'_> for Fields {
-    /// Only what was logged as a number becomes one: a name such as `17` stays text. `None` is left out.
+    /// Only what was logged as a number becomes one: a name such as `17` stays text. `None` is left
+    /// out.
     fn visit_pair(&mut self, key: Key<'_>, value: kv::Value<'_>) -> Result<(), kv::Error> {
         let mut field = Field(None);
         value.visit(&mut field)?;
@@ -136,14 +143,19 @@ impl VisitValue<'_> for Field {
 fn json(time: &str, record: &Record<'_>) -> String {
     let mut fields = Fields::default();
     record.key_values().visit(&mut fields).expect("no field is refused");
-    let (level, message) = (record.level().as_str().to_lowercase(), cut(record.args(), MESSAGE_BYTES));
+    let (level, message) =
+        (record.level().as_str().to_lowercase(), cut(record.args(), MESSAGE_BYTES));
     let event = Event { time, level, target: record.target(), message, fields };
     OneLine(serde_json::to_string(&event).expect("texts and numbers are JSON")).to_string()
 }
 
 fn cut(text: impl Display, bytes: usize) -> String {
     let text = text.to_string();
-    if text.len() <= bytes { text } else { format!("{}…", &text[..text.floor_char_boundary(bytes)]) }
+    if text.len() <= bytes {
+        text
+    } else {
+        format!("{}…", &text[..text.floor_char_boundary(bytes)])
+    }
 }
 
 #[cfg(test)]
@@ -152,8 +164,15 @@ mod tests {
 
     #[test]
     fn log_message_cannot_imitate_another_event() {
-        let said = dated("2026-03-01T12:00:00.250Z", Level::Warn, "one\n[2026-03-01T12:00:00.250Z INFO ] two");
-        assert_eq!(said, "[2026-03-01T12:00:00.250Z WARN ] one\n    [2026-03-01T12:00:00.250Z INFO ] two");
+        let said = dated(
+            "2026-03-01T12:00:00.250Z",
+            Level::Warn,
+            "one\n[2026-03-01T12:00:00.250Z INFO ] two",
+        );
+        assert_eq!(
+            said,
+            "[2026-03-01T12:00:00.250Z WARN ] one\n    [2026-03-01T12:00:00.250Z INFO ] two"
+        );
         assert_eq!(levelled(6, "one\n<0>two"), "<6>one\n<6>    <0>two");
         assert_eq!(dated("now", Level::Info, "\r\u{1b}[2K"), r"[now INFO ] \r\u001b[2K");
         assert_eq!(levelled(6, "\u{202e}"), r"<6>\u202e");
@@ -170,13 +189,21 @@ mod tests {
             ("error", long.as_str().into()),
         ];
         let message = format_args!("{hostile}{long}");
-        let record = Record::builder().level(Level::Warn).target("here").args(message).key_values(&fields).build();
+        let record = Record::builder()
+            .level(Level::Warn)
+            .target("here")
+            .args(message)
+            .key_values(&fields)
+            .build();
         let text = json("now", &record);
         assert!(!text.contains(['\n', '\u{202e}', '\u{9b}']), "{text}");
         let expected = serde_json::json!({
             "time": "now", "level": "warn", "target": "here",
             "message": format!("{hostile}{}…", "€".repeat((MESSAGE_BYTES - hostile.len()) / 3)),
-            "height": 7, "contract": "17", "path": hostile, "error": format!("{}…", "€".repeat(FIELD_BYTES / 3)),
+            "height": 7,
+            "contract": "17",
+            "path": hostile,
+            "error": format!("{}…", "€".repeat(FIELD_BYTES / 3)),
         });
         assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), expected);
         assert!(line(&record, LogFormat::Json, true).starts_with("<4>{\"time\":"));

@@ -1,5 +1,5 @@
-//! `minidlt`: the command line. Each command is a file in `commands`. This file parses the arguments, runs the command,
-//! and reports how it ended. `failure` maps errors to exit codes.
+//! `minidlt`: the command line. Each command is a file in `commands`. This file parses the
+//! arguments, runs the command, and reports how it ended. `failure` maps errors to exit codes.
 
 #![forbid(unsafe_code)]
 // Everything is printed through `say`.
@@ -59,18 +59,21 @@ First steps:
 
 /// Run and use a permissioned ledger between organisations
 ///
-/// Results go to standard output; progress, notes and logs go to standard error. Errors are single lines starting with
-/// `minidlt:`, and warnings start with `minidlt: warning:`. Control and bidirectional characters are escaped as in
-/// JSON, except when a receipt, proof or non-JSON contract result goes to a file or pipe. Files are written atomically;
-/// /dev/stdout is also accepted. If the output is closed early, as by `head`, the exit code is 0.
+/// Results go to standard output; progress, notes and logs go to standard error. Errors are single
+/// lines starting with `minidlt:`, and warnings start with `minidlt: warning:`. Control and
+/// bidirectional characters are escaped as in JSON, except when a receipt, proof or non-JSON
+/// contract result goes to a file or pipe. Files are written atomically; /dev/stdout is also
+/// accepted. If the output is closed early, as by `head`, the exit code is 0.
 ///
-/// To connect through an HTTP CONNECT proxy, set HTTPS_PROXY to `http://HOST:PORT` or `http://USER:PASSWORD@HOST:PORT`.
-/// The proxy is bypassed for this machine and for the comma-separated entries in NO_PROXY: hosts, domains, addresses or
-/// ranges such as 10.0.0.0/8, each with an optional port, or `*`. The lowercase `https_proxy` and `no_proxy` take
-/// precedence. Webhooks and a node's requests to its sign-in provider also use the proxy; connections between nodes do
-/// not.
+/// To connect through an HTTP CONNECT proxy, set HTTPS_PROXY to `http://HOST:PORT` or
+/// `http://USER:PASSWORD@HOST:PORT`. The proxy is bypassed for this machine and for the
+/// comma-separated entries in NO_PROXY: hosts, domains, addresses or ranges such as 10.0.0.0/8,
+/// each with an optional port, or `*`. The lowercase `https_proxy` and `no_proxy` take precedence.
+/// Webhooks and a node's requests to its sign-in provider also use the proxy; connections between
+/// nodes do not.
 ///
-/// `minidlt manual DIR` writes man pages and completions for bash, zsh and fish. The Debian package includes them.
+/// `minidlt manual DIR` writes man pages and completions for bash, zsh and fish. The Debian package
+/// includes them.
 #[derive(Debug, Parser)]
 #[command(name = "minidlt", version = build_kind::VERSION, propagate_version = true)]
 #[command(after_help = format!("{FIRST_STEPS}\n\n{}", exit_codes()))]
@@ -97,8 +100,9 @@ impl Command {
 }
 
 fn main() -> ExitCode {
-    // Nearly every command has a key in its memory. Unlike a limit of 0, this also holds if the system pipes core dumps to
-    // a program, and it is not passed on to the nodes that `demo` starts.
+    // Nearly every command has a key in its memory. Unlike a limit of 0, this also holds if the
+    // system pipes core dumps to a program, and it is not passed on to the nodes that `demo`
+    // starts.
     if let Err(error) = nix::sys::prctl::set_dumpable(false) {
         say::warn(format_args!("core dumps cannot be turned off: {error}"));
     }
@@ -152,10 +156,16 @@ mod tests {
     #[test]
     fn help_lists_each_command_once_with_its_description() {
         let help = help::grouped(Arguments::command()).render_help().to_string();
-        for command in Arguments::command().get_subcommands().filter(|command| !command.is_hide_set()) {
-            let (name, about) = (format!("  {} ", command.get_name()), command.get_about().unwrap().to_string());
+        for command in
+            Arguments::command().get_subcommands().filter(|command| !command.is_hide_set())
+        {
+            let (name, about) =
+                (format!("  {} ", command.get_name()), command.get_about().unwrap().to_string());
             let lines: Vec<&str> = help.lines().filter(|line| line.starts_with(&name)).collect();
-            assert!(matches!(lines[..], [line] if line.ends_with(&about) && line.len() <= 80), "{name}: {help}");
+            assert!(
+                matches!(lines[..], [line] if line.ends_with(&about) && line.len() <= 80),
+                "{name}: {help}"
+            );
         }
     }
 
@@ -168,15 +178,17 @@ mod tests {
 
     #[test]
     fn generated_reference_of_commands_is_up_to_date() {
-        expect_test::expect_file!["../docs/reference/commands.md"].assert_eq(&reference::page(Arguments::command()));
+        expect_test::expect_file!["../docs/reference/commands.md"]
+            .assert_eq(&reference::page(Arguments::command()));
     }
 
     #[test]
     fn private_key_is_never_repeated() {
         let key = "-----BEGIN PRIVATE KEY-----\nMIGEAgEAMBAGByqGSM49\n-----END PRIVATE KEY-----\n";
-        for said in
-            [said(&["node", "rotate-key", "node0@Org01", "--key", key]), said(&["init", "--nodes", key, "--dir", "d"])]
-        {
+        for said in [
+            said(&["node", "rotate-key", "node0@Org01", "--key", key]),
+            said(&["init", "--nodes", key, "--dir", "d"]),
+        ] {
             assert!(!said.contains("MIGE") && said.contains("give the path of its file"), "{said}");
         }
         let start = Arguments::try_parse_from(["minidlt", "start", "--", key]).unwrap();
@@ -186,13 +198,21 @@ mod tests {
 
     #[test]
     fn usage_error_names_flag_and_value_in_one_line() {
-        assert!(said(&["init", "--nodes", "x", "--dir", "d"]).starts_with("invalid value 'x' for '--nodes <N>'"));
+        assert!(
+            said(&["init", "--nodes", "x", "--dir", "d"])
+                .starts_with("invalid value 'x' for '--nodes <N>'")
+        );
         assert!(said(&["blocks", "--as", "u", "--limit", "0"]).contains("'0' for '--limit <N>'"));
         assert!(said(&["bench", "--duration", "25h"]).contains("'25h' for '--duration <TIME>'"));
-        assert!(said(&["compare", "--as", "u", "foo", "https://h:1"]).contains("invalid value 'foo'"));
+        assert!(
+            said(&["compare", "--as", "u", "foo", "https://h:1"]).contains("invalid value 'foo'")
+        );
         assert!(said(&["verify"]).contains("<NODE>"));
         let said = said(&["submit", "--wiat", "--as", "u", "f"]);
-        assert!(said.contains("'--wiat'") && said.contains("'--wait'") && !said.contains('\n'), "{said}");
+        assert!(
+            said.contains("'--wiat'") && said.contains("'--wait'") && !said.contains('\n'),
+            "{said}"
+        );
     }
 
     #[test]
@@ -200,14 +220,22 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         manual::write(directory.path(), &Arguments::command()).unwrap();
         let page = |name: &str| std::fs::read_to_string(directory.path().join(name)).unwrap();
-        assert!(page("minidlt.1").contains("minidlt\\-start(1)"), "the program's names its commands'");
+        assert!(
+            page("minidlt.1").contains("minidlt\\-start(1)"),
+            "the program's names its commands'"
+        );
         assert!(page("minidlt-start.1").contains("\\-\\-vote\\-from"));
         assert!(page("minidlt-node-rotate-key.1").contains("\\-\\-former\\-key\\-for"));
-        assert!(!directory.path().join("minidlt-manual.1").exists(), "nobody needs it who has this page");
+        assert!(
+            !directory.path().join("minidlt-manual.1").exists(),
+            "nobody needs it who has this page"
+        );
 
-        let typed = "COMP_WORDS=(minidlt node ro) COMP_CWORD=2; _minidlt minidlt ro node; echo \"${COMPREPLY[*]}\"";
+        let typed = "COMP_WORDS=(minidlt node ro) COMP_CWORD=2; _minidlt minidlt ro node; echo \
+                     \"${COMPREPLY[*]}\"";
         let mut bash = std::process::Command::new("bash");
-        bash.args(["--norc", "-c", &format!("source minidlt.bash; {typed}")]).current_dir(directory.path());
+        bash.args(["--norc", "-c", &format!("source minidlt.bash; {typed}")])
+            .current_dir(directory.path());
         let completed = bash.output().unwrap();
         assert_eq!(String::from_utf8_lossy(&completed.stdout), "rotate-key\n", "{completed:?}");
         assert!(page("_minidlt").starts_with("#compdef minidlt"));

@@ -1,5 +1,6 @@
-//! `minidlt manual`: writes manual pages and shell completions, for a package. They come from the definitions by which
-//! the arguments are parsed. The program writes them itself, so that nothing else has to be compiled for this.
+//! `minidlt manual`: writes manual pages and shell completions, for a package. They come from the
+//! definitions by which the arguments are parsed. The program writes them itself, so that nothing
+//! else has to be compiled for this.
 
 use std::{
     fs, io,
@@ -25,8 +26,9 @@ pub struct Manual {
 
 impl Manual {
     pub fn run(self, program: &clap::Command) -> Result<(), Failure> {
-        write(&self.directory, program)
-            .map_err(|reason| ClientError::File { path: self.directory, action: "be written to", reason }.into())
+        write(&self.directory, program).map_err(|reason| {
+            ClientError::File { path: self.directory, action: "be written to", reason }.into()
+        })
     }
 }
 

@@ -11,14 +11,17 @@ use crate::say;
 /// How often it is looked whether anybody still reads.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Ends when nobody reads standard output any more, as after `head -n 1`. Writing tells this only at the next line.
+/// Ends when nobody reads standard output any more, as after `head -n 1`. Writing tells this only
+/// at the next line.
 #[expect(clippy::disallowed_methods, reason = "nothing is written")]
 pub async fn nobody_reads() {
     let (out, gone) = (io::stdout(), PollFlags::POLLERR | PollFlags::POLLHUP);
     loop {
         sleep(LOOK_EVERY).await;
         let mut looked = [PollFd::new(out.as_fd(), PollFlags::empty())];
-        if poll(&mut looked, PollTimeout::ZERO).is_ok() && looked[0].revents().is_some_and(|now| now.intersects(gone)) {
+        if poll(&mut looked, PollTimeout::ZERO).is_ok()
+            && looked[0].revents().is_some_and(|now| now.intersects(gone))
+        {
             return;
         }
     }

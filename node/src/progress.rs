@@ -37,7 +37,8 @@ impl Meter {
         Self::Bar(bar)
     }
 
-    /// Prints a result without damaging the bar. An error is ignored: the reader of the results may stop early.
+    /// Prints a result without damaging the bar. An error is ignored: the reader of the results may
+    /// stop early.
     pub fn print(&self, line: &str) {
         let print = || drop(writeln!(say::out(), "{line}"));
         match self {
@@ -99,7 +100,8 @@ impl Progress for PacedMeter {
     fn update(&mut self, done: u64, known: u64, what: &str) {
         let share = done as f64 / known.max(1) as f64;
         self.began.take_if(|(before, ..)| before != what);
-        let (_, since, from) = self.began.get_or_insert_with(|| (what.into(), Instant::now(), share));
+        let (_, since, from) =
+            self.began.get_or_insert_with(|| (what.into(), Instant::now(), share));
         let left = time_left(since.elapsed(), *from, share).map(|left| format!(", {left} left"));
         self.meter.update(done, known, &format!("{what}{}", left.unwrap_or_default()));
     }

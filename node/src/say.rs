@@ -1,6 +1,7 @@
-//! The only way to standard output and standard error, beside the log: `.clippy.toml` bans the others. Much of what is
-//! printed was written by others: records, results of contracts, refusals of nodes. So characters that control the
-//! terminal or turn text around are escaped here, by [`OneLine`]. JSON keeps its meaning.
+//! The only way to standard output and standard error, beside the log: `.clippy.toml` bans the
+//! others. Much of what is printed was written by others: records, results of contracts, refusals
+//! of nodes. So characters that control the terminal or turn text around are escaped here, by
+//! [`OneLine`]. JSON keeps its meaning.
 
 #![expect(clippy::disallowed_methods, reason = "this is the way out")]
 
@@ -18,7 +19,8 @@ pub fn out() -> impl Write {
     EscapingWriter { to: io::stdout(), keeps_lines: false }
 }
 
-/// Standard output, for texts of several lines, such as indented JSON. What others wrote must be on one line before.
+/// Standard output, for texts of several lines, such as indented JSON. What others wrote must be on
+/// one line before.
 pub fn lines() -> impl Write {
     EscapingWriter { to: io::stdout(), keeps_lines: true }
 }
@@ -42,9 +44,11 @@ pub fn document_to(mut to: impl Write + IsTerminal, bytes: &[u8]) -> io::Result<
     to.flush()
 }
 
-/// Prints a note on one line of standard error. If that is closed or full, the note is lost, and the command goes on.
+/// Prints a note on one line of standard error. If that is closed or full, the note is lost, and
+/// the command goes on.
 pub fn note(text: impl Display) {
-    let _nobody_to_tell = writeln!(EscapingWriter { to: io::stderr(), keeps_lines: false }, "{text}");
+    let _nobody_to_tell =
+        writeln!(EscapingWriter { to: io::stderr(), keeps_lines: false }, "{text}");
 }
 
 /// Prints a warning.
@@ -57,7 +61,8 @@ pub fn one_line(text: &str) -> String {
     OneLine(text).to_string()
 }
 
-/// Prints the notices of the client. A command may wait for the same thing many times, and ask the same node: that is said once.
+/// Prints the notices of the client. A command may wait for the same thing many times, and ask the
+/// same node: that is said once.
 pub fn notices() -> Notices {
     static LAST_WAIT: Mutex<Option<Notice>> = Mutex::new(None);
     static ISOLATION: Once = Once::new();
@@ -65,12 +70,15 @@ pub fn notices() -> Notices {
         Notice::Note(_) => note(notice),
         Notice::Warning(_) => warn(notice),
         Notice::Wait(_) => {
-            let last = LAST_WAIT.lock().unwrap_or_else(PoisonError::into_inner).replace(notice.clone());
+            let last =
+                LAST_WAIT.lock().unwrap_or_else(PoisonError::into_inner).replace(notice.clone());
             if last.as_ref() != Some(&notice) {
                 note(notice);
             }
         }
-        Notice::Isolation(_) => ISOLATION.call_once(|| warn(format_args!("{notice}; use --node to try another one"))),
+        Notice::Isolation(_) => {
+            ISOLATION.call_once(|| warn(format_args!("{notice}; use --node to try another one")))
+        }
     })
 }
 
@@ -126,7 +134,9 @@ mod tests {
         let all: String = ('\0'..='\u{2100}').flat_map(|character| ['\\', character]).collect();
         let value = json!({ &all: [&all] });
         for text in [printed(false, &value), printed(true, format_args!("{value:#}"))] {
-            assert!(!text.contains(['\u{7f}', '\u{9b}', '\u{61c}', '\u{200f}', '\u{202e}', '\u{2066}']));
+            assert!(
+                !text.contains(['\u{7f}', '\u{9b}', '\u{61c}', '\u{200f}', '\u{202e}', '\u{2066}'])
+            );
             assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), value);
         }
     }

@@ -1,5 +1,5 @@
-//! A node as a service of systemd, or of another manager with the same protocol (sd_notify(3)): it reports when the
-//! node is ready and when it ends. Without a manager, it does nothing.
+//! A node as a service of systemd, or of another manager with the same protocol (sd_notify(3)): it
+//! reports when the node is ready and when it ends. Without a manager, it does nothing.
 
 use std::{
     env, io,
@@ -16,9 +16,9 @@ use log::warn;
 use minidlt_actors::{readiness::Unready, wiring::RunningNode};
 use sd_notify::NotifyState;
 
-/// Returns once the node is ready, and has reported this. Until then it reports why the node is not ready, which
-/// `systemctl status` shows. For the manager, a node that has started counts as ready: it may wait for services that
-/// start after it.
+/// Returns once the node is ready, and has reported this. Until then it reports why the node is not
+/// ready, which `systemctl status` shows. For the manager, a node that has started counts as ready:
+/// it may wait for services that start after it.
 pub async fn tell_when_ready(node: &RunningNode) {
     let tell_why = |unready: &Unready| {
         let why = unready.to_string();
@@ -47,5 +47,7 @@ fn tell(states: &[NotifyState<'_>]) {
 /// Tells a socket that has no file, which the library would look for.
 fn tell_abstract(name: &[u8], states: &[NotifyState<'_>]) -> io::Result<()> {
     let lines: String = states.iter().map(|state| format!("{state}\n")).collect();
-    UnixDatagram::unbound()?.send_to_addr(lines.as_bytes(), &SocketAddr::from_abstract_name(name)?).map(drop)
+    UnixDatagram::unbound()?
+        .send_to_addr(lines.as_bytes(), &SocketAddr::from_abstract_name(name)?)
+        .map(drop)
 }

@@ -1,5 +1,5 @@
-//! Pages of balances and of statements by value date, from the state or from a copy of a private book. The work for each
-//! is bounded, so a page may be empty and still have a successor.
+//! Pages of balances and of statements by value date, from the state or from a copy of a private
+//! book. The work for each is bounded, so a page may be empty and still have a successor.
 
 mod balances;
 mod movements;

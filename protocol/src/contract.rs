@@ -1,4 +1,5 @@
-//! All about contracts in one place: their rules, the checks of their modules, their limits, and the engine.
+//! All about contracts in one place: their rules, the checks of their modules, their limits, and
+//! the engine.
 
 pub use minidlt_core::limits::contracts::*;
 pub use minidlt_engine::*;

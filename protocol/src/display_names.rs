@@ -1,8 +1,9 @@
-//! Display names: what users are called, in any script. They are not on the chain, so that they can be erased.
+//! Display names: what users are called, in any script. They are not on the chain, so that they can
+//! be erased.
 //!
-//! A node of the user's organisation signs each [`Naming`], so any node can pass it on, also to that node after it has
-//! lost its disk. The later one wins. An erasure is a naming without a name, and is kept so that no node brings the name
-//! back.
+//! A node of the user's organisation signs each [`Naming`], so any node can pass it on, also to
+//! that node after it has lost its disk. The later one wins. An erasure is a naming without a name,
+//! and is kept so that no node brings the name back.
 
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -24,16 +25,19 @@ pub const SINCE: RulesVersion = RulesVersion::THIRD;
 /// Limit: most characters of a display name. Beyond it: 400.
 pub const MAX_DISPLAY_NAME_CHARS: usize = 100;
 
-/// What a user is called, such as `Jörg Müller`. Only the user's organisation vouches for it: never show it without the
-/// identity.
+/// What a user is called, such as `Jörg Müller`. Only the user's organisation vouches for it: never
+/// show it without the identity.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String")]
 pub struct DisplayName(String);
 
-/// Why a text is no display name. It does not quote the text, which could then not be erased from logs.
+/// Why a text is no display name. It does not quote the text, which could then not be erased from
+/// logs.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum InvalidDisplayName {
-    #[error("a display name has 1 to {MAX_DISPLAY_NAME_CHARS} characters, and no space at its ends")]
+    #[error(
+        "a display name has 1 to {MAX_DISPLAY_NAME_CHARS} characters, and no space at its ends"
+    )]
     Length,
     #[error("a display name has no '@', and no control or invisible character; remove U+{0:04X}")]
     Character(u32),
@@ -53,16 +57,21 @@ impl TryFrom<String> for DisplayName {
     }
 }
 
-/// Whether it could imitate an identity, or hide or reorder the one beside it. Persian and Indic scripts need the
-/// joiners U+200C and U+200D.
+/// Whether it could imitate an identity, or hide or reorder the one beside it. Persian and Indic
+/// scripts need the joiners U+200C and U+200D.
 fn could_deceive(one: char) -> bool {
     let is_at = matches!(one, '@' | '\u{fe6b}' | '\u{ff20}');
-    let sets_direction = matches!(one, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}');
+    let sets_direction =
+        matches!(one, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}');
     let is_invisible = matches!(
         one,
         '\u{ad}' | '\u{200b}' | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}'
     );
-    is_at || sets_direction || is_invisible || one.is_control() || matches!(one, '\u{2028}' | '\u{2029}')
+    is_at
+        || sets_direction
+        || is_invisible
+        || one.is_control()
+        || matches!(one, '\u{2028}' | '\u{2029}')
 }
 
 impl FromStr for DisplayName {
@@ -108,12 +117,20 @@ pub struct SignedNaming {
 impl Naming {
     /// `origin` is the id of the network at block 0, so names outlast a recovery.
     pub fn sign(self, origin: &Hash, key: &SecretKey) -> SignedNaming {
-        SignedNaming { key: key.public_key(), signature: key.sign(&self.statement(origin)), naming: self }
+        SignedNaming {
+            key: key.public_key(),
+            signature: key.sign(&self.statement(origin)),
+            naming: self,
+        }
     }
 
     /// The same with a key that may be in a token.
     pub fn try_sign(self, origin: &Hash, key: &SecretKey) -> Result<SignedNaming, NotSigned> {
-        Ok(SignedNaming { key: key.public_key(), signature: key.try_sign(&self.statement(origin))?, naming: self })
+        Ok(SignedNaming {
+            key: key.public_key(),
+            signature: key.try_sign(&self.statement(origin))?,
+            naming: self,
+        })
     }
 
     fn statement(&self, origin: &Hash) -> Statement<'static> {
@@ -126,7 +143,8 @@ impl SignedNaming {
     fn has_current_key(&self, registry: &Registry) -> bool {
         let node = registry.owner_of_key(&self.key).and_then(|owner| registry.active_node(owner));
         node.is_some_and(|node| {
-            node.organisation == *registry.host_of(&self.naming.user.organisation) && node.public_key == self.key
+            node.organisation == *registry.host_of(&self.naming.user.organisation)
+                && node.public_key == self.key
         })
     }
 
@@ -167,25 +185,35 @@ impl Namings {
 
     /// What to tell other nodes.
     pub fn digests(&self) -> BTreeMap<Name, Hash> {
-        let signatures = |organisation| self.of(organisation).map(|one| one.signature).collect::<Vec<_>>();
-        self.0.keys().map(|name| (name.clone(), merkle::leaf_hash(&codec::encode(&signatures(name))))).collect()
+        let signatures =
+            |organisation| self.of(organisation).map(|one| one.signature).collect::<Vec<_>>();
+        self.0
+            .keys()
+            .map(|name| (name.clone(), merkle::leaf_hash(&codec::encode(&signatures(name)))))
+            .collect()
     }
 
     /// A naming that replaces the user's last one, also if that was made by a clock that was ahead.
     pub fn next(&self, user: Identity, name: Option<DisplayName>, now: Timestamp) -> Naming {
-        let changed = self.get(&user).map_or(now, |last| now.max(last.naming.changed.plus_millis(1)));
+        let changed =
+            self.get(&user).map_or(now, |last| now.max(last.naming.changed.plus_millis(1)));
         Naming { user, name, changed }
     }
 
-    /// Those of an organisation that no node would believe any more, because their key was replaced or their node has
-    /// left. Signed anew, each replaces itself, and no later one.
+    /// Those of an organisation that no node would believe any more, because their key was replaced
+    /// or their node has left. Signed anew, each replaces itself, and no later one.
     pub fn to_renew(&self, organisation: &Name, registry: &Registry) -> Vec<Naming> {
-        let served = self.all().filter(|one| registry.host_of(&one.naming.user.organisation) == organisation);
+        let served = self
+            .all()
+            .filter(|one| registry.host_of(&one.naming.user.organisation) == organisation);
         let stale = served.filter(|one| !one.has_current_key(registry));
-        stale.map(|one| Naming { changed: one.naming.changed.plus_millis(1), ..one.naming.clone() }).collect()
+        stale
+            .map(|one| Naming { changed: one.naming.changed.plus_millis(1), ..one.naming.clone() })
+            .collect()
     }
 
-    /// Those of `offered` that are news and can be believed. A false signature ends the search: no honest node has one.
+    /// Those of `offered` that are news and can be believed. A false signature ends the search: no
+    /// honest node has one.
     pub fn verify_news(
         &self,
         mut offered: Vec<SignedNaming>,
@@ -196,13 +224,17 @@ impl Namings {
         offered.retain(|one| {
             let (Naming { user, changed, .. }, last) = (&one.naming, self.get(&one.naming.user));
             // One of the far future could never be replaced.
-            let latest = last.map_or(now, |last| now.max(last.naming.changed)).plus_millis(CLOCK_WINDOW_MILLIS);
+            let latest = last
+                .map_or(now, |last| now.max(last.naming.changed))
+                .plus_millis(CLOCK_WINDOW_MILLIS);
             self.is_news(one)
                 && *changed <= latest
                 && registry.users.contains_key(user)
                 && one.has_current_key(registry)
         });
-        let holds = |one: &SignedNaming| one.key.verify(&one.naming.statement(origin), &one.signature).is_ok();
+        let holds = |one: &SignedNaming| {
+            one.key.verify(&one.naming.statement(origin), &one.signature).is_ok()
+        };
         offered.into_iter().take_while(holds).collect()
     }
 
@@ -220,6 +252,8 @@ impl Namings {
 
     /// Forgets those of organisations that were removed, since nobody could erase them.
     pub fn forget_removed(&mut self, registry: &Registry) {
-        self.0.retain(|name, _| registry.is_active(name) || !registry.organisations.contains_key(name));
+        self.0.retain(|name, _| {
+            registry.is_active(name) || !registry.organisations.contains_key(name)
+        });
     }
 }

@@ -1,9 +1,11 @@
-//! Endorsement by peers: the messages between nodes, and the rules by which a gateway collects endorsements.
+//! Endorsement by peers: the messages between nodes, and the rules by which a gateway collects
+//! endorsements.
 //!
-//! A transaction may need endorsements of certain organisations: signatures of their peers, which have checked it
-//! against their own state and their operators' rules. The gateway proposes the transaction to peers. Each answers with
-//! a signature over the transaction's id, or with a reason for refusing. Once the policies are met, the gateway submits
-//! the transaction. Every node checks the endorsements again, so nobody has to trust the gateway.
+//! A transaction may need endorsements of certain organisations: signatures of their peers, which
+//! have checked it against their own state and their operators' rules. The gateway proposes the
+//! transaction to peers. Each answers with a signature over the transaction's id, or with a reason
+//! for refusing. Once the policies are met, the gateway submits the transaction. Every node checks
+//! the endorsements again, so nobody has to trust the gateway.
 //!
 //! ```text
 //! organisations whose  ─▶ ask one peer of each, ──▶ endorsed: policies met? ── yes ──▶ Complete
@@ -111,11 +113,19 @@ impl EndorsementContent {
         match &self {
             Self::Propose(transactions) => {
                 let bytes = transactions.iter().map(|one| one.as_slice().len()).sum();
-                if bytes > MAX_PROPOSED_BYTES { Err(EndorsementError::Bytes(bytes)) } else { Ok(self) }
+                if bytes > MAX_PROPOSED_BYTES {
+                    Err(EndorsementError::Bytes(bytes))
+                } else {
+                    Ok(self)
+                }
             }
             Self::ProposePrivate(private) => {
                 let bytes = private.iter().map(WithContent::size).sum();
-                if bytes > MAX_PROPOSED_BYTES { Err(EndorsementError::Bytes(bytes)) } else { Ok(self) }
+                if bytes > MAX_PROPOSED_BYTES {
+                    Err(EndorsementError::Bytes(bytes))
+                } else {
+                    Ok(self)
+                }
             }
             Self::Answers(answers) => {
                 let reasons = answers.iter().filter_map(|answer| match &answer.verdict {
@@ -123,7 +133,9 @@ impl EndorsementContent {
                     Verdict::Endorsed(_) => None,
                 });
                 match reasons.max() {
-                    Some(longest) if longest > MAX_REFUSAL_BYTES => Err(EndorsementError::Reason(longest)),
+                    Some(longest) if longest > MAX_REFUSAL_BYTES => {
+                        Err(EndorsementError::Reason(longest))
+                    }
                     _ => Ok(self),
                 }
             }
@@ -140,19 +152,20 @@ enum PeerState {
     Endorsed,
     Refused(Reason),
     Lost,
-    /// The node seems to lack the last block: it signed with its former key, or refused for a reason that its ledger gave
-    /// it. It may be asked once more.
+    /// The node seems to lack the last block: it signed with its former key, or refused for a
+    /// reason that its ledger gave it. It may be asked once more.
     Behind(Reason),
 }
 
 /// Why an endorsement is ignored. Counted in `messages_refused`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum BadEndorsement {
-    /// The signature of an endorsement does not hold. Its sender runs another version, or lies: ask its operator.
+    /// The signature of an endorsement does not hold. Its sender runs another version, or lies: ask
+    /// its operator.
     #[error("its signature does not hold")]
     Signature,
-    /// A node endorsed with its previous key, and is asked again, or another of its organisation. Unless its key was
-    /// replaced just then, find out why it is behind.
+    /// A node endorsed with its previous key, and is asked again, or another of its organisation.
+    /// Unless its key was replaced just then, find out why it is behind.
     #[error("it signed with a key that was replaced")]
     FormerKey,
 }
@@ -181,14 +194,16 @@ pub enum Next {
     Ask(Vec<Identity>),
     /// The transaction has all endorsements that it needs.
     Complete(SharedTransaction),
-    /// The policies cannot be met, even if every node that can still be asked endorses. Names what would be missing.
+    /// The policies cannot be met, even if every node that can still be asked endorses. Names what
+    /// would be missing.
     Unsatisfiable(Refusal),
 }
 
 /// The collection of endorsements for one transaction.
 pub struct Collection {
     submitted: SharedTransaction,
-    /// The same with the endorsements collected so far. Only for asking the policies: its `bytes` lack them.
+    /// The same with the endorsements collected so far. Only for asking the policies: its `bytes`
+    /// lack them.
     transaction: Transaction,
     asked: BTreeMap<Identity, PeerState>,
     /// Nodes that were asked a second time, because they seemed to lack the last block.
@@ -198,15 +213,25 @@ pub struct Collection {
 }
 
 impl Collection {
-    /// Starts collecting for a transaction that has valid signatures and lacks nothing but endorsements.
+    /// Starts collecting for a transaction that has valid signatures and lacks nothing but
+    /// endorsements.
     pub fn new(transaction: &SharedTransaction) -> Self {
         let (submitted, transaction) = (transaction.clone(), Transaction::clone(transaction));
-        Self { submitted, transaction, asked: BTreeMap::new(), asked_again: BTreeSet::new(), optional: BTreeSet::new() }
+        Self {
+            submitted,
+            transaction,
+            asked: BTreeMap::new(),
+            asked_again: BTreeSet::new(),
+            optional: BTreeSet::new(),
+        }
     }
 
     /// Whether an answer of this node is still accepted.
     pub fn expects(&self, peer: &Identity) -> bool {
-        matches!(self.asked.get(peer), Some(PeerState::Waiting | PeerState::Silent | PeerState::Behind(_)))
+        matches!(
+            self.asked.get(peer),
+            Some(PeerState::Waiting | PeerState::Silent | PeerState::Behind(_))
+        )
     }
 
     /// The nodes whose answers are still accepted.
@@ -214,15 +239,24 @@ impl Collection {
         self.asked.keys().filter(|peer| self.expects(peer))
     }
 
-    /// Takes the answer of a node. The caller has checked [`Self::expects`]. An error means that the signature is bad;
-    /// the endorsement is then ignored.
-    pub fn answered(&mut self, peer: &Identity, verdict: Verdict, registry: &Registry) -> Result<(), BadEndorsement> {
+    /// Takes the answer of a node. The caller has checked [`Self::expects`]. An error means that
+    /// the signature is bad; the endorsement is then ignored.
+    pub fn answered(
+        &mut self,
+        peer: &Identity,
+        verdict: Verdict,
+        registry: &Registry,
+    ) -> Result<(), BadEndorsement> {
         let (asked, taken) = match verdict {
-            // The words come from another node and are shown to people, so they are clipped here, too.
+            // The words come from another node and are shown to people, so they are clipped here,
+            // too.
             Verdict::Refused(Reason { kind, reason }) => {
                 let reason = Reason::new(&codec::clip(&kind), &reason);
                 let may_learn = is_by_ledger(&reason.kind) && !self.asked_again.contains(peer);
-                (if may_learn { PeerState::Behind(reason) } else { PeerState::Refused(reason) }, Ok(()))
+                (
+                    if may_learn { PeerState::Behind(reason) } else { PeerState::Refused(reason) },
+                    Ok(()),
+                )
             }
             Verdict::Endorsed(_) if self.optional.contains(peer) => (PeerState::Endorsed, Ok(())),
             Verdict::Endorsed(signature) => match self.check(peer, &signature, registry) {
@@ -232,19 +266,33 @@ impl Collection {
                 }
                 Err(bad) => {
                     let reason = Reason::new(bad.kind(), &bad.to_string());
-                    let may_learn = bad == BadEndorsement::FormerKey && !self.asked_again.contains(peer);
-                    (if may_learn { PeerState::Behind(reason) } else { PeerState::Refused(reason) }, Err(bad))
+                    let may_learn =
+                        bad == BadEndorsement::FormerKey && !self.asked_again.contains(peer);
+                    (
+                        if may_learn {
+                            PeerState::Behind(reason)
+                        } else {
+                            PeerState::Refused(reason)
+                        },
+                        Err(bad),
+                    )
                 }
             },
         };
-        // The time of a late answer is over already. Nothing else would have this node asked once more.
+        // The time of a late answer is over already. Nothing else would have this node asked once
+        // more.
         if self.asked.insert(peer.clone(), asked) == Some(PeerState::Silent) {
             self.silent(peer);
         }
         taken
     }
 
-    fn check(&self, peer: &Identity, signature: &Signature, registry: &Registry) -> Result<(), BadEndorsement> {
+    fn check(
+        &self,
+        peer: &Identity,
+        signature: &Signature,
+        registry: &Registry,
+    ) -> Result<(), BadEndorsement> {
         let statement = self.transaction.statement();
         let made_by = |key: PublicKey| key.verify(&statement, signature).is_ok();
         if registry.key_of(peer).is_some_and(made_by) {
@@ -264,14 +312,20 @@ impl Collection {
         endorsements.push(endorsement);
     }
 
-    /// Adds those endorsements of a resubmitted copy that this transaction still needs. Returns whether there were any.
+    /// Adds those endorsements of a resubmitted copy that this transaction still needs. Returns
+    /// whether there were any.
     pub fn merge(&mut self, again: &SharedTransaction, registry: &Registry) -> bool {
         let mut missing = self.transaction.missing_signers(registry);
         let before = self.transaction.endorsements.len();
-        // The others are left out: the number of endorsements is limited, and they could displace needed ones.
+        // The others are left out: the number of endorsements is limited, and they could displace
+        // needed ones.
         for Endorsement { endorser, signature } in &again.endorsements {
-            let is_asked = |(of, role): &(Name, _)| endorser.organisation == *of && registry.has_role(endorser, *role);
-            if missing.iter().any(is_asked) && self.transaction.signed_by().all(|signer| signer != endorser) {
+            let is_asked = |(of, role): &(Name, _)| {
+                endorser.organisation == *of && registry.has_role(endorser, *role)
+            };
+            if missing.iter().any(is_asked)
+                && self.transaction.signed_by().all(|signer| signer != endorser)
+            {
                 self.add(Endorsement { endorser: endorser.clone(), signature: *signature });
                 missing = self.transaction.missing_signers(registry);
             }
@@ -279,10 +333,12 @@ impl Collection {
         self.transaction.endorsements.len() > before
     }
 
-    /// Records that the time for this node's answer is over. A node that seemed to lack the last block has
-    /// had time to catch up: it may now be asked a second time.
+    /// Records that the time for this node's answer is over. A node that seemed to lack the last
+    /// block has had time to catch up: it may now be asked a second time.
     pub fn silent(&mut self, peer: &Identity) {
-        if matches!(self.asked.get(peer), Some(PeerState::Behind(_))) && self.asked_again.insert(peer.clone()) {
+        if matches!(self.asked.get(peer), Some(PeerState::Behind(_)))
+            && self.asked_again.insert(peer.clone())
+        {
             self.asked.remove(peer);
         }
         self.gave_up(peer, PeerState::Silent);
@@ -294,16 +350,25 @@ impl Collection {
     }
 
     fn gave_up(&mut self, peer: &Identity, why: PeerState) {
-        if let Some(asked) = self.asked.get_mut(peer).filter(|asked| **asked == PeerState::Waiting) {
+        if let Some(asked) = self.asked.get_mut(peer).filter(|asked| **asked == PeerState::Waiting)
+        {
             *asked = why;
         }
     }
 
-    /// Returns the next step. `can_be_asked` is true for this node itself and for connected ones. `me` is asked first.
-    pub fn next(&mut self, registry: &Registry, me: &Identity, can_be_asked: impl Fn(&Identity) -> bool) -> Next {
+    /// Returns the next step. `can_be_asked` is true for this node itself and for connected ones.
+    /// `me` is asked first.
+    pub fn next(
+        &mut self,
+        registry: &Registry,
+        me: &Identity,
+        can_be_asked: impl Fn(&Identity) -> bool,
+    ) -> Next {
         if self.transaction.check_collected(registry).is_ok() {
-            let endorsed = Transaction::endorsed(&self.submitted, &self.transaction.endorsements, registry);
-            return endorsed.map_or_else(Next::Unsatisfiable, |endorsed| Next::Complete(endorsed.into()));
+            let endorsed =
+                Transaction::endorsed(&self.submitted, &self.transaction.endorsements, registry);
+            return endorsed
+                .map_or_else(Next::Unsatisfiable, |endorsed| Next::Complete(endorsed.into()));
         }
         let (mut ask, mut hoped) = (Vec::new(), self.transaction.clone());
         for organisation in &peers_wanted(&self.transaction, registry) {
@@ -315,7 +380,9 @@ impl Collection {
                 None => {
                     let candidate = self.candidate(registry, organisation, me, &can_be_asked);
                     ask.extend(candidate.clone());
-                    candidate.or_else(|| being(|state| matches!(state, PeerState::Silent | PeerState::Behind(_))))
+                    candidate.or_else(|| {
+                        being(|state| matches!(state, PeerState::Silent | PeerState::Behind(_)))
+                    })
                 }
             };
             hoped.endorsements.extend(hope.map(as_if_signed));
@@ -328,7 +395,8 @@ impl Collection {
         Next::Ask(ask)
     }
 
-    /// A peer of the organisation that was not asked yet. The transaction's id selects it, which spreads the load.
+    /// A peer of the organisation that was not asked yet. The transaction's id selects it, which
+    /// spreads the load.
     fn candidate(
         &self,
         registry: &Registry,
@@ -336,7 +404,8 @@ impl Collection {
         me: &Identity,
         can_be_asked: &impl Fn(&Identity) -> bool,
     ) -> Option<Identity> {
-        let free = peers_of(registry, organisation).filter(|peer| !self.asked.contains_key(peer) && can_be_asked(peer));
+        let free = peers_of(registry, organisation)
+            .filter(|peer| !self.asked.contains_key(peer) && can_be_asked(peer));
         let free: Vec<Identity> = free.collect();
         let turn = usize::from(self.transaction.id.as_bytes()[0]).checked_rem(free.len())?;
         free.iter().find(|peer| *peer == me).or_else(|| free.get(turn)).cloned()
@@ -347,8 +416,9 @@ impl Collection {
         self.transaction.check_collected(registry).err()
     }
 
-    /// Lists the nodes that did not endorse, with their reasons. For organisations whose peer is still missing, also
-    /// those that could not be asked. A node that may still answer is listed only if `time_is_over`.
+    /// Lists the nodes that did not endorse, with their reasons. For organisations whose peer is
+    /// still missing, also those that could not be asked. A node that may still answer is listed
+    /// only if `time_is_over`.
     pub fn said(
         &self,
         registry: &Registry,
@@ -360,7 +430,9 @@ impl Collection {
                 _ if self.optional.contains(peer) => return None,
                 PeerState::Endorsed => return None,
                 PeerState::Waiting if !time_is_over => return None,
-                PeerState::Waiting | PeerState::Silent => Reason::new("no-answer", "it did not answer in time"),
+                PeerState::Waiting | PeerState::Silent => {
+                    Reason::new("no-answer", "it did not answer in time")
+                }
                 PeerState::Lost => Reason::new("lost", "the connection with it ended"),
                 PeerState::Behind(reason) | PeerState::Refused(reason) => reason.clone(),
             };
@@ -369,27 +441,38 @@ impl Collection {
         let wanted = peers_wanted(&self.transaction, registry);
         let wanted = wanted.iter().flat_map(|organisation| peers_of(registry, organisation));
         let not_asked = wanted.filter(|peer| !self.asked.contains_key(peer) && !can_be_asked(peer));
-        let why = |peer: &Identity| match registry.nodes.get(peer).is_some_and(|node| node.address.is_empty()) {
-            true => "it is not connected: it only dials out, so this node needs an address that it can reach",
+        let why = |peer: &Identity| match registry
+            .nodes
+            .get(peer)
+            .is_some_and(|node| node.address.is_empty())
+        {
+            true => {
+                "it is not connected: it only dials out, so this node needs an address that it can \
+                 reach"
+            }
             false => "it is not connected",
         };
-        let not_asked = not_asked.map(|peer| PeerRefusal { reason: Reason::new("not-connected", why(&peer)), peer });
+        let not_asked = not_asked
+            .map(|peer| PeerRefusal { reason: Reason::new("not-connected", why(&peer)), peer });
         asked.chain(not_asked).collect()
     }
 }
 
-/// Whether the policies would be met if a peer of each organisation that must endorse the transaction did. Peers endorse no
-/// change of a contract.
+/// Whether the policies would be met if a peer of each organisation that must endorse the
+/// transaction did. Peers endorse no change of a contract.
 pub fn lacks_only_peers(transaction: &Transaction, registry: &Registry) -> bool {
     let mut hoped = transaction.clone();
     if !matches!(transaction.effect, Effect::Contract(_)) {
-        let peers = peers_wanted(transaction, registry).into_iter().filter_map(|name| peers_of(registry, &name).next());
+        let peers = peers_wanted(transaction, registry)
+            .into_iter()
+            .filter_map(|name| peers_of(registry, &name).next());
         hoped.endorsements.extend(peers.map(as_if_signed));
     }
     hoped.explain(registry).iter().all(|(_, policy)| policy.met)
 }
 
-/// Removes its withdrawn endorsements. If it needs them it stays as it is, so that the refusal names the cause.
+/// Removes its withdrawn endorsements. If it needs them it stays as it is, so that the refusal
+/// names the cause.
 pub fn without_withdrawn(
     transaction: SharedTransaction,
     state: &dyn StateReader,
@@ -406,21 +489,34 @@ pub fn without_withdrawn(
 }
 
 /// Whether the policies would be met if everybody signed who may, except these people.
-pub fn is_meetable_without(transaction: &Transaction, declined: &[&Identity], registry: &Registry) -> bool {
+pub fn is_meetable_without(
+    transaction: &Transaction,
+    declined: &[&Identity],
+    registry: &Registry,
+) -> bool {
     let (missing, mut hoped) = (transaction.missing_signers(registry), transaction.clone());
     let helps = |user: &&Identity| {
-        missing.iter().any(|(organisation, role)| *organisation == user.organisation && registry.has_role(user, *role))
-            && !declined.contains(user)
+        missing.iter().any(|(organisation, role)| {
+            *organisation == user.organisation && registry.has_role(user, *role)
+        }) && !declined.contains(user)
             && transaction.signed_by().all(|signer| signer != *user)
     };
     hoped.endorsements.extend(registry.users.keys().filter(helps).cloned().map(as_if_signed));
     lacks_only_peers(&hoped, registry)
 }
 
-/// The signers of a call, and a peer of each organisation whose node will still endorse it by itself.
-pub fn with_peers(mut signers: Vec<Identity>, call: &Invocation, registry: &Registry) -> Vec<Identity> {
+/// The signers of a call, and a peer of each organisation whose node will still endorse it by
+/// itself.
+pub fn with_peers(
+    mut signers: Vec<Identity>,
+    call: &Invocation,
+    registry: &Registry,
+) -> Vec<Identity> {
     let missing = |signers: &[Identity]| -> BTreeSet<_> {
-        explain_call(call, signers, registry).iter().flat_map(|(_, policy)| policy.missing_signers()).collect()
+        explain_call(call, signers, registry)
+            .iter()
+            .flat_map(|(_, policy)| policy.missing_signers())
+            .collect()
     };
     for wanted in missing(&signers) {
         // The collection ends, too, as soon as the policies are met.
@@ -434,17 +530,26 @@ pub fn with_peers(mut signers: Vec<Identity>, call: &Invocation, registry: &Regi
 /// The organisations whose peer must still endorse the transaction.
 fn peers_wanted(transaction: &Transaction, registry: &Registry) -> BTreeSet<Name> {
     let missing = transaction.missing_signers(registry).into_iter();
-    missing.filter(|(_, role)| *role == NodeRole::Peer.into()).map(|(organisation, _)| organisation).collect()
+    missing
+        .filter(|(_, role)| *role == NodeRole::Peer.into())
+        .map(|(organisation, _)| organisation)
+        .collect()
 }
 
-fn peers_of<'a>(registry: &'a Registry, organisation: &'a Name) -> impl Iterator<Item = Identity> + 'a {
+fn peers_of<'a>(
+    registry: &'a Registry,
+    organisation: &'a Name,
+) -> impl Iterator<Item = Identity> + 'a {
     let peers = registry.nodes.values().filter(move |node| {
-        node.organisation == *organisation && node.standing.is_active() && node.roles.contains(&NodeRole::Peer)
+        node.organisation == *organisation
+            && node.standing.is_active()
+            && node.roles.contains(&NodeRole::Peer)
     });
     peers.map(|node| node.identity())
 }
 
-/// An endorsement with an invalid signature, for testing whether a policy would be met. Must not leave this module.
+/// An endorsement with an invalid signature, for testing whether a policy would be met. Must not
+/// leave this module.
 fn as_if_signed(endorser: Identity) -> Endorsement {
     Endorsement { endorser, signature: Signature::from_bytes([0; 64]) }
 }

@@ -1,10 +1,11 @@
 //! Everything that all nodes of a minidlt network must agree on.
 //!
-//! Pure rules: no I/O, clock, threads, randomness or iteration over hash maps, and no panic on input. The caller passes
-//! in time and keys, and gets results back. README.md of this crate gives the reasons, and links to the pages about
-//! formats, rules and consensus.
+//! Pure rules: no I/O, clock, threads, randomness or iteration over hash maps, and no panic on
+//! input. The caller passes in time and keys, and gets results back. README.md of this crate gives
+//! the reasons, and links to the pages about formats, rules and consensus.
 //!
-//! This crate puts the others of its folder together, and gives out their modules. Other crates import only this one.
+//! This crate puts the others of its folder together, and gives out their modules. Other crates
+//! import only this one.
 
 #![forbid(unsafe_code)]
 
@@ -30,10 +31,13 @@ pub use minidlt_consensus::{consensus, sync};
 pub use minidlt_core::{
     calendar, canonical_text, codec, crypto, decimal, hiding, limits, merkle, types, verified, vote,
 };
-pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history, value_dates};
+pub use minidlt_proofs::{
+    membership, receipt, record_proof, state_proof, statement, validator_history, value_dates,
+};
 pub use minidlt_rules::{
-    block, books, day, decision, detail, draft, evidence, failure, governance, inventory, keyed, load, netting,
-    record_type, registry, restatement, rows, tagged, tally, transaction, values, withdrawal,
+    block, books, day, decision, detail, draft, evidence, failure, governance, inventory, keyed,
+    load, netting, record_type, registry, restatement, rows, tagged, tally, transaction, values,
+    withdrawal,
 };
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.

@@ -1,17 +1,19 @@
-//! The mempool: which transactions may wait for a block, in which order they leave, and how many there may be. The
-//! caller passes in the time.
+//! The mempool: which transactions may wait for a block, in which order they leave, and how many
+//! there may be. The caller passes in the time.
 //!
-//! Each block is divided fairly between the authors of waiting transactions. Each author gets the same share, give or
-//! take one transaction, or less if it has less waiting. So an author with few transactions gets into the next block,
-//! however many the others submit. Shares are measured by [`BlockUsage::weight`], because a block can be full by any of
-//! several limits.
+//! Each block is divided fairly between the authors of waiting transactions. Each author gets the
+//! same share, give or take one transaction, or less if it has less waiting. So an author with few
+//! transactions gets into the next block, however many the others submit. Shares are measured by
+//! [`BlockUsage::weight`], because a block can be full by any of several limits.
 //!
-//! The room in the mempool is shared, too. An organisation gets at most three quarters of what the others leave free. Of
-//! that, a user gets at most three quarters of what the rest of the organisation leaves, and never more than
-//! [`MEMPOOL_USER_SHARE`] allows. So an organisation can submit nearly everything, but even one with thousands of users
-//! leaves room to the others, and a few users leave room to their admin.
+//! The room in the mempool is shared, too. An organisation gets at most three quarters of what the
+//! others leave free. Of that, a user gets at most three quarters of what the rest of the
+//! organisation leaves, and never more than [`MEMPOOL_USER_SHARE`] allows. So an organisation can
+//! submit nearly everything, but even one with thousands of users leaves room to the others, and a
+//! few users leave room to their admin.
 //!
-//! A transaction that needs a keeper's decision leaves only together with that, in the turn of the decision's author.
+//! A transaction that needs a keeper's decision leaves only together with that, in the turn of the
+//! decision's author.
 
 use std::{
     cmp::Reverse,
@@ -68,10 +70,13 @@ impl Own {
         Usage { transactions: self.by_arrival.len(), bytes: self.bytes }
     }
 
-    /// The transactions that a block created at `created` may contain, oldest first, and since when the author waits for
-    /// each.
+    /// The transactions that a block created at `created` may contain, oldest first, and since when
+    /// the author waits for each.
     fn line(&self, created: Timestamp) -> impl Iterator<Item = (u64, &SharedTransaction)> {
-        let valid = self.by_arrival.iter().filter(move |(_, one)| is_due(one, created) && !one.needs_decision());
+        let valid = self
+            .by_arrival
+            .iter()
+            .filter(move |(_, one)| is_due(one, created) && !one.needs_decision());
         valid.map(|(arrival, one)| (self.served.max(*arrival), one))
     }
 }
@@ -97,8 +102,8 @@ struct Entry {
 #[derive(Clone, Default)]
 pub struct Mempool {
     bounds: Bounds,
-    /// By id, and by leaf hash. These are hash maps, because each transaction is looked up often. Nothing iterates over
-    /// them, as their order differs from run to run.
+    /// By id, and by leaf hash. These are hash maps, because each transaction is looked up often.
+    /// Nothing iterates over them, as their order differs from run to run.
     entries: HashMap<Hash, Entry>,
     by_leaf: HashMap<Hash, SharedTransaction>,
     /// The ids, by the time of expiry and the order of arrival.
@@ -147,7 +152,10 @@ impl Mempool {
     pub fn has_work(&self, now: Timestamp, registry: &Registry) -> bool {
         self.len() > self.undecided.len() + self.decisions.len()
             || self.by_expiry.first_key_value().is_some_and(|((deadline, _), _)| *deadline < now)
-            || self.decisions.values().any(|decision| self.decided_by(decision, now, registry).is_some())
+            || self
+                .decisions
+                .values()
+                .any(|decision| self.decided_by(decision, now, registry).is_some())
     }
 
     /// The keepers that have a decision here.
@@ -165,23 +173,40 @@ impl Mempool {
         self.set_basis(keeper, KeeperEntry { last, ..KeeperEntry::default() }.into());
     }
 
-    /// Removes the decisions that follow something else, or have expired. Their keepers decide again.
+    /// Removes the decisions that follow something else, or have expired. Their keepers decide
+    /// again.
     pub fn drop_stale_decisions(&mut self, now: Timestamp) {
-        let stale = self.decisions.values().filter(|one| !self.is_current(one) || one.deadline() < now);
+        let stale =
+            self.decisions.values().filter(|one| !self.is_current(one) || one.deadline() < now);
         Vec::from_iter(stale.map(|one| one.id)).iter().for_each(|id| drop(self.remove(id)));
     }
 
     fn is_current(&self, transaction: &Transaction) -> bool {
         let basis = self.bases.get(&transaction.author.organisation).cloned().unwrap_or_default();
-        transaction.decision().is_some_and(|decision| basis.check(decision, transaction.expires).is_ok())
+        transaction
+            .decision()
+            .is_some_and(|decision| basis.check(decision, transaction.expires).is_ok())
     }
 
     /// The transactions of a decision, if a block created at this time may have it and all of them.
-    fn decided_by(&self, by: &Transaction, created: Timestamp, registry: &Registry) -> Option<Vec<&SharedTransaction>> {
-        let ids = by.decision().filter(|_| self.is_current(by) && is_due(by, created))?.transactions.iter();
-        let all: Vec<_> = ids.map(|id| self.get(id).filter(|one| is_due(one, created))).collect::<Option<_>>()?;
-        let load = all.iter().fold(BlockUsage::of(by, registry), |load, one| load.plus(BlockUsage::of(one, registry)));
-        let is_valid = by.check_decided(&Vec::from_iter(all.iter().map(|one| &****one)), registry).is_ok();
+    fn decided_by(
+        &self,
+        by: &Transaction,
+        created: Timestamp,
+        registry: &Registry,
+    ) -> Option<Vec<&SharedTransaction>> {
+        let ids = by
+            .decision()
+            .filter(|_| self.is_current(by) && is_due(by, created))?
+            .transactions
+            .iter();
+        let all: Vec<_> =
+            ids.map(|id| self.get(id).filter(|one| is_due(one, created))).collect::<Option<_>>()?;
+        let load = all.iter().fold(BlockUsage::of(by, registry), |load, one| {
+            load.plus(BlockUsage::of(one, registry))
+        });
+        let is_valid =
+            by.check_decided(&Vec::from_iter(all.iter().map(|one| &****one)), registry).is_ok();
         (is_valid && load.fits()).then_some(all)
     }
 
@@ -189,7 +214,8 @@ impl Mempool {
         self.by_leaf.get(leaf)
     }
 
-    /// Checks whether there is room for a transaction of `size` bytes by `author`. [`Self::insert`] calls this, too.
+    /// Checks whether there is room for a transaction of `size` bytes by `author`. [`Self::insert`]
+    /// calls this, too.
     pub fn admits(&self, id: &Hash, author: &Identity, size: usize) -> Result<(), Refusal> {
         if self.entries.contains_key(id) {
             return Err(Refusal::AlreadyPending);
@@ -201,15 +227,26 @@ impl Mempool {
             return Err(Refusal::MempoolFull("too many bytes"));
         }
         let own = self.by_author.get(author).map(Own::used).unwrap_or_default();
-        let organisation = self.by_organisation.get(&author.organisation).copied().unwrap_or_default();
+        let organisation =
+            self.by_organisation.get(&author.organisation).copied().unwrap_or_default();
         let transactions = [self.entries.len(), organisation.transactions, own.transactions];
         let bytes = [self.bytes, organisation.bytes, own.bytes];
-        check_share(self.bounds.transactions, transactions, 1, author, "too many transactions of this organisation")?;
+        check_share(
+            self.bounds.transactions,
+            transactions,
+            1,
+            author,
+            "too many transactions of this organisation",
+        )?;
         check_share(self.bounds.bytes, bytes, size, author, "too many bytes of this organisation")
     }
 
     /// Adds a transaction, or returns why it is refused.
-    pub fn insert(&mut self, transaction: SharedTransaction, now: Timestamp) -> Result<(), Refusal> {
+    pub fn insert(
+        &mut self,
+        transaction: SharedTransaction,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
         transaction.check_time(now)?;
         let size = transaction.waiting_size();
         self.admits(&transaction.id, &transaction.author, size)?;
@@ -218,7 +255,10 @@ impl Mempool {
             self.undecided.insert(arrival, transaction.clone());
         } else if transaction.decision().is_some() {
             // A node decides again only if its last decision cannot be committed.
-            let earlier = self.decisions.get(&transaction.author).map(|earlier| (earlier.id, earlier.created));
+            let earlier = self
+                .decisions
+                .get(&transaction.author)
+                .map(|earlier| (earlier.id, earlier.created));
             if earlier.is_some_and(|(_, created)| created > transaction.created) {
                 return Err(Refusal::AlreadyPending);
             }
@@ -230,7 +270,8 @@ impl Mempool {
         let own = self.by_author.entry(transaction.author.clone()).or_default();
         own.bytes += size;
         own.by_arrival.insert(arrival, transaction.clone());
-        let organisation = self.by_organisation.entry(transaction.author.organisation.clone()).or_default();
+        let organisation =
+            self.by_organisation.entry(transaction.author.organisation.clone()).or_default();
         organisation.transactions += 1;
         organisation.bytes += size;
         self.by_leaf.insert(transaction.leaf, transaction.clone());
@@ -239,8 +280,8 @@ impl Mempool {
         Ok(())
     }
 
-    /// Removes a transaction that a block contains. Its author's next ones come after those of authors who have waited
-    /// longer.
+    /// Removes a transaction that a block contains. Its author's next ones come after those of
+    /// authors who have waited longer.
     pub fn commit(&mut self, transaction: &SharedTransaction) {
         if let Some(own) = self.by_author.get_mut(&transaction.author) {
             own.served = self.arrivals;
@@ -283,28 +324,37 @@ impl Mempool {
         expired.iter().filter_map(|id| self.remove(id)).collect()
     }
 
-    /// Finds the transactions that became invalid when the registry changed from `before` to `now`, with the reasons.
+    /// Finds the transactions that became invalid when the registry changed from `before` to `now`,
+    /// with the reasons.
     pub fn refused_by(&self, before: &Registry, now: &Registry) -> Vec<(Hash, Refusal)> {
         let all = before.organisations != now.organisations || before.rules != now.rules;
         let waiting = self.by_author.values().flat_map(|own| own.by_arrival.values());
         let affected = waiting.filter(|transaction| all || transaction.is_affected(before, now));
-        affected.filter_map(|transaction| Some((transaction.id, transaction.check_rules(now).err()?))).collect()
+        affected
+            .filter_map(|transaction| Some((transaction.id, transaction.check_rules(now).err()?)))
+            .collect()
     }
 
-    /// Selects the transactions for a block created at `created`. `registry` is the one after the previous block.
+    /// Selects the transactions for a block created at `created`. `registry` is the one after the
+    /// previous block.
     ///
-    /// The next transaction is always the oldest of the author with the least weight in the block so far; among equals,
-    /// of the one that has waited longest since a block had something of theirs. An author whose next transaction does
-    /// not fit is passed over, and the others go on. This cannot keep a large transaction waiting for ever: its author
-    /// has then waited longer than those who went on, and comes before them in the next blocks.
+    /// The next transaction is always the oldest of the author with the least weight in the block
+    /// so far; among equals, of the one that has waited longest since a block had something of
+    /// theirs. An author whose next transaction does not fit is passed over, and the others go on.
+    /// This cannot keep a large transaction waiting for ever: its author has then waited longer
+    /// than those who went on, and comes before them in the next blocks.
     pub fn pick(
         &self,
         BlockBudget { fuel, mut edits }: BlockBudget,
         created: Timestamp,
         registry: &Registry,
     ) -> Vec<SharedTransaction> {
-        let mut lines: Vec<_> = self.by_author.values().map(|own| own.line(created).peekable()).collect();
-        let heads = lines.iter_mut().enumerate().filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
+        let mut lines: Vec<_> =
+            self.by_author.values().map(|own| own.line(created).peekable()).collect();
+        let heads = lines
+            .iter_mut()
+            .enumerate()
+            .filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
         let mut turns: BinaryHeap<_> = heads.map(Reverse).collect();
         let (mut picked, mut load) = (Vec::new(), BlockUsage::default());
         let (mut first, mut keepers) = (Vec::new(), BTreeSet::new());
@@ -312,9 +362,14 @@ impl Mempool {
             && let Some(Reverse((so_far, _, at))) = turns.pop()
         {
             let Some((_, transaction)) = lines[at].next() else { continue };
-            let (keeper, room) =
-                (&transaction.author.organisation, MAX_BLOCK_TRANSACTIONS - first.len() - picked.len());
-            let decided = match transaction.decision().map(|_| self.decided_by(transaction, created, registry)) {
+            let (keeper, room) = (
+                &transaction.author.organisation,
+                MAX_BLOCK_TRANSACTIONS - first.len() - picked.len(),
+            );
+            let decided = match transaction
+                .decision()
+                .map(|_| self.decided_by(transaction, created, registry))
+            {
                 None => vec![],
                 Some(Some(decided)) if decided.len() < room && !keepers.contains(keeper) => decided,
                 Some(_) => {
@@ -325,7 +380,10 @@ impl Mempool {
             let usage = |one: &SharedTransaction| BlockUsage::of(one, registry);
             let own = decided.iter().fold(usage(transaction), |own, one| own.plus(usage(one)));
             let is_over_budget = own.fuel > 0 && load.fuel > 0 && load.plus(own).fuel > fuel;
-            if is_over_budget || (so_far > 0 && transaction.edit_count() > edits) || !load.plus(own).fits() {
+            if is_over_budget
+                || (so_far > 0 && transaction.edit_count() > edits)
+                || !load.plus(own).fits()
+            {
                 continue;
             }
             load = load.plus(own);
@@ -347,8 +405,8 @@ impl Mempool {
     }
 }
 
-/// Checks whether a user may take `more` of the `whole` room, of which all users, those of its organisation, and the user
-/// itself have taken so much.
+/// Checks whether a user may take `more` of the `whole` room, of which all users, those of its
+/// organisation, and the user itself have taken so much.
 fn check_share(
     whole: usize,
     [all, organisation, own]: [usize; 3],

@@ -1,12 +1,12 @@
 //! Signed messages: all that nodes send each other after the TLS handshake.
 //!
-//! A message has a sender, a recipient and a payload. The signature covers all of it. There is no public key in a
-//! message: the receiver looks it up in the registry.
+//! A message has a sender, a recipient and a payload. The signature covers all of it. There is no
+//! public key in a message: the receiver looks it up in the registry.
 //!
-//! Some messages need no signature of their own, because their content is signed. In gossip, that is each transaction. About
-//! consensus, votes and proposals are signed, certificates consist of signed votes, and the hash of a body is in a signed
-//! proposal. The connection shows who sent it. A second signature would cost the nodes a sixth of their time when the load
-//! is low.
+//! Some messages need no signature of their own, because their content is signed. In gossip, that
+//! is each transaction. About consensus, votes and proposals are signed, certificates consist of
+//! signed votes, and the hash of a body is in a signed proposal. The connection shows who sent it.
+//! A second signature would cost the nodes a sixth of their time when the load is low.
 
 use std::borrow::Cow;
 
@@ -49,7 +49,8 @@ pub struct Payload {
     /// Length of `content`, in bytes.
     pub size: u64,
     pub timestamp: Timestamp,
-    /// May be left out if the content is signed. Nodes that know only the first version of the rules need it.
+    /// May be left out if the content is signed. Nodes that know only the first version of the
+    /// rules need it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<Signature>,
     /// A [`Content`], encoded.
@@ -65,22 +66,24 @@ pub struct Message {
     pub payload: Payload,
 }
 
-/// The height and head of the sender, sent when a connection opens and then every [`crate::sync::ALIVE_EVERY`].
+/// The height and head of the sender, sent when a connection opens and then every
+/// [`crate::sync::ALIVE_EVERY`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Alive {
     pub network: Hash,
     pub height: Height,
     pub head: Hash,
-    /// In the first message on a connection: its TLS exporter (RFC 9266), so that nobody can relay the message over
-    /// another connection. Later `None`.
+    /// In the first message on a connection: its TLS exporter (RFC 9266), so that nobody can relay
+    /// the message over another connection. Later `None`.
     pub binding: Option<Hash>,
-    /// In the first message on a connection: the version of the rules that is in force on the sender's ledger. Left out
-    /// in the first version, in later messages, and for a program that knows the first version only.
+    /// In the first message on a connection: the version of the rules that is in force on the
+    /// sender's ledger. Left out in the first version, in later messages, and for a program that
+    /// knows the first version only.
     #[serde(default, skip_serializing_if = "RulesVersion::is_first")]
     pub rules: RulesVersion,
-    /// In the first message on a connection: the version of the sender's program, for operators. It decides nothing. Left
-    /// out for a program that knows the first version of the rules only.
+    /// In the first message on a connection: the version of the sender's program, for operators. It
+    /// decides nothing. Left out for a program that knows the first version of the rules only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<Name>,
 }
@@ -99,15 +102,16 @@ pub enum Content {
     Text(String),
     DisplayNames(NameMessage),
     Logins(LoginMessage),
-    /// The dates of the sender's new certificate, because a connection outlasts the one that it began with. They are only
-    /// shown to operators. For programs that know version 4 of the rules.
+    /// The dates of the sender's new certificate, because a connection outlasts the one that it
+    /// began with. They are only shown to operators. For programs that know version 4 of the rules.
     Renewed {
         issued: Timestamp,
         expires: Timestamp,
     },
 }
 
-/// Messages by which the nodes of one organisation keep the same logins. These are divided into buckets.
+/// Messages by which the nodes of one organisation keep the same logins. These are divided into
+/// buckets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LoginMessage {
@@ -120,7 +124,10 @@ pub enum LoginMessage {
 impl Content {
     /// Whether the message needs no signature.
     pub fn is_signed(&self) -> bool {
-        matches!(self, Self::Consensus(_) | Self::Pool(PoolContent::Gossip(_)) | Self::Renewed { .. })
+        matches!(
+            self,
+            Self::Consensus(_) | Self::Pool(PoolContent::Gossip(_)) | Self::Renewed { .. }
+        )
     }
 }
 
@@ -141,7 +148,8 @@ pub enum PoolContent {
     },
 }
 
-/// Messages about the content of private records that are on the ledger, between nodes of their holders.
+/// Messages about the content of private records that are on the ledger, between nodes of their
+/// holders.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PrivateMessage {
@@ -149,7 +157,8 @@ pub enum PrivateMessage {
     Get(Vec<Hash>),
     /// The answer: what the receiver may have and the sender holds.
     Got(Vec<(Hash, PrivateContent)>),
-    /// Requests pieces of an attachment, from this number on. The receiver decides how many it sends.
+    /// Requests pieces of an attachment, from this number on. The receiver decides how many it
+    /// sends.
     GetPieces {
         record: Hash,
         /// Its leaf in the tree of the record's fields.
@@ -158,15 +167,16 @@ pub enum PrivateMessage {
     },
     /// One of them.
     Piece { record: Hash, attachment: Hash, number: u64, bytes: ByteBuf },
-    /// From a node of a keeper: requests the contents of these transactions, which wait for its decision.
+    /// From a node of a keeper: requests the contents of these transactions, which wait for its
+    /// decision.
     GetUndecided(Vec<Hash>),
     /// The answer.
     GotUndecided(Vec<(Hash, PrivateContents)>),
 }
 
 impl PrivateMessage {
-    /// The number of an empty piece which says that its sender lacks the attachment, too. For programs that know version 5
-    /// of the rules.
+    /// The number of an empty piece which says that its sender lacks the attachment, too. For
+    /// programs that know version 5 of the rules.
     pub const NO_PIECE: u64 = u64::MAX;
 }
 
@@ -190,11 +200,12 @@ pub enum SyncContent {
     Synchronise {
         at: Option<Height>,
     },
-    /// The answer: the header of that block with its certificate. `None` for genesis, and if there is no such block.
+    /// The answer: the header of that block with its certificate. `None` for genesis, and if there
+    /// is no such block.
     #[serde(rename = "standing")]
     HeadProof(Option<CertifiedHeader>),
-    /// Requests blocks from a height on, about so many bytes. The first block is sent whatever its size. The receiver
-    /// has limits of its own.
+    /// Requests blocks from a height on, about so many bytes. The first block is sent whatever its
+    /// size. The receiver has limits of its own.
     GetBlocks {
         from: Height,
         bytes: u64,
@@ -204,8 +215,9 @@ pub enum SyncContent {
         from: Height,
         blocks: Vec<CertifiedBlock>,
     },
-    /// Requests a membership proof, because the receiver signs with a key that the sender does not know. The sender
-    /// knows all validator sets up to the one that is in force from this height on.
+    /// Requests a membership proof, because the receiver signs with a key that the sender does not
+    /// know. The sender knows all validator sets up to the one that is in force from this height
+    /// on.
     #[serde(rename = "introduce")]
     GetMembershipProof {
         from: Height,
@@ -218,7 +230,8 @@ pub enum SyncContent {
 /// Why a message was refused. Counted in `messages_refused`.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum MessageError {
-    /// The message cannot be read. Its sender runs another version, has bad memory, or lies: ask its operator.
+    /// The message cannot be read. Its sender runs another version, has bad memory, or lies: ask
+    /// its operator.
     #[error("malformed message: {0}")]
     Malformed(#[from] CodecError),
     /// The message has another size than it says. As `malformed`.
@@ -226,7 +239,8 @@ pub enum MessageError {
     Size { said: u64, found: usize },
     /// The clocks are more than [`CLOCK_WINDOW_MILLIS`] apart. Set both by NTP.
     #[error(
-        "the sender's clock is {} this node's, and {} s are tolerated: set the one that is wrong, by NTP",
+        "the sender's clock is {} this node's, and {} s are tolerated: set the one that is wrong, \
+         by NTP",
         difference(*timestamp, *now), CLOCK_WINDOW_MILLIS / 1_000
     )]
     Window { timestamp: Timestamp, now: Timestamp },
@@ -273,8 +287,8 @@ impl MessageError {
     }
 }
 
-/// A message without its signature. Encoding a large content takes long, and so does hashing it for ECDSA. So this is
-/// done before the message goes to the holder of the key.
+/// A message without its signature. Encoding a large content takes long, and so does hashing it for
+/// ECDSA. So this is done before the message goes to the holder of the key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnsignedMessage {
     network: Hash,
@@ -287,7 +301,13 @@ pub struct UnsignedMessage {
 
 impl UnsignedMessage {
     /// Encodes and hashes a message from `sender` to `recipient`, sent at `now`.
-    pub fn new(network: &Hash, sender: Identity, recipient: Recipient, now: Timestamp, content: &Content) -> Self {
+    pub fn new(
+        network: &Hash,
+        sender: Identity,
+        recipient: Recipient,
+        now: Timestamp,
+        content: &Content,
+    ) -> Self {
         let content = codec::encode(content);
         let digest = statement(network, &sender, &recipient, now, &content).digest();
         Self { network: *network, sender, recipient, timestamp: now, content, digest }
@@ -334,11 +354,20 @@ impl Message {
         content: Vec<u8>,
     ) -> Self {
         let size = content.len() as u64;
-        Self { sender, recipient, payload: Payload { size, timestamp, signature, content: content.into() } }
+        Self {
+            sender,
+            recipient,
+            payload: Payload { size, timestamp, signature, content: content.into() },
+        }
     }
 
     /// Makes a message without a signature. Others accept it only if its content is signed.
-    pub fn unsigned(sender: Identity, recipient: Recipient, now: Timestamp, content: &Content) -> Self {
+    pub fn unsigned(
+        sender: Identity,
+        recipient: Recipient,
+        now: Timestamp,
+        content: &Content,
+    ) -> Self {
         Self::new(sender, recipient, now, None, codec::encode(content))
     }
 
@@ -354,8 +383,9 @@ impl Message {
         UnsignedMessage::new(network, sender, recipient, now, content).sign(key)
     }
 
-    /// Checks size, time, sender and signature, in this order, before it decodes the content. Returns when it was sent,
-    /// and the content. `connected` is the node at the other end of the connection, `height` that of the next block.
+    /// Checks size, time, sender and signature, in this order, before it decodes the content.
+    /// Returns when it was sent, and the content. `connected` is the node at the other end of the
+    /// connection, `height` that of the next block.
     pub fn open(
         bytes: &[u8],
         network: &Hash,
@@ -364,8 +394,8 @@ impl Message {
         connected: &Identity,
         now: Timestamp,
     ) -> Result<(Timestamp, Content), MessageError> {
-        // The signature covers the encoded parts, not the frame. So the frame must be canonical: otherwise, a relay
-        // could change its encoding.
+        // The signature covers the encoded parts, not the frame. So the frame must be canonical:
+        // otherwise, a relay could change its encoding.
         let message: Self = codec::decode_canonical(bytes, MAX_FRAME_BYTES)?;
         let Payload { size, timestamp, signature, content } = &message.payload;
         if *size != content.len() as u64 {
@@ -375,21 +405,28 @@ impl Message {
             return Err(MessageError::Window { timestamp: *timestamp, now });
         }
         if message.sender != *connected {
-            return Err(MessageError::OtherSender { said: message.sender.clone(), connected: connected.clone() });
+            return Err(MessageError::OtherSender {
+                said: message.sender.clone(),
+                connected: connected.clone(),
+            });
         }
         match &message.recipient {
-            Recipient::One(other) if other != me => return Err(MessageError::OtherRecipient(other.clone())),
+            Recipient::One(other) if other != me => {
+                return Err(MessageError::OtherRecipient(other.clone()));
+            }
             _ => {}
         }
         let sender = registry.accepted_node(&message.sender, height);
         let sender = sender.ok_or_else(|| MessageError::UnknownSender(message.sender.clone()))?;
         if let Some(signature) = signature {
-            let statement = statement(network, &message.sender, &message.recipient, *timestamp, content);
-            // A replaced key is accepted for some time, because a node that is behind still signs with it.
+            let statement =
+                statement(network, &message.sender, &message.recipient, *timestamp, content);
+            // A replaced key is accepted for some time, because a node that is behind still signs
+            // with it.
             let held = sender.message_keys(now).map(|key| key.verify(&statement, signature));
-            held.reduce(Result::or)
-                .unwrap_or(Err(CryptoError::SignatureMismatch))
-                .map_err(|reason| MessageError::Signature { sender: message.sender.clone(), reason })?;
+            held.reduce(Result::or).unwrap_or(Err(CryptoError::SignatureMismatch)).map_err(
+                |reason| MessageError::Signature { sender: message.sender.clone(), reason },
+            )?;
         }
         let content: Content = codec::decode(content, MAX_FRAME_BYTES)?;
         // `ConsensusContent::verify` and `Transaction::verify` check the signatures in it.
@@ -411,17 +448,24 @@ fn statement<'a>(
     Statement::new(Domain::Message, network, parts(sender, recipient, timestamp, content))
 }
 
-fn parts<'a>(sender: &Identity, recipient: &Recipient, timestamp: Timestamp, content: &'a [u8]) -> Vec<Cow<'a, [u8]>> {
-    let (size, timestamp) = ((content.len() as u64).to_be_bytes(), timestamp.millis().to_be_bytes());
+fn parts<'a>(
+    sender: &Identity,
+    recipient: &Recipient,
+    timestamp: Timestamp,
+    content: &'a [u8],
+) -> Vec<Cow<'a, [u8]>> {
+    let (size, timestamp) =
+        ((content.len() as u64).to_be_bytes(), timestamp.millis().to_be_bytes());
     let head = [codec::encode(sender), codec::encode(recipient), size.into(), timestamp.into()];
     head.into_iter().map(Cow::Owned).chain([Cow::Borrowed(content)]).collect()
 }
 
 /// A consensus message whose inner signatures were verified, too.
 ///
-/// A body has none: its hash is in a signed proposal, and its leaves match the root in its header. They may still not
-/// be leaves of transactions, because an inner node of the tree, given as the only leaf, has the same root. So if the
-/// transactions of a body cannot be found, that does not show that its block is invalid.
+/// A body has none: its hash is in a signed proposal, and its leaves match the root in its header.
+/// They may still not be leaves of transactions, because an inner node of the tree, given as the
+/// only leaf, has the same root. So if the transactions of a body cannot be found, that does not
+/// show that its block is invalid.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CheckedConsensus {
     Message(consensus::VerifiedMessage),
@@ -437,13 +481,21 @@ impl ConsensusContent {
         }
     }
 
-    /// Verifies the signatures inside, in addition to that of the message. `validators` are the validators of its
-    /// height.
-    pub fn verify(self, network: &Hash, validators: &ValidatorSet) -> Result<CheckedConsensus, ConsensusMessageError> {
+    /// Verifies the signatures inside, in addition to that of the message. `validators` are the
+    /// validators of its height.
+    pub fn verify(
+        self,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<CheckedConsensus, ConsensusMessageError> {
         match self {
-            Self::ConsensusMessage(wire) => wire.verify(network, validators).map(CheckedConsensus::Message),
+            Self::ConsensusMessage(wire) => {
+                wire.verify(network, validators).map(CheckedConsensus::Message)
+            }
             Self::Body(block) => match block.leaves.len() {
-                count if count > MAX_BLOCK_TRANSACTIONS => Err(ConsensusMessageError::BodySize(count)),
+                count if count > MAX_BLOCK_TRANSACTIONS => {
+                    Err(ConsensusMessageError::BodySize(count))
+                }
                 _ if merkle::root(&block.leaves) != block.header.transactions_root => {
                     Err(ConsensusMessageError::BodyRoot)
                 }
@@ -462,8 +514,9 @@ pub fn claimed(frame: &[u8], limit: usize) -> Option<Content> {
 /// The first bytes of an encoded [`Content`] that is a membership proof.
 const INTRODUCTION: &[u8] = b"\xa1\x64sync\xa1\x6cintroduction";
 
-/// The encoded content of a message, if it is a membership proof. The message's signature is not checked: the proof
-/// needs no trust in the sender, whose key is known only after the proof was checked.
+/// The encoded content of a message, if it is a membership proof. The message's signature is not
+/// checked: the proof needs no trust in the sender, whose key is known only after the proof was
+/// checked.
 pub fn membership_proof_in(frame: &[u8]) -> Option<Vec<u8>> {
     let message: Message = codec::decode_canonical(frame, MAX_MEMBERSHIP_PROOF_BYTES).ok()?;
     Some(message.payload.content.into_vec()).filter(|content| content.starts_with(INTRODUCTION))

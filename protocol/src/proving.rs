@@ -28,7 +28,8 @@ pub trait CertifiedChain {
     /// Proves the validators that begin at this height.
     fn validator_change(&self, from: Height) -> Result<ValidatorSetChange, Self::Error> {
         let header = self.header(from.previous().unwrap_or_default())?;
-        let proven = self.entry(&EntryKey::ValidatorSet(from), self.version(determined_by(from))?)?;
+        let proven =
+            self.entry(&EntryKey::ValidatorSet(from), self.version(determined_by(from))?)?;
         Ok(ValidatorSetChange { header, proven })
     }
 }
@@ -38,9 +39,11 @@ pub fn determined_by(from: Height) -> Height {
     Height::new(from.get().saturating_sub(VALIDATOR_UPDATE_DELAY))
 }
 
-/// Whether a proof of `height` needs the validators that begin at `from`. A recovery voids what was determined before it.
+/// Whether a proof of `height` needs the validators that begin at `from`. A recovery voids what was
+/// determined before it.
 pub fn leads_to(from: Height, height: Height, lineage: &Lineage) -> bool {
-    let recovered_at = lineage.recovery_before(height).map_or(Height::GENESIS, |recovery| recovery.height);
+    let recovered_at =
+        lineage.recovery_before(height).map_or(Height::GENESIS, |recovery| recovery.height);
     from <= height && determined_by(from) > recovered_at
 }
 
@@ -66,7 +69,8 @@ impl ReceiptParts {
         result_of: impl Fn(&Hash) -> Result<ExecutionResult, C::Error>,
     ) -> Result<Self, C::Error> {
         // After a recovery, the genesis names the validators of the next block.
-        let newest = if chain.lineage().successor_after(height).is_some() { height } else { height.next() };
+        let newest =
+            if chain.lineage().successor_after(height).is_some() { height } else { height.next() };
         let count = transactions.len() as u64;
         let results = transactions.iter().zip(0..).map(|(Transaction { id, .. }, position)| {
             Ok(ResultLeaf { transaction: *id, position, count, outcome: result_of(id)? }.hash())
@@ -83,7 +87,8 @@ impl ReceiptParts {
         })
     }
 
-    /// `None` if the block has no such position. Any later registry serves: a user never becomes a node, or a node a user.
+    /// `None` if the block has no such position. Any later registry serves: a user never becomes a
+    /// node, or a node a user.
     pub fn receipt<C: CertifiedChain>(
         &self,
         chain: &C,
@@ -92,9 +97,13 @@ impl ReceiptParts {
         result: ExecutionResult,
     ) -> Result<Option<Receipt>, C::Error> {
         let Some(transaction) = self.transactions.get(position) else { return Ok(None) };
-        let signers = transaction.signers_entries(registry).into_iter().map(|key| chain.entry(&key, self.version));
+        let signers = transaction
+            .signers_entries(registry)
+            .into_iter()
+            .map(|key| chain.entry(&key, self.version));
         let signers = signers.collect::<Result<_, _>>()?;
-        let inclusions = InclusionProof::of(&self.leaves, position).zip(InclusionProof::of(&self.results, position));
+        let inclusions = InclusionProof::of(&self.leaves, position)
+            .zip(InclusionProof::of(&self.results, position));
         Ok(inclusions.map(|(inclusion, result_inclusion)| Receipt {
             minidlt_receipt: RECEIPT_VERSION,
             network: chain.lineage().network_at(self.height),

@@ -9,7 +9,10 @@ use crate::{
     genesis::Recovery,
     private::{Attachment, PrivateContent},
     state::ExecutionResult,
-    transaction::{Body, Content, Endorsement, Operation, Refusal, SignedTransaction, TransactionBytes, id_of, open},
+    transaction::{
+        Body, Content, Endorsement, Operation, Refusal, SignedTransaction, TransactionBytes, id_of,
+        open,
+    },
     types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
     vote::Certificate,
 };
@@ -21,9 +24,13 @@ pub struct TransactionView {
     pub id: Hash,
     #[serde(flatten)]
     pub body: Body,
-    /// The content of a private record, for those who may see it. Null if it must be asked for by itself: there is too
-    /// much in the block, or this node is still getting it.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "minidlt_rules::optional::present")]
+    /// The content of a private record, for those who may see it. Null if it must be asked for by
+    /// itself: there is too much in the block, or this node is still getting it.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "minidlt_rules::optional::present"
+    )]
     #[schemars(schema_with = "object_or_null")]
     pub content: Option<Option<Content>>,
     /// The files that belong to it.
@@ -42,7 +49,8 @@ pub struct TransactionView {
     /// Signatures of others over the id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub endorsements: Vec<Endorsement>,
-    /// In blocks: what came of it. Records without a key cannot fail, so they have it only on request.
+    /// In blocks: what came of it. Records without a key cannot fail, so they have it only on
+    /// request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub result: Option<ExecutionResult>,
 }
@@ -54,7 +62,11 @@ pub struct PrivateView {
     /// The id by which it is shown, shared, disclosed and purged.
     pub private_id: Hash,
     /// As the `content` of a transaction.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "minidlt_rules::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "minidlt_rules::optional::present"
+    )]
     #[schemars(schema_with = "object_or_null")]
     pub content: Option<Option<Content>>,
     /// The files that belong to it.
@@ -73,9 +85,11 @@ fn object_or_null(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 }
 
 impl TransactionView {
-    /// Shows the content of the private record at this position, or that it must be asked for by itself.
+    /// Shows the content of the private record at this position, or that it must be asked for by
+    /// itself.
     pub fn show(&mut self, at: usize, private: Option<PrivateContent>) {
-        let (content, attachments) = private.map(|private| (private.record, private.attachments)).unzip();
+        let (content, attachments) =
+            private.map(|private| (private.record, private.attachments)).unzip();
         let shown = (Some(content), attachments.unwrap_or_default());
         match self.private.get_mut(at) {
             Some(row) => (row.content, row.attachments) = shown,
@@ -95,10 +109,24 @@ impl TransactionView {
         Ok(Self::new(id_of(network, &signed.body), signed, body))
     }
 
-    pub fn new(id: Hash, SignedTransaction { signature, endorsements, .. }: SignedTransaction, body: Body) -> Self {
-        let hidden =
-            |(private_id, _)| PrivateView { private_id, content: None, attachments: vec![], key: None, owner: None };
-        let private = body.operation.private_ids(id).filter(|(private_id, _)| *private_id != id).map(hidden).collect();
+    pub fn new(
+        id: Hash,
+        SignedTransaction { signature, endorsements, .. }: SignedTransaction,
+        body: Body,
+    ) -> Self {
+        let hidden = |(private_id, _)| PrivateView {
+            private_id,
+            content: None,
+            attachments: vec![],
+            key: None,
+            owner: None,
+        };
+        let private = body
+            .operation
+            .private_ids(id)
+            .filter(|(private_id, _)| *private_id != id)
+            .map(hidden)
+            .collect();
         Self {
             id,
             private,
@@ -143,8 +171,17 @@ impl BlockView {
     pub fn of(network: &Hash, block: &Block) -> Result<Self, Refusal> {
         let content = block.transactions.iter().map(|bytes| TransactionView::of(network, bytes));
         let content = content.collect::<Result<_, _>>()?;
-        let Header { height, round, created, previous, proposer, transactions_root, results_root, state_root, rules } =
-            block.header.clone();
+        let Header {
+            height,
+            round,
+            created,
+            previous,
+            proposer,
+            transactions_root,
+            results_root,
+            state_root,
+            rules,
+        } = block.header.clone();
         let hash = block.header.hash(network);
         Ok(Self {
             height,

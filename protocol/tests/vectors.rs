@@ -1,7 +1,9 @@
-//! Pinned formats: the encoding of everything that is hashed, signed, sent or stored, for fixed inputs.
+//! Pinned formats: the encoding of everything that is hashed, signed, sent or stored, for fixed
+//! inputs.
 //!
-//! A difference means that a format has changed. Nodes with the old and the new format would not understand each other,
-//! and one could not verify the ledger of the other. `protocol/docs/changing-a-format.md` says what to do then.
+//! A difference means that a format has changed. Nodes with the old and the new format would not
+//! understand each other, and one could not verify the ledger of the other.
+//! `protocol/docs/changing-a-format.md` says what to do then.
 
 #[path = "vectors/authority.rs"]
 mod authority;
@@ -25,12 +27,12 @@ use minidlt_protocol::{
     block::{CertifiedBlock, CompactBlock, Header},
     codec,
     consensus::{
-        BodyEntry, ConsensusMessage, LogEntry, PolkaCertificate, RoundCertificate, RoundReason, RoundVote, Timer,
-        TimerKind,
+        BodyEntry, ConsensusMessage, LogEntry, PolkaCertificate, RoundCertificate, RoundReason,
+        RoundVote, Timer, TimerKind,
     },
     contract::{
-        self, CallOutput, Contract, ContractChange, ContractStatus, Deploy, Engine, Event, Invoke, PendingProposal,
-        Stop,
+        self, CallOutput, Contract, ContractChange, ContractStatus, Deploy, Engine, Event, Invoke,
+        PendingProposal, Stop,
     },
     crypto::{Domain, KeyKind, SecretKey, digest},
     detail::ErrorDetail,
@@ -44,10 +46,13 @@ use minidlt_protocol::{
     keyed::{EditRefusal, Moment, Origin},
     membership::{MEMBERSHIP_PROOF_VERSION, MembershipProof},
     merkle,
-    message::{Alive, ConsensusContent, Content, Message, PoolContent, PrivateMessage, Recipient, SyncContent},
+    message::{
+        Alive, ConsensusContent, Content, Message, PoolContent, PrivateMessage, Recipient,
+        SyncContent,
+    },
     private::{
-        Attachment, CustodyChange, Disclosure, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share, WithContent,
-        private_id,
+        Attachment, CustodyChange, Disclosure, PrivateContent, PrivateEdit, PrivateRecord, Purge,
+        Share, WithContent, private_id,
     },
     proposals::{Note, NoteKind, ProposalCopy, ProposalDigest, ProposalMessage, SignedNote},
     receipt::CertifiedHeader,
@@ -65,7 +70,8 @@ use serde::Serialize;
 use serde_json::json;
 
 use common::{
-    ADMIN, AUDITOR, BROKER, MemoryState, NOW, Network, TRADER, Unreadable, food, identity, key, name, node, node_key,
+    ADMIN, AUDITOR, BROKER, MemoryState, NOW, Network, TRADER, Unreadable, food, identity, key,
+    name, node, node_key,
 };
 
 /// Each name with its bytes in hexadecimal, or with the text if the format is text.
@@ -111,9 +117,13 @@ fn formats_equal_the_pinned_vectors() {
         return;
     }
     let text = std::fs::read_to_string(&path).expect("tests/vectors.json can be read");
-    let pinned: BTreeMap<String, String> = serde_json::from_str(&text).expect("tests/vectors.json holds strings");
+    let pinned: BTreeMap<String, String> =
+        serde_json::from_str(&text).expect("tests/vectors.json holds strings");
     for (name, pinned) in &pinned {
-        let made = vectors.0.get(name).unwrap_or_else(|| panic!("'{name}' is gone; see the top of this file"));
+        let made = vectors
+            .0
+            .get(name)
+            .unwrap_or_else(|| panic!("'{name}' is gone; see the top of this file"));
         assert_eq!(made, pinned, "the format of '{name}' has changed; see the top of this file");
     }
     let new: Vec<&String> = vectors.0.keys().filter(|name| !pinned.contains_key(*name)).collect();
@@ -124,14 +134,16 @@ fn members(vectors: &mut Vectors) {
     let network = Network::bft();
     vectors.encoded("identity", &identity(TRADER.0));
     vectors.bytes("public key of trader", key(TRADER.1).public_key().to_bytes());
-    for (name, mode) in [("bft", ConsensusMode::Bft), ("full-consent", ConsensusMode::FullConsent)] {
+    for (name, mode) in [("bft", ConsensusMode::Bft), ("full-consent", ConsensusMode::FullConsent)]
+    {
         let genesis = common::genesis(mode);
         let (head, _) = genesis_head(&genesis).expect("genesis executes");
         vectors.text(&format!("genesis {name}, id"), genesis.id().to_string());
         vectors.text(&format!("genesis {name}, state root"), head.state_root.to_string());
     }
     vectors.encoded("genesis bft", &network.genesis);
-    vectors.text("genesis bft, as JSON", serde_json::to_string(&network.genesis).expect("it encodes"));
+    vectors
+        .text("genesis bft, as JSON", serde_json::to_string(&network.genesis).expect("it encodes"));
     vectors.encoded("head at genesis", &network.head);
 }
 
@@ -140,12 +152,17 @@ fn transactions(vectors: &mut Vectors) {
     let record = json!({"a": [null, true, -1, 1.5, 4_294_967_296u64], "é": {"": "text"}});
     let body = network.body_of(TRADER.0, u64::MAX, &[record, json!("second")]);
     vectors.encoded("body", &body);
-    let Operation::Record { contents, .. } = body.operation.clone() else { panic!("it holds records") };
-    let operation = Operation::Record { record_type: Some(name("trade")), contents, documents: vec![] };
+    let Operation::Record { contents, .. } = body.operation.clone() else {
+        panic!("it holds records")
+    };
+    let operation =
+        Operation::Record { record_type: Some(name("trade")), contents, documents: vec![] };
     vectors.encoded("body, of a type", &Body { operation, ..body.clone() });
     let contents = vec![transaction::Content::from_json(&json!({"a": 1}))];
-    let documents = vec![Attachment { name: "a.pdf".into(), bytes: 3, sha256: Hash::from_bytes([7; 32]) }];
-    let body = Body { operation: Operation::Record { record_type: None, contents, documents }, ..body };
+    let documents =
+        vec![Attachment { name: "a.pdf".into(), bytes: 3, sha256: Hash::from_bytes([7; 32]) }];
+    let body =
+        Body { operation: Operation::Record { record_type: None, contents, documents }, ..body };
     vectors.encoded("body, with a document", &body);
     let derived = body.documents(|| Hash::from_bytes([8; 32])).expect("it has one");
     vectors.text("documents, root", derived.root().unwrap().to_string());
@@ -185,10 +202,16 @@ fn transactions(vectors: &mut Vectors) {
     vectors.text("transaction, id", id.to_string());
     vectors.bytes("transaction, signature", signed.signature.as_bytes());
     vectors.encoded("transaction", &signed);
-    vectors.text("transaction, leaf", merkle::leaf_hash(TransactionBytes::from(&signed).as_slice()).to_string());
+    vectors.text(
+        "transaction, leaf",
+        merkle::leaf_hash(TransactionBytes::from(&signed).as_slice()).to_string(),
+    );
     network.endorse(&mut signed, ADMIN.0, ADMIN.1);
     vectors.encoded("transaction, endorsed", &signed);
-    vectors.text("endorsed, leaf", merkle::leaf_hash(TransactionBytes::from(&signed).as_slice()).to_string());
+    vectors.text(
+        "endorsed, leaf",
+        merkle::leaf_hash(TransactionBytes::from(&signed).as_slice()).to_string(),
+    );
     let draft = Draft::of((&signed).into(), &network.id).expect("it is of this network");
     vectors.text("transaction, endorsed, as a file", draft.to_text().expect("it is small"));
     hidden_fields(vectors);
@@ -196,9 +219,11 @@ fn transactions(vectors: &mut Vectors) {
 
 /// Numbers that other languages write in another way.
 fn hidden_fields(vectors: &mut Vectors) {
-    let mut record = json!({"ISIN": "CH0012005267", "price": 1e21, "terms": {"é": null, "a": [1e-7, -1, 2.5]}});
+    let mut record =
+        json!({"ISIN": "CH0012005267", "price": 1e21, "terms": {"é": null, "a": [1e-7, -1, 2.5]}});
     let openings = [("price", 0xd1), ("terms", 0xd2)].map(|(field, salt)| {
-        let opening = hiding::hide(&mut record, field, [salt; 16], "line 2").expect("the field is there");
+        let opening =
+            hiding::hide(&mut record, field, [salt; 16], "line 2").expect("the field is there");
         serde_json::to_string(&opening).expect("it encodes")
     });
     vectors.text("record with hidden fields", record.to_string());
@@ -230,7 +255,8 @@ fn contracts(vectors: &mut Vectors, network: &Network) {
         let operation = Operation::Invoke(invoke.into());
         vectors.encoded(name, &Body { operation, ..network.body(TRADER.0, 1) });
     }
-    let pending = PendingProposal { name: name("settlement"), proposal: Hash::from_bytes([0xa1; 32]) };
+    let pending =
+        PendingProposal { name: name("settlement"), proposal: Hash::from_bytes([0xa1; 32]) };
     let operation = Operation::Contract(ContractChange::Approve(pending).into());
     vectors.encoded("body, approve", &Body { operation, ..network.body(ADMIN.0, 1) });
     let functions = [name("settle")].into();
@@ -261,13 +287,28 @@ fn contracts(vectors: &mut Vectors, network: &Network) {
 
 fn keyed(vectors: &mut Vectors) {
     let mut food = food::Food::new();
-    vectors.text("genesis with types, as JSON", serde_json::to_string(&food.network.genesis).expect("it encodes"));
-    vectors.encoded("state, record-type/shipment", &food.ledger.registry.record_types[&name("shipment")]);
-    let shipment =
-        json!({"year": 2026, "number": "S/1", "from": "Org01", "status": "packed", "lines": [{"lot": "L-1"}]});
+    vectors.text(
+        "genesis with types, as JSON",
+        serde_json::to_string(&food.network.genesis).expect("it encodes"),
+    );
+    vectors.encoded(
+        "state, record-type/shipment",
+        &food.ledger.registry.record_types[&name("shipment")],
+    );
+    let shipment = json!({
+        "year": 2026,
+        "number": "S/1",
+        "from": "Org01",
+        "status": "packed",
+        "lines": [{"lot": "L-1"}],
+    });
     let lot = |number| food::create("lot", json!({"number": number, "kg": 480}));
     food.commit(&[TRADER], vec![lot("L-1"), lot("L-2"), food::create("shipment", shipment)]);
-    let edits = vec![lot("L-3"), food.set("lot", "L-1@Org01", json!({"kg": 510.5})), food.cancel("lot", "L-2@Org01")];
+    let edits = vec![
+        lot("L-3"),
+        food.set("lot", "L-1@Org01", json!({"kg": 510.5})),
+        food.cancel("lot", "L-2@Org01"),
+    ];
     vectors.encoded(
         "body, revise",
         &Body { operation: Operation::Revise(edits.clone()), ..food.network.body(TRADER.0, 1) },
@@ -296,12 +337,19 @@ fn private(vectors: &mut Vectors, network: &Network) {
     let fields = content.fields().expect("it has fields");
     vectors.encoded("private content, field price", fields.last().expect("two fields"));
     vectors.text("private content, root", private_record().root.to_string());
-    let attachment = Attachment { name: "invoice.pdf".into(), bytes: 81_234, sha256: Hash::from_bytes([0xc2; 32]) };
+    let attachment = Attachment {
+        name: "invoice.pdf".into(),
+        bytes: 81_234,
+        sha256: Hash::from_bytes([0xc2; 32]),
+    };
     let attached = private_content().with_attachments(vec![attachment]);
     vectors.encoded("private content, with an attachment", &attached);
     let fields = attached.fields().expect("it has fields");
     vectors.encoded("private content, field invoice.pdf", fields.last().expect("three fields"));
-    vectors.text("private content, with an attachment, root", attached.root().expect("it has fields").to_string());
+    vectors.text(
+        "private content, with an attachment, root",
+        attached.root().expect("it has fields").to_string(),
+    );
     let typed = PrivateRecord {
         record_type: Some(name("trade")),
         until: Some(NOW.plus_millis(86_400_000)),
@@ -319,7 +367,11 @@ fn private(vectors: &mut Vectors, network: &Network) {
     vectors.encoded("private record, with a key", &amended);
     vectors.encoded(
         "private edits",
-        &[PrivateEdit::Secret, PrivateEdit::Create { tag }, PrivateEdit::Cancel { tag, replaces: 1 }],
+        &[
+            PrivateEdit::Secret,
+            PrivateEdit::Create { tag },
+            PrivateEdit::Cancel { tag, replaces: 1 },
+        ],
     );
     let (head, block) = (Moment::LATEST, Moment { created: NOW, height: Height::new(7) });
     let origin = Origin {
@@ -331,7 +383,8 @@ fn private(vectors: &mut Vectors, network: &Network) {
         registry: &network.registry,
     };
     let created = PrivateRecord { keyed: Some(PrivateEdit::Create { tag }), ..amended };
-    let written = TagTable::at(&state::Empty, head).execute((&created, None), &origin).expect("read");
+    let written =
+        TagTable::at(&state::Empty, head).execute((&created, None), &origin).expect("read");
     let (key, entry) = written.expect("it is free").expect("it has a key");
     vectors.text("state, private record, key", key.escape_ascii().to_string());
     vectors.text("state, private record", hex::encode(entry.expect("an entry")));
@@ -348,7 +401,10 @@ fn private(vectors: &mut Vectors, network: &Network) {
     let transaction = (&network.private(private_record())).into();
     let with_content = codec::encode(&WithContent { transaction, content: content.clone().into() });
     let draft = Draft::of(with_content.into(), &network.id);
-    vectors.text("private record, as a file", draft.expect("it is of this network").to_text().expect("it is small"));
+    vectors.text(
+        "private record, as a file",
+        draft.expect("it is of this network").to_text().expect("it is small"),
+    );
     let network = Network::by_second_rules();
     let signed = network.private(private_record());
     let (transaction, shared) = (TransactionBytes::from(&signed), network.shared(&signed));
@@ -356,19 +412,32 @@ fn private(vectors: &mut Vectors, network: &Network) {
         "private record, submitted",
         &WithContent { transaction: transaction.clone(), content: content.clone().into() },
     );
-    let proposed =
-        EndorsementContent::ProposePrivate(vec![WithContent { transaction, content: content.clone().into() }]);
+    let proposed = EndorsementContent::ProposePrivate(vec![WithContent {
+        transaction,
+        content: content.clone().into(),
+    }]);
     vectors.encoded("content, propose private", &Content::Endorsement(proposed));
-    vectors.encoded("content, private get", &Content::Private(PrivateMessage::Get(vec![shared.id])));
-    vectors.encoded("content, private got", &Content::Private(PrivateMessage::Got(vec![(shared.id, content.clone())])));
-    let known =
-        [Some(merkle::leaf_hash(b"endorsers")), None].map(|endorsers| ProposalDigest { id: shared.id, endorsers });
-    vectors.encoded("content, proposals have", &Content::Proposals(ProposalMessage::Have(known.into())));
-    vectors.encoded("content, proposals get", &Content::Proposals(ProposalMessage::Get(vec![shared.id])));
+    vectors
+        .encoded("content, private get", &Content::Private(PrivateMessage::Get(vec![shared.id])));
+    vectors.encoded(
+        "content, private got",
+        &Content::Private(PrivateMessage::Got(vec![(shared.id, content.clone())])),
+    );
+    let known = [Some(merkle::leaf_hash(b"endorsers")), None]
+        .map(|endorsers| ProposalDigest { id: shared.id, endorsers });
+    vectors.encoded(
+        "content, proposals have",
+        &Content::Proposals(ProposalMessage::Have(known.into())),
+    );
+    vectors.encoded(
+        "content, proposals get",
+        &Content::Proposals(ProposalMessage::Get(vec![shared.id])),
+    );
     let got = ProposalMessage::Got(vec![shared.bytes.clone()]);
     vectors.encoded("content, proposals got", &Content::Proposals(got));
     let (created, by) = (shared.created, shared.author.clone());
-    let note = Note { created, by, kind: NoteKind::Decline, text: "zu früh".into(), replacement: None };
+    let note =
+        Note { created, by, kind: NoteKind::Decline, text: "zu früh".into(), replacement: None };
     let statement = note.statement(&network.id, &shared.id);
     vectors.text("note, digest", statement.digest().to_string());
     let notes = vec![SignedNote { note, signature: common::key(TRADER.1).sign(&statement) }];
@@ -378,16 +447,28 @@ fn private(vectors: &mut Vectors, network: &Network) {
         content: Some(content.clone().into()),
         declined: false,
     };
-    vectors.encoded("content, proposals copies", &Content::Proposals(ProposalMessage::Copies(vec![copy])));
+    vectors.encoded(
+        "content, proposals copies",
+        &Content::Proposals(ProposalMessage::Copies(vec![copy])),
+    );
     let receipt = network.receipt(&network.chain(&[vec![shared], vec![]]), 0, 0);
-    let disclosure = Disclosure::new(receipt, &content, &["price".into()]).expect("the field is there");
+    let disclosure =
+        Disclosure::new(receipt, &content, &["price".into()]).expect("the field is there");
     disclosure.verify(&network.genesis).expect("it holds");
     vectors.text("disclosure", disclosure.to_text());
 }
 
-fn private_types(vectors: &mut Vectors, network: &Network, created: &PrivateRecord, origin: &Origin<'_>) {
+fn private_types(
+    vectors: &mut Vectors,
+    network: &Network,
+    created: &PrivateRecord,
+    origin: &Origin<'_>,
+) {
     let moved = PrivateRecord {
-        keyed: Some(PrivateEdit::Amend { tag: *created.keyed.unwrap().tag().unwrap(), replaces: 1 }),
+        keyed: Some(PrivateEdit::Amend {
+            tag: *created.keyed.unwrap().tag().unwrap(),
+            replaces: 1,
+        }),
         holders: ["Org01", "Org02", "Org03"].map(name).into(),
         readers: vec![name("Org04")],
         first_holders: created.holders.clone(),
@@ -398,19 +479,31 @@ fn private_types(vectors: &mut Vectors, network: &Network, created: &PrivateReco
     vectors.encoded("private record, moved", &moved);
     let table = TagTable::at(&state::Empty, Moment::LATEST);
     let first = state::Writes::from_iter(table.execute((created, None), origin).unwrap().unwrap());
-    let (key, entry) = table.with(&first).execute((&moved, Some(0)), origin).unwrap().unwrap().unwrap();
+    let (key, entry) =
+        table.with(&first).execute((&moved, Some(0)), origin).unwrap().unwrap().unwrap();
     vectors.text("state, private record, moved, key", key.escape_ascii().to_string());
     vectors.bytes("state, private record, moved", entry.unwrap());
-    let operation = Operation::revising(vec![food::create("lot", json!({"number": "L-1", "kg": 480}))], vec![moved]);
+    let operation = Operation::revising(
+        vec![food::create("lot", json!({"number": "L-1", "kg": 480}))],
+        vec![moved],
+    );
     vectors.encoded("body, batch", &Body { operation, ..network.body(TRADER.0, 1) });
-    vectors.text("private id, index 999", private_id(&Hash::from_bytes([0xc4; 32]), Some(999)).to_string());
+    vectors.text(
+        "private id, index 999",
+        private_id(&Hash::from_bytes([0xc4; 32]), Some(999)).to_string(),
+    );
     let (holders, readers) = (vec!["/bank".into()], vec![name("Org04")]);
-    let accept = AcceptRecordType { name: name("trade"), organisation: name("Org01"), holders, readers };
+    let accept =
+        AcceptRecordType { name: name("trade"), organisation: name("Org01"), holders, readers };
     vectors.encoded("change, accept_record_type", &Change::AcceptRecordType(accept));
 }
 
 fn chain(network: &Network) -> Vec<CertifiedBlock> {
-    let list = vec![network.transaction(TRADER, 1), network.transaction(BROKER, 2), network.transaction(ADMIN, 3)];
+    let list = vec![
+        network.transaction(TRADER, 1),
+        network.transaction(BROKER, 2),
+        network.transaction(ADMIN, 3),
+    ];
     network.chain(&[list, vec![]])
 }
 
@@ -426,24 +519,45 @@ fn blocks(vectors: &mut Vectors) {
     vectors.encoded("block", block);
     vectors.encoded("certificate", certificate);
     vectors.encoded("certified block", &chain[0]);
-    vectors.encoded("compact block", &CompactBlock { header: block.header.clone(), leaves: block.leaves() });
+    vectors.encoded(
+        "compact block",
+        &CompactBlock { header: block.header.clone(), leaves: block.leaves() },
+    );
     let parsed = block.parse(&network.id).expect("it parses");
     let (reader, engine) = (Arc::new(Unreadable), Engine::default());
-    let execution = state::execute(&reader, &network.registry, &network.head, &block.header, parsed.iter(), &engine);
+    let execution = state::execute(
+        &reader,
+        &network.registry,
+        &network.head,
+        &block.header,
+        parsed.iter(),
+        &engine,
+    );
     let execution = execution.expect("it executes");
     vectors.text("results root", execution.results_root.to_string());
-    let ok = ResultLeaf { transaction: parsed[1].id, position: 1, count: 3, outcome: ExecutionResult::Ok };
+    let ok = ResultLeaf {
+        transaction: parsed[1].id,
+        position: 1,
+        count: 3,
+        outcome: ExecutionResult::Ok,
+    };
     vectors.encoded("result leaf, ok", &ok);
     vectors.text("result leaf, ok, hash", ok.hash().to_string());
     let failed = ResultLeaf { outcome: ExecutionResult::Failed { reason: "because".into() }, ..ok };
     vectors.encoded("result leaf, failed", &failed);
     let event = Event { name: name("moved"), data: r#"{"from":"Org01"}"#.to_owned() };
-    let returned =
-        ExecutionResult::Returned(CallOutput { result: r#"{"left":7}"#.to_owned(), events: vec![event], fuel: 12_345 });
+    let returned = ExecutionResult::Returned(CallOutput {
+        result: r#"{"left":7}"#.to_owned(),
+        events: vec![event],
+        fuel: 12_345,
+    });
     let returned = ResultLeaf { outcome: returned, ..failed };
     vectors.encoded("result leaf, returned", &returned);
     assert_eq!(
-        minidlt_protocol::codec::decode_canonical(&minidlt_protocol::codec::encode(&returned), 1_000),
+        minidlt_protocol::codec::decode_canonical(
+            &minidlt_protocol::codec::encode(&returned),
+            1_000
+        ),
         Ok(returned)
     );
     vectors.text("receipt", network.receipt(&chain, 0, 1).to_text());
@@ -471,12 +585,22 @@ fn failures(vectors: &mut Vectors) {
         vectors.text(&format!("failure, {what}"), stop.to_string());
         let error = stop.detail().with("contract", &"bank").with("fuel", &7);
         let old = ExecutionResult::failed(&error, RulesVersion::THIRD);
-        assert_eq!(old, ExecutionResult::Failed { reason: format!("contract 'bank': {stop} (fuel used: 7)") });
+        assert_eq!(
+            old,
+            ExecutionResult::Failed { reason: format!("contract 'bank': {stop} (fuel used: 7)") }
+        );
         assert_eq!(coded(vectors, what, &error).readable(), old);
         assert_eq!(old.details(), [error]);
     }
-    assert_eq!(Stop::TooDeep { by_count: true }.detail(), Stop::TooDeep { by_count: false }.detail());
-    coded(vectors, "policy", &ChangeRefused::Policy { name: "orderers", missing: "admin of A".into() }.detail());
+    assert_eq!(
+        Stop::TooDeep { by_count: true }.detail(),
+        Stop::TooDeep { by_count: false }.detail()
+    );
+    coded(
+        vectors,
+        "policy",
+        &ChangeRefused::Policy { name: "orderers", missing: "admin of A".into() }.detail(),
+    );
     coded(vectors, "long value", &ChangeRefused::Address("€".repeat(400)).detail());
     let stale = EditRefusal::Stale { named: 1, found: 2 }.of(3, &"lot \"é\\\n\u{1f}");
     let outcome = coded(vectors, "edit", &stale.details()[0]);
@@ -496,8 +620,8 @@ fn coded(vectors: &mut Vectors, what: &str, error: &ErrorDetail) -> ExecutionRes
 fn successor(vectors: &mut Vectors) {
     let network = Network::bft();
     let snapshot = network.snapshot(&chain(&network));
-    let mut successor =
-        make_restart_genesis(&network.genesis, snapshot, [node(3)].into(), NOW).expect("it can be carried on");
+    let mut successor = make_restart_genesis(&network.genesis, snapshot, [node(3)].into(), NOW)
+        .expect("it can be carried on");
     vectors.encoded("successor", &successor);
     vectors.text("successor, id", successor.id().to_string());
     let (head, _) = genesis_head(&successor).expect("a successor executes");
@@ -533,12 +657,19 @@ fn agreement(vectors: &mut Vectors) {
     let signature = node_key(0).sign(&proposal.statement(&network.id));
     let proposal = SignedProposal { proposer: node(0), proposal, signature };
     let signatures = (0..3)
-        .map(|at| CommitSignature { voter: node(at), signature: node_key(at).sign(&prevote.statement(&network.id)) })
+        .map(|at| CommitSignature {
+            voter: node(at),
+            signature: node_key(at).sign(&prevote.statement(&network.id)),
+        })
         .collect();
     let polka = PolkaCertificate { height, round, block, signatures };
     let nil = signed_vote(1, vote(Phase::Precommit, None));
-    let votes =
-        vec![RoundVote { voter: node(1), phase: nil.vote.phase, block: nil.vote.block, signature: nil.signature }];
+    let votes = vec![RoundVote {
+        voter: node(1),
+        phase: nil.vote.phase,
+        block: nil.vote.block,
+        signature: nil.signature,
+    }];
     let skip = RoundCertificate { height, round, reason: RoundReason::Skip, votes };
     let precommit = RoundCertificate { reason: RoundReason::Precommit, ..skip.clone() };
     vectors.encoded("wire, proposal", &ConsensusMessage::Proposal(proposal.clone()));
@@ -556,7 +687,10 @@ fn agreement(vectors: &mut Vectors) {
         ("precommit", TimerKind::Precommit),
         ("rebroadcast", TimerKind::Rebroadcast),
     ] {
-        vectors.encoded(&format!("log, timeout, {name}"), &LogEntry::Timeout(Timer { height, round, kind }));
+        vectors.encoded(
+            &format!("log, timeout, {name}"),
+            &LogEntry::Timeout(Timer { height, round, kind }),
+        );
     }
 }
 
@@ -564,7 +698,8 @@ fn evidence(vectors: &mut Vectors) {
     let network = Network::bft();
     let precommit = |block| network.vote(3, Phase::Precommit, 1, block);
     let precommits = Evidence::Votes { first: precommit(Some(1)), second: precommit(Some(2)) };
-    let proposals = Evidence::Proposals { first: network.proposal(3, 1, 1), second: network.proposal(3, 1, 2) };
+    let proposals =
+        Evidence::Proposals { first: network.proposal(3, 1, 1), second: network.proposal(3, 1, 2) };
     let by_node = ("node1@Org02", 2);
     let given = [
         ("prevotes", network.accusing(by_node, 0, network.lie(3, 1))),
@@ -601,9 +736,11 @@ fn messages(vectors: &mut Vectors) {
     let with_program = Alive { program: "0.2.0".parse().ok(), ..by_second_rules.clone() };
     let blocks = network.chain(&[vec![]]);
     let CertifiedBlock { block, certificate } = blocks[0].clone();
-    let standing = CertifiedHeader::new(&network.id, block.header, certificate, &network.validators);
+    let standing =
+        CertifiedHeader::new(&network.id, block.header, certificate, &network.validators);
     let proposed = network.transaction(TRADER, 2);
-    let StateProof { proven, header, .. } = network.state_proof(&network.chain(&[vec![], vec![]]), "node/node0@Org01");
+    let StateProof { proven, header, .. } =
+        network.state_proof(&network.chain(&[vec![], vec![]]), "node/node0@Org01");
     let membership_proof = MembershipProof {
         minidlt_introduction: MEMBERSHIP_PROOF_VERSION,
         network: network.id,
@@ -611,7 +748,10 @@ fn messages(vectors: &mut Vectors) {
         header,
         members: vec![proven],
     };
-    let endorsed = Answer { id: proposed.id, verdict: Verdict::Endorsed(node_key(1).sign(&proposed.statement())) };
+    let endorsed = Answer {
+        id: proposed.id,
+        verdict: Verdict::Endorsed(node_key(1).sign(&proposed.statement())),
+    };
     let reason = Reason::new("stale-revision", "policy/orderers has revision 1 by now");
     let refused = Answer { id: proposed.id, verdict: Verdict::Refused(reason) };
     let contents = [
@@ -622,40 +762,62 @@ fn messages(vectors: &mut Vectors) {
         ("synchronise", Content::Sync(SyncContent::Synchronise { at: None })),
         ("synchronise at", Content::Sync(SyncContent::Synchronise { at: Some(Height::new(8)) })),
         ("standing", Content::Sync(SyncContent::HeadProof(Some(standing)))),
-        ("get blocks", Content::Sync(SyncContent::GetBlocks { from: Height::new(8), bytes: 1 << 20 })),
+        (
+            "get blocks",
+            Content::Sync(SyncContent::GetBlocks { from: Height::new(8), bytes: 1 << 20 }),
+        ),
         ("blocks", Content::Sync(SyncContent::Blocks { from: Height::new(1), blocks })),
         ("introduce", Content::Sync(SyncContent::GetMembershipProof { from: Height::new(8) })),
         ("introduction", Content::Sync(SyncContent::MembershipProof(Box::new(membership_proof)))),
-        ("gossip", Content::Pool(PoolContent::Gossip(vec![network.transaction(TRADER, 1).bytes.clone()]))),
+        (
+            "gossip",
+            Content::Pool(PoolContent::Gossip(vec![network.transaction(TRADER, 1).bytes.clone()])),
+        ),
         ("get", Content::Pool(PoolContent::Get { block: Hash::ZERO, leaves: vec![Hash::ZERO] })),
         ("got", Content::Pool(PoolContent::Got { block: Hash::ZERO, transactions: vec![] })),
-        ("propose", Content::Endorsement(EndorsementContent::Propose(vec![proposed.bytes.clone()]))),
+        (
+            "propose",
+            Content::Endorsement(EndorsementContent::Propose(vec![proposed.bytes.clone()])),
+        ),
         ("answers", Content::Endorsement(EndorsementContent::Answers(vec![endorsed, refused]))),
         ("text", Content::Text("good morning".into())),
     ];
     for (name, content) in contents {
         vectors.encoded(&format!("content, {name}"), &content);
     }
-    let naming = Naming { user: common::identity(TRADER.0), name: "Jörg".parse().ok(), changed: NOW };
+    let naming =
+        Naming { user: common::identity(TRADER.0), name: "Jörg".parse().ok(), changed: NOW };
     let (naming, mut namings) = (naming.sign(&network.id, &node_key(0)), Namings::default());
     namings.put(naming.clone());
     let get = NameMessage::Get(vec![node(0).organisation]);
-    for (name, message) in
-        [("have", NameMessage::Have(namings.digests())), ("get", get), ("got", NameMessage::Got(vec![naming]))]
-    {
+    for (name, message) in [
+        ("have", NameMessage::Have(namings.digests())),
+        ("get", get),
+        ("got", NameMessage::Got(vec![naming])),
+    ] {
         vectors.encoded(&format!("content, display names {name}"), &Content::DisplayNames(message));
     }
     let role = "treasurer".parse().expect("a role");
-    vectors.encoded("policy with count", &Policy::Several { organisation: node(0).organisation, role, count: 2 });
+    vectors.encoded(
+        "policy with count",
+        &Policy::Several { organisation: node(0).organisation, role, count: 2 },
+    );
     let header = network.certified(&network.head, &[], &[]).block.header;
     let body = Content::Consensus(ConsensusContent::Body(CompactBlock { header, leaves: vec![] }));
     vectors.encoded("content, body", &body);
-    vectors.encoded("message without a signature", &Message::unsigned(node(0), Recipient::All, NOW, &body));
+    vectors.encoded(
+        "message without a signature",
+        &Message::unsigned(node(0), Recipient::All, NOW, &body),
+    );
     let content = Content::Text("good morning".into());
     for (name, recipient) in [("all", Recipient::All), ("one", Recipient::One(node(1)))] {
-        let message = Message::sign_message(&network.id, node(0), recipient, NOW, &content, &node_key(0));
+        let message =
+            Message::sign_message(&network.id, node(0), recipient, NOW, &content, &node_key(0));
         vectors.encoded(&format!("message to {name}"), &message);
-        vectors.bytes(&format!("message to {name}, signature"), message.payload.signature.unwrap().as_bytes());
+        vectors.bytes(
+            &format!("message to {name}, signature"),
+            message.payload.signature.unwrap().as_bytes(),
+        );
     }
 }
 
@@ -674,7 +836,10 @@ fn state_and_proofs(vectors: &mut Vectors) {
     let network = Network::bft();
     let chain = chain(&network);
     for (name, key) in [("presence", "policy/orderers"), ("absence", "user/nobody@Org01")] {
-        vectors.text(&format!("state proof of {name}, {key}"), network.state_proof(&chain, key).to_text());
+        vectors.text(
+            &format!("state proof of {name}, {key}"),
+            network.state_proof(&chain, key).to_text(),
+        );
     }
     // Only a hash over all stored entries, because there are many and people cannot read them.
     let mut stored = Vec::new();
@@ -686,12 +851,22 @@ fn state_and_proofs(vectors: &mut Vectors) {
 
 fn withdrawals(vectors: &mut Vectors) {
     let network = Network::bft();
-    for (name, author, replaced) in [("by an admin", common::ADMIN.0, false), ("for a replacement", TRADER.0, true)] {
+    for (name, author, replaced) in
+        [("by an admin", common::ADMIN.0, false), ("for a replacement", TRADER.0, true)]
+    {
         let withdrawal = Withdrawal { proposal: Hash::ZERO, user: identity(TRADER.0), replaced };
-        for (key, value) in withdrawal.rows(&identity(author), &network.registry, |_| Ok(None)).expect("read") {
-            vectors.bytes(&format!("state, withdrawal {name}, {}", key.escape_ascii()), value.expect("an entry"));
+        for (key, value) in
+            withdrawal.rows(&identity(author), &network.registry, |_| Ok(None)).expect("read")
+        {
+            vectors.bytes(
+                &format!("state, withdrawal {name}, {}", key.escape_ascii()),
+                value.expect("an entry"),
+            );
         }
         let operation = Operation::Withdraw(withdrawal.into());
-        vectors.encoded(&format!("body, withdrawal {name}"), &Body { operation, ..network.body(author, 1) });
+        vectors.encoded(
+            &format!("body, withdrawal {name}"),
+            &Body { operation, ..network.body(author, 1) },
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! The console, a web application for members, at `/`, and the page for auditors. The program supplies the files.
+//! The console, a web application for members, at `/`, and the page for auditors. The program
+//! supplies the files.
 
 use std::{
     io::Read as _,
@@ -19,9 +20,10 @@ use super::{
 };
 
 /// The console may load only what this node serves, and no text can become code.
-const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self' data:; \
-                      connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
-                      require-trusted-types-for 'script'; trusted-types 'none'";
+const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
+                      img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action \
+                      'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; \
+                      trusted-types 'none'";
 
 const HTML: &str = "text/html; charset=utf-8";
 
@@ -38,7 +40,8 @@ pub struct ConsoleFiles {
     pub auditors_page: &'static str,
 }
 
-/// Bytes that are made when they are first asked for, which takes too long for a thread of the server.
+/// Bytes that are made when they are first asked for, which takes too long for a thread of the
+/// server.
 type Lazy = Arc<LazyLock<Bytes, Box<dyn FnOnce() -> Bytes + Send>>>;
 
 /// The files, and what is made from them.
@@ -52,7 +55,12 @@ pub struct Console {
 
 impl Console {
     pub fn new(files: ConsoleFiles) -> Self {
-        let page = move || files.auditors_page.replacen("{verifier}", &STANDARD.encode(gzip(files.verifier)), 1).into();
+        let page = move || {
+            files
+                .auditors_page
+                .replacen("{verifier}", &STANDARD.encode(gzip(files.verifier)), 1)
+                .into()
+        };
         Self {
             files,
             verifier_gzip: Arc::new(LazyLock::new(Box::new(move || gzip(files.verifier)))),
@@ -69,28 +77,44 @@ impl Console {
             ("/console/app.js", "text/javascript; charset=utf-8", files.script),
             ("/console/licences.txt", "text/plain; charset=utf-8", files.licences),
         ] {
-            config.route(path, get().to(move |request| async move { file(&request, kind, content.into(), &[]) }));
+            config.route(
+                path,
+                get().to(move |request| async move { file(&request, kind, content.into(), &[]) }),
+            );
         }
         config
             .route(
                 "/console/verifier.wasm",
                 get().to(move |request| module(request, files.verifier, verifier_gzip.clone())),
             )
-            .route("/console/reader.wasm", get().to(move |request| module(request, files.reader, reader_gzip.clone())))
-            .route("/console/verify.html", get().to(move |request| auditors_page(request, page.clone())));
+            .route(
+                "/console/reader.wasm",
+                get().to(move |request| module(request, files.reader, reader_gzip.clone())),
+            )
+            .route(
+                "/console/verify.html",
+                get().to(move |request| auditors_page(request, page.clone())),
+            );
     }
 }
 
-async fn module(request: HttpRequest, plain: &'static [u8], gzip: Lazy) -> Result<HttpResponse, Problem> {
+async fn module(
+    request: HttpRequest,
+    plain: &'static [u8],
+    gzip: Lazy,
+) -> Result<HttpResponse, Problem> {
     const WASM: &str = "application/wasm";
     let vary = (header::VARY, "accept-encoding");
     Ok(match takes_gzip(&request) {
-        true => file(&request, WASM, force(gzip).await?, &[vary, (header::CONTENT_ENCODING, "gzip")]),
+        true => {
+            file(&request, WASM, force(gzip).await?, &[vary, (header::CONTENT_ENCODING, "gzip")])
+        }
         false => file(&request, WASM, plain.into(), &[vary]),
     })
 }
 
-/// Browsers save it instead of showing it. So it needs no other policy than the one that it has in itself.
+/// Browsers save it instead of showing it. So it needs no other policy than the one that it has in
+/// itself.
 async fn auditors_page(request: HttpRequest, page: Lazy) -> Result<HttpResponse, Problem> {
     let save = (header::CONTENT_DISPOSITION, "attachment; filename=\"verify.html\"");
     Ok(file(&request, HTML, force(page).await?, &[save]))
@@ -120,6 +144,8 @@ async fn force(lazy: Lazy) -> Result<Bytes, Problem> {
 
 fn gzip(content: &[u8]) -> Bytes {
     let mut compressed = Vec::new();
-    GzEncoder::new(content, Compression::best()).read_to_end(&mut compressed).expect("memory can be read");
+    GzEncoder::new(content, Compression::best())
+        .read_to_end(&mut compressed)
+        .expect("memory can be read");
     compressed.into()
 }

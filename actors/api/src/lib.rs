@@ -1,5 +1,6 @@
-//! The HTTP API for users, operators and programs: HTTPS with TLS 1.3 and client certificates. At a second address,
-//! people sign in without one (`sign_in`). The registry on the ledger decides who may do what. The crate `minidlt-wire` has all that is asked and answered, and the limits.
+//! The HTTP API for users, operators and programs: HTTPS with TLS 1.3 and client certificates. At a
+//! second address, people sign in without one (`sign_in`). The registry on the ledger decides who
+//! may do what. The crate `minidlt-wire` has all that is asked and answered, and the limits.
 //!
 //! ```text
 //! connection → server: quota of its source → certificate → member?
@@ -60,7 +61,9 @@ use minidlt_services::{
     quota::quota_of,
     tls::Live,
 };
-use minidlt_storage::{display_names::NameStore, index::Index, ledger::reader::ReadError, panics, vault::Vault};
+use minidlt_storage::{
+    display_names::NameStore, index::Index, ledger::reader::ReadError, panics, vault::Vault,
+};
 use openssl::ssl::SslAcceptorBuilder;
 use socket2::SockRef;
 use tokio::sync::{Notify, Semaphore, watch};
@@ -74,7 +77,8 @@ use self::{
         prepare::Preparations,
     },
     server::{
-        auth, connections::Connections, cors, middleware, problem::Problem, quota::Limit, sign_in::SignIn, turns::Turns,
+        auth, connections::Connections, cors, middleware, problem::Problem, quota::Limit,
+        sign_in::SignIn, turns::Turns,
     },
 };
 
@@ -166,8 +170,8 @@ struct State {
     private: Arc<PrivateRecords>,
     network: Hash,
     lineage: Lineage,
-    /// The network that this one continues, after a recovery genesis. Computed only once, since this hashes the whole
-    /// former genesis.
+    /// The network that this one continues, after a recovery genesis. Computed only once, since
+    /// this hashes the whole former genesis.
     origin: Option<Origin>,
     started: Instant,
     connections: Connections,
@@ -197,8 +201,8 @@ struct State {
     queries: Turns,
     /// Attachments that are being received or sent.
     transfers: Turns,
-    /// The permits of these semaphores move with the work, not with the request: the work continues if the caller
-    /// disconnects.
+    /// The permits of these semaphores move with the work, not with the request: the work continues
+    /// if the caller disconnects.
     verifying: Arc<Semaphore>,
     backing_up: Arc<Semaphore>,
     preparations: Preparations,
@@ -219,8 +223,15 @@ impl Api {
 }
 
 impl State {
-    fn new(api: Api, sign_in: Option<Arc<SignIn>>, mailer: Option<Mailer>, closing: watch::Receiver<bool>) -> Self {
-        let Limits { requests, body_bytes, bodies_bytes, answers_bytes, waiters, subscribers, .. } = api.limits;
+    fn new(
+        api: Api,
+        sign_in: Option<Arc<SignIn>>,
+        mailer: Option<Mailer>,
+        closing: watch::Receiver<bool>,
+    ) -> Self {
+        let Limits {
+            requests, body_bytes, bodies_bytes, answers_bytes, waiters, subscribers, ..
+        } = api.limits;
         let (bodies, host) = (bodies_bytes / 1024, &api.me.organisation);
         let private = Arc::new(PrivateRecords {
             me: api.me.clone(),
@@ -241,10 +252,17 @@ impl State {
             mailer: mailer.map(Arc::new),
             signed_out: watch::Sender::new(()),
             strangers: Mutex::default(),
-            connections: Connections::new(api.limits.workers * api.limits.connections_per_worker, host),
+            connections: Connections::new(
+                api.limits.workers * api.limits.connections_per_worker,
+                host,
+            ),
             requests: Limit::new(requests, host),
             // A share is large enough for any single body.
-            bodies: Limit::with_quota(bodies, quota_of(bodies).max(body_bytes.div_ceil(1024)), host),
+            bodies: Limit::with_quota(
+                bodies,
+                quota_of(bodies).max(body_bytes.div_ceil(1024)),
+                host,
+            ),
             answers: Limit::new(answers_bytes / 1024, host),
             waiters: Limit::new(waiters, host),
             subscribers: Limit::new(subscribers, host),
@@ -272,8 +290,14 @@ impl State {
         let _ = self.closing.clone().wait_for(|closing| *closing).await;
     }
 
-    /// Sends a message to an actor and waits for the answer, with a timeout. Only for messages that change nothing.
-    async fn ask<M>(&self, whom: &str, recipient: &Recipient<M>, message: M) -> Result<M::Result, Problem>
+    /// Sends a message to an actor and waits for the answer, with a timeout. Only for messages that
+    /// change nothing.
+    async fn ask<M>(
+        &self,
+        whom: &str,
+        recipient: &Recipient<M>,
+        message: M,
+    ) -> Result<M::Result, Problem>
     where
         M: Message + Send,
         M::Result: Send,
@@ -286,7 +310,8 @@ impl State {
     }
 }
 
-/// Runs work that reads or encodes much on a blocking thread, so that no other request waits for it.
+/// Runs work that reads or encodes much on a blocking thread, so that no other request waits for
+/// it.
 async fn blocking<T, F>(work: F) -> Result<T, Problem>
 where
     T: Send + 'static,
@@ -304,22 +329,24 @@ pub struct Server {
 
 /// Limit: the time for requests under way when the server stops, in seconds. Then they are dropped.
 const STOP_SECONDS: u64 = 5;
-/// Limit: how long a connection stays open after a response that was sent before the whole body was read. The caller
-/// needs this time to read the response.
+/// Limit: how long a connection stays open after a response that was sent before the whole body was
+/// read. The caller needs this time to read the response.
 const LINGER: Duration = Duration::from_secs(2);
-/// Limit: connections that are not accepted yet, or `net.core.somaxconn` if that is less. The kernel makes others wait.
+/// Limit: connections that are not accepted yet, or `net.core.somaxconn` if that is less. The
+/// kernel makes others wait.
 const BACKLOG: i32 = 1_024;
 
 impl Server {
-    /// Accepts no more connections, and ends event streams and waits. Returns when all requests are answered or their
-    /// time is over.
+    /// Accepts no more connections, and ends event streams and waits. Returns when all requests are
+    /// answered or their time is over.
     pub async fn stop(self) {
         self.closing.send_replace(true);
         join_all(self.handles.iter().map(|handle| handle.stop(true))).await;
     }
 }
 
-/// Gives a server the limits that both addresses share. A function could not name the server's type.
+/// Gives a server the limits that both addresses share. A function could not name the server's
+/// type.
 macro_rules! tuned {
     ($server:expr, $limits:expr) => {
         $server
@@ -329,7 +356,8 @@ macro_rules! tuned {
             .client_request_timeout($limits.head_time)
             .client_disconnect_timeout($crate::LINGER)
             .keep_alive(actix_web::http::KeepAlive::Timeout($limits.keep_alive))
-            // Otherwise the end of a large answer waits for the caller to acknowledge what came before: 40 ms.
+            // Otherwise the end of a large answer waits for the caller to acknowledge what came
+            // before: 40 ms.
             .tcp_nodelay(true)
             // No port speaks HTTP/2: `minidlt_services::tls` says why.
             .auto_h2c(false)
@@ -339,8 +367,8 @@ macro_rules! tuned {
 }
 use tuned;
 
-/// Serves the API on a listener that is already bound. The acceptor comes from [`Live::acceptor`]. Must be called
-/// within an actix system.
+/// Serves the API on a listener that is already bound. The acceptor comes from [`Live::acceptor`].
+/// Must be called within an actix system.
 pub fn start(
     api: Api,
     listener: TcpListener,
@@ -356,9 +384,15 @@ pub fn start(
     let second = second.map(|SignInAddress { settings, listener, logins, signer, .. }| {
         (Arc::new(SignIn::new(settings, api.me.organisation.clone(), logins, signer)), listener)
     });
-    let state = web::Data::new(State::new(api, second.as_ref().map(|(sign_in, _)| sign_in.clone()), mailer, closed));
+    let state = web::Data::new(State::new(
+        api,
+        second.as_ref().map(|(sign_in, _)| sign_in.clone()),
+        mailer,
+        closed,
+    ));
 
-    let second = second.map(|(sign_in, listener)| sign_in_listener::serve(state.clone(), sign_in, listener));
+    let second =
+        second.map(|(sign_in, listener)| sign_in_listener::serve(state.clone(), sign_in, listener));
     let second = second.transpose()?;
     actix_web::rt::spawn(activity::observe(state.clone()));
     if let Some(mailer) = &state.mailer {
@@ -370,7 +404,10 @@ pub fn start(
         App::new()
             .app_data(state.clone())
             .wrap(from_fn(middleware::inner))
-            .wrap(Condition::new(!state.api.origins.is_empty(), cors::cross_origin(&state.api.origins)))
+            .wrap(Condition::new(
+                !state.api.origins.is_empty(),
+                cors::cross_origin(&state.api.origins),
+            ))
             .wrap(from_fn(middleware::outer))
             .configure(routes::configure)
             .configure(|config| state.console.configure(config))

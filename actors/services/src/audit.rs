@@ -1,4 +1,5 @@
-//! Events that are logged at every level: otherwise an administrator could lower the level first, and leave no trace.
+//! Events that are logged at every level: otherwise an administrator could lower the level first,
+//! and leave no trace.
 
 use std::fmt;
 
@@ -6,5 +7,12 @@ use log::{Level, Record, kv::Value};
 
 /// `target` is the module that logs the event.
 pub fn log(target: &str, fields: &[(&str, Value<'_>)], message: fmt::Arguments<'_>) {
-    log::logger().log(&Record::builder().level(Level::Info).target(target).args(message).key_values(&fields).build());
+    log::logger().log(
+        &Record::builder()
+            .level(Level::Info)
+            .target(target)
+            .args(message)
+            .key_values(&fields)
+            .build(),
+    );
 }

@@ -1,11 +1,12 @@
-//! Measures how far the clocks of other nodes differ from this node's, by the timestamps of their messages.
+//! Measures how far the clocks of other nodes differ from this node's, by the timestamps of their
+//! messages.
 //!
-//! A message is on its way for some time, and may wait before it is opened. So it seems older than it is, never newer.
-//! The message that seems newest within a time window therefore gives the best estimate. Each node sends a message
-//! twice a second.
+//! A message is on its way for some time, and may wait before it is opened. So it seems older than
+//! it is, never newer. The message that seems newest within a time window therefore gives the best
+//! estimate. Each node sends a message twice a second.
 //!
-//! Everything is measured against the monotonic clock. So when somebody sets this node's clock, the differences are
-//! right at once.
+//! Everything is measured against the monotonic clock. So when somebody sets this node's clock, the
+//! differences are right at once.
 
 use std::{
     collections::BTreeMap,
@@ -19,10 +20,12 @@ use crate::clock;
 
 /// The length of a time window.
 const WINDOW: Duration = Duration::from_secs(5);
-/// Limit: how long another node's clock is known without a message. It may have another time by then.
+/// Limit: how long another node's clock is known without a message. It may have another time by
+/// then.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(15);
-/// Limit: largest difference from another node's clock, over [`WINDOW`]. Beyond it, the log warns, and the node goes by
-/// the time of most validators. From [`CLOCK_WINDOW_MILLIS`] on, nodes refuse each other's messages.
+/// Limit: largest difference from another node's clock, over [`WINDOW`]. Beyond it, the log warns,
+/// and the node goes by the time of most validators. From [`CLOCK_WINDOW_MILLIS`] on, nodes refuse
+/// each other's messages.
 pub const TOLERATED_MILLIS: u64 = 2_000;
 
 /// A shared handle to the measurements, cheap to clone and to read.
@@ -44,8 +47,8 @@ struct PeerClock {
     known: Option<i64>,
 }
 
-/// The two middle ones of the validators' clocks, in milliseconds ahead of this node's own. They are the same if the
-/// number of known clocks is odd.
+/// The two middle ones of the validators' clocks, in milliseconds ahead of this node's own. They
+/// are the same if the number of known clocks is odd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Medians {
     pub slower: i64,
@@ -82,30 +85,37 @@ impl Clocks {
         match (before.is_some_and(is_off), is_off(ahead)) {
             (false, true) => log::warn!(
                 peer:%;
-                "the clock of {peer} is {} this node's: have both machines set theirs by the network (NTP)",
+                "the clock of {peer} is {} this node's: have both machines set theirs by the \
+                 network (NTP)",
                 difference(ahead)
             ),
-            (true, false) => log::info!(peer:%; "the clock of {peer} agrees with this node's again"),
+            (true, false) => {
+                log::info!(peer:%; "the clock of {peer} agrees with this node's again")
+            }
             _ => {}
         }
     }
 
     fn against_monotonic(&self, time: Timestamp, at: Instant) -> i64 {
-        let monotonic = i64::try_from(at.saturating_duration_since(self.origin).as_millis()).unwrap_or(i64::MAX);
+        let monotonic = i64::try_from(at.saturating_duration_since(self.origin).as_millis())
+            .unwrap_or(i64::MAX);
         time.millis().cast_signed().saturating_sub(monotonic)
     }
 
-    /// Returns how many milliseconds the clock of a node is ahead of this node's. The number is negative if it is
-    /// behind. `None` means that no window is complete yet.
+    /// Returns how many milliseconds the clock of a node is ahead of this node's. The number is
+    /// negative if it is behind. `None` means that no window is complete yet.
     pub fn ahead_millis(&self, peer: &Identity) -> Option<i64> {
         let own = self.against_monotonic(clock::now(), Instant::now());
         let all = self.measured.lock().unwrap_or_else(PoisonError::into_inner);
         all.get(peer)?.known.map(|theirs| theirs - own)
     }
 
-    /// The middle of the validators' clocks. This node's own clock counts as that of a validator. `None` if not more
-    /// than two thirds are known: fewer could be lying.
-    pub fn middle<'a>(&self, validators: impl ExactSizeIterator<Item = &'a Identity>) -> Option<Medians> {
+    /// The middle of the validators' clocks. This node's own clock counts as that of a validator.
+    /// `None` if not more than two thirds are known: fewer could be lying.
+    pub fn middle<'a>(
+        &self,
+        validators: impl ExactSizeIterator<Item = &'a Identity>,
+    ) -> Option<Medians> {
         self.middle_at(validators, clock::now(), Instant::now())
     }
 
@@ -123,9 +133,11 @@ impl Clocks {
             let one = all.get(one).filter(is_fresh)?;
             one.known.map(|known| known.max(one.most))
         });
-        let mut known: Vec<i64> = [0].into_iter().chain(others.map(|theirs| theirs - own)).collect();
+        let mut known: Vec<i64> =
+            [0].into_iter().chain(others.map(|theirs| theirs - own)).collect();
         known.sort_unstable();
-        let middle = Medians { slower: known[(known.len() - 1) / 2], faster: known[known.len() / 2] };
+        let middle =
+            Medians { slower: known[(known.len() - 1) / 2], faster: known[known.len() / 2] };
         (3 * known.len() > 2 * count).then_some(middle)
     }
 }
@@ -167,19 +179,26 @@ mod tests {
             Timestamp::from_millis((START + 1_000 * self.seconds).saturating_add_signed(ahead))
         }
 
-        /// Hears each of these nodes every second, with clocks that are ahead of the true time by so much.
+        /// Hears each of these nodes every second, with clocks that are ahead of the true time by
+        /// so much.
         fn hear(&mut self, seconds: u64, nodes: &[(&str, i64)]) {
             for _ in 0..seconds {
                 self.seconds += 1;
                 for (peer, ahead) in nodes {
                     let peer = peer.parse().unwrap();
-                    self.clocks.heard_at(&peer, self.time(*ahead), self.time(self.own_ahead), self.at());
+                    self.clocks.heard_at(
+                        &peer,
+                        self.time(*ahead),
+                        self.time(self.own_ahead),
+                        self.at(),
+                    );
                 }
             }
         }
 
         fn middle(&self, validators: &[&str]) -> Option<(i64, i64)> {
-            let names: Vec<Identity> = validators.iter().map(|name| name.parse().unwrap()).collect();
+            let names: Vec<Identity> =
+                validators.iter().map(|name| name.parse().unwrap()).collect();
             let middle = self.clocks.middle_at(names.iter(), self.time(self.own_ahead), self.at());
             middle.map(|Medians { slower, faster }| (slower, faster))
         }

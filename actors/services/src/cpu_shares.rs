@@ -1,8 +1,9 @@
-//! Each organisation's share of the processor for costly work: schemas, modules, calls with much fuel, and records that
-//! take long for their size. Work counts also if it ends in a refusal.
+//! Each organisation's share of the processor for costly work: schemas, modules, calls with much
+//! fuel, and records that take long for their size. Work counts also if it ends in a refusal.
 //!
-//! An organisation that has used up its share is refused such work for a while. Its small transactions are never refused,
-//! so it can always suspend the user who is at fault. Proposed blocks are checked whatever the shares say.
+//! An organisation that has used up its share is refused such work for a while. Its small
+//! transactions are never refused, so it can always suspend the user who is at fault. Proposed
+//! blocks are checked whatever the shares say.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,16 +23,16 @@ use tokio::sync::OwnedMutexGuard;
 
 use crate::fuel_budget::FuelBudget;
 
-/// Limit: an organisation's costly checks, modules and calls may take this fraction of one core: 16 means a sixteenth.
-/// Beyond it: 429.
+/// Limit: an organisation's costly checks, modules and calls may take this fraction of one core: 16
+/// means a sixteenth. Beyond it: 429.
 const CPU_SHARE: u32 = 16;
-/// Limit: the processor time that it may use at once, after a pause. Twice as much for what other nodes pass on, so that
-/// they take what an honest gateway took.
+/// Limit: the processor time that it may use at once, after a pause. Twice as much for what other
+/// nodes pass on, so that they take what an honest gateway took.
 const CPU_BURST: Duration = Duration::from_secs(5);
 /// Work that succeeds within this time is not costly.
 const FREE: Duration = Duration::from_millis(2);
-/// Records that are accepted also get this for each byte, which is what ordinary ones may take. Their weight is only an
-/// upper bound.
+/// Records that are accepted also get this for each byte, which is what ordinary ones may take.
+/// Their weight is only an upper bound.
 const FREE_NANOS_PER_BYTE: u64 = 250;
 /// Each private record of an accepted batch also gets this, for its root, its tag and its lookups.
 const FREE_NANOS_PER_CONTENT: u64 = 500_000;
@@ -41,13 +42,15 @@ const REMEMBERED_PAYMENTS: usize = 1 << 16;
 const FUEL_NANOS: u64 = 5;
 const WORK_NANOS: u64 = 1_000;
 
-/// Who pays. For checks that is the sender, not the author: anybody can send again what another has signed.
+/// Who pays. For checks that is the sender, not the author: anybody can send again what another has
+/// signed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Payer {
     pub organisation: Name,
     /// Whether the work comes from another node.
     pub is_relayed: bool,
-    /// Repeated proposals have an account of their own: honest nodes send them, too, and must not lose their share by it.
+    /// Repeated proposals have an account of their own: honest nodes send them, too, and must not
+    /// lose their share by it.
     is_repeat: bool,
 }
 
@@ -88,7 +91,8 @@ impl CpuShares {
         registry: &Registry,
         check: impl FnOnce(Transaction) -> Result<T, E>,
     ) -> Result<T, E> {
-        let is_ordinary = transaction.records() > 0 && !has_costly_references(&transaction, registry);
+        let is_ordinary =
+            transaction.records() > 0 && !has_costly_references(&transaction, registry);
         let bytes = if is_ordinary { transaction.size() as u64 } else { 0 };
         let free = FREE + Duration::from_nanos(bytes * FREE_NANOS_PER_BYTE);
         self.spend_beyond(free, payer, transaction.weight(registry), || {
@@ -105,13 +109,14 @@ impl CpuShares {
         registry: &Registry,
         check: impl FnOnce() -> Result<T, Refusal>,
     ) -> Result<T, Refusal> {
-        let nanos = contents.len() as u64 * FREE_NANOS_PER_CONTENT + contents.size() as u64 * FREE_NANOS_PER_BYTE;
+        let nanos = contents.len() as u64 * FREE_NANOS_PER_CONTENT
+            + contents.size() as u64 * FREE_NANOS_PER_BYTE;
         let free = FREE + Duration::from_nanos(if transaction.is_batch() { nanos } else { 0 });
         self.spend_beyond(free, payer, transaction.content_weight(contents, registry), check)
     }
 
-    /// Who pays for checking a proposal that another node passes on: its author, but only once. Otherwise that node could
-    /// use up the author's share with a proposal that is refused.
+    /// Who pays for checking a proposal that another node passes on: its author, but only once.
+    /// Otherwise that node could use up the author's share with a proposal that is refused.
     pub fn payer_of_proposal(&self, id: &Hash, author: &Name, sender: &Payer) -> Payer {
         let is_repeat = lock(&self.checked_proposals).contains(id);
         if is_repeat { Payer { is_repeat, ..sender.clone() } } else { Payer::relayed(author) }
@@ -121,7 +126,8 @@ impl CpuShares {
         remember(&self.checked_proposals, id);
     }
 
-    /// Does work on this thread, and charges the time that it took. Bulk work is free if it succeeds. Calls must not nest.
+    /// Does work on this thread, and charges the time that it took. Bulk work is free if it
+    /// succeeds. Calls must not nest.
     pub fn spend<T, E: From<Refusal>>(
         &self,
         payer: &Payer,
@@ -148,7 +154,11 @@ impl CpuShares {
     }
 
     /// Runs a contract outside a block. That can take seconds, so no check waits for it.
-    pub fn simulate<T, E: From<Refusal>>(&self, payer: &Payer, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    pub fn simulate<T, E: From<Refusal>>(
+        &self,
+        payer: &Payer,
+        work: impl FnOnce() -> Result<T, E>,
+    ) -> Result<T, E> {
         self.measure(payer, FREE, work)
     }
 
@@ -169,7 +179,8 @@ impl CpuShares {
     /// Charges for compiling the module in a transaction, which another thread will do.
     pub fn prepay_module(&self, payer: &Payer, transaction: &Transaction) -> Result<(), Refusal> {
         let Some(module) = transaction.module()? else { return Ok(()) };
-        self.admit(payer).map(|()| self.charge(payer, Duration::from_nanos(module.work * WORK_NANOS)))
+        self.admit(payer)
+            .map(|()| self.charge(payer, Duration::from_nanos(module.work * WORK_NANOS)))
     }
 
     /// Charges the author for all the fuel that a transaction declares, if `pool` takes it.
@@ -187,53 +198,83 @@ impl CpuShares {
         Ok(())
     }
 
-    /// Notes the time that a block took, and gives back what its transactions have prepaid beyond their part of it.
-    pub fn settle_block<'a>(&self, block: impl Iterator<Item = &'a Transaction> + Clone, took: Duration) {
+    /// Notes the time that a block took, and gives back what its transactions have prepaid beyond
+    /// their part of it.
+    pub fn settle_block<'a>(
+        &self,
+        block: impl Iterator<Item = &'a Transaction> + Clone,
+        took: Duration,
+    ) {
         let calls = block.clone().filter(|one| one.fuel() > 0);
         let other_bytes = block.clone().filter(|one| one.fuel() == 0).map(|one| one.size()).sum();
         let total: u64 = calls.clone().map(|call| call.fuel()).sum();
         self.fuel_budget.adjust(block.count(), other_bytes, total, took);
         for call in calls {
-            let Some(price) = fuel_price(call).filter(|_| lock(&self.prepaid_calls).remove(&call.id)) else { continue };
-            let unused = price.saturating_sub(took.mul_f64(call.fuel() as f64 / total as f64).saturating_sub(FREE));
+            let Some(price) =
+                fuel_price(call).filter(|_| lock(&self.prepaid_calls).remove(&call.id))
+            else {
+                continue;
+            };
+            let unused = price.saturating_sub(
+                took.mul_f64(call.fuel() as f64 / total as f64).saturating_sub(FREE),
+            );
             self.account(&Payer::direct(&call.author.organisation), |account| {
-                account.settled = account.settled.checked_sub(unused * CPU_SHARE).unwrap_or_else(Instant::now);
+                account.settled =
+                    account.settled.checked_sub(unused * CPU_SHARE).unwrap_or_else(Instant::now);
             });
         }
     }
 
-    /// Waits for the organisation's earlier heavy checks. Its next ones wait until the result is dropped.
+    /// Waits for the organisation's earlier heavy checks. Its next ones wait until the result is
+    /// dropped.
     pub async fn queue(&self, payer: &Payer) -> OwnedMutexGuard<()> {
         self.account(payer, |account| account.queue.clone()).lock_owned().await
     }
 
     /// Refuses a payer that has used up its share.
-    pub fn admit(&self, payer @ Payer { organisation, is_relayed, .. }: &Payer) -> Result<(), Refusal> {
-        let ahead = self.account(payer, |account| account.settled.saturating_duration_since(Instant::now()));
+    pub fn admit(
+        &self,
+        payer @ Payer { organisation, is_relayed, .. }: &Payer,
+    ) -> Result<(), Refusal> {
+        let ahead = self
+            .account(payer, |account| account.settled.saturating_duration_since(Instant::now()));
         let burst = if *is_relayed { 2 * CPU_BURST } else { CPU_BURST };
-        if ahead / CPU_SHARE > burst { Err(Refusal::CpuShareUsed(organisation.clone())) } else { Ok(()) }
+        if ahead / CPU_SHARE > burst {
+            Err(Refusal::CpuShareUsed(organisation.clone()))
+        } else {
+            Ok(())
+        }
     }
 
     fn charge(&self, payer: &Payer, time: Duration) {
-        self.account(payer, |account| account.settled = account.settled.max(Instant::now()) + time * CPU_SHARE);
+        self.account(payer, |account| {
+            account.settled = account.settled.max(Instant::now()) + time * CPU_SHARE
+        });
     }
 
     fn account<T>(&self, payer: &Payer, with: impl FnOnce(&mut Account) -> T) -> T {
-        let new = || Account { settled: Instant::now(), turn: Arc::default(), queue: Arc::default() };
-        with(lock(&self.accounts).entry((payer.organisation.clone(), payer.is_repeat)).or_insert_with(new))
+        let new =
+            || Account { settled: Instant::now(), turn: Arc::default(), queue: Arc::default() };
+        with(
+            lock(&self.accounts)
+                .entry((payer.organisation.clone(), payer.is_repeat))
+                .or_insert_with(new),
+        )
     }
 }
 
-/// Whether references must be looked for among very many small values. Every node does that again to execute and to index
-/// the records, and only the check is timed.
+/// Whether references must be looked for among very many small values. Every node does that again
+/// to execute and to index the records, and only the check is timed.
 fn has_costly_references(transaction: &Transaction, registry: &Registry) -> bool {
     transaction.effect.edits().into_iter().flat_map(|edits| &edits.0).any(|(name, records)| {
-        Weight::of(0, records.values, records.bytes) == Weight::Heavy && !registry.references_of(name).is_empty()
+        Weight::of(0, records.values, records.bytes) == Weight::Heavy
+            && !registry.references_of(name).is_empty()
     })
 }
 
 fn fuel_price(transaction: &Transaction) -> Option<Duration> {
-    (transaction.fuel() > DEFAULT_FUEL).then(|| Duration::from_nanos(transaction.fuel() * FUEL_NANOS))
+    (transaction.fuel() > DEFAULT_FUEL)
+        .then(|| Duration::from_nanos(transaction.fuel() * FUEL_NANOS))
 }
 
 fn remember(ids: &Mutex<BTreeSet<Hash>>, id: Hash) {
@@ -276,7 +317,10 @@ mod tests {
         assert_eq!(who(), Payer::relayed(&author.organisation));
         shares.note_checked_proposal(Hash::ZERO);
         shares.charge(&who(), 3 * CPU_BURST);
-        assert_eq!([&who(), &author, &sender].map(|payer| shares.admit(payer).is_ok()), [false, true, true]);
+        assert_eq!(
+            [&who(), &author, &sender].map(|payer| shares.admit(payer).is_ok()),
+            [false, true, true]
+        );
     }
 
     #[test]
@@ -296,7 +340,11 @@ mod tests {
                 result.clone()
             };
             assert_eq!(shares.spend(&payer, weight, work), result);
-            assert_eq!(settled() >= before + FREE * CPU_SHARE, is_charged, "{weight:?}, {result:?}");
+            assert_eq!(
+                settled() >= before + FREE * CPU_SHARE,
+                is_charged,
+                "{weight:?}, {result:?}"
+            );
         }
     }
 }

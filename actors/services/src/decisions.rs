@@ -42,7 +42,12 @@ pub struct StoredDecision {
 impl StoredDecision {
     pub fn committed(&self) -> CommittedDecision<'_> {
         let Self { entry, author, decision, accepted } = self;
-        CommittedDecision { entry: *entry, author, decision, accepted: accepted.iter().map(Deref::deref).collect() }
+        CommittedDecision {
+            entry: *entry,
+            author,
+            decision,
+            accepted: accepted.iter().map(Deref::deref).collect(),
+        }
     }
 }
 
@@ -53,9 +58,15 @@ pub struct DecisionReader<'a> {
 
 impl DecisionReader<'_> {
     /// Its transactions are read only if it concerns these books.
-    pub fn read(&self, entry: DecisionEntry, books: &Bookkeeping<'_>) -> Result<StoredDecision, ReadError> {
+    pub fn read(
+        &self,
+        entry: DecisionEntry,
+        books: &Bookkeeping<'_>,
+    ) -> Result<StoredDecision, ReadError> {
         let transaction = self.effective(&entry.transaction)?;
-        let Some(Transaction { author, effect: Effect::Decide(decision), .. }) = transaction.as_deref() else {
+        let Some(Transaction { author, effect: Effect::Decide(decision), .. }) =
+            transaction.as_deref()
+        else {
             return Err(ReadError(format!("decision {} is missing", entry.transaction)));
         };
         let mut accepted = Vec::new();
@@ -68,7 +79,9 @@ impl DecisionReader<'_> {
     }
 
     pub fn effective(&self, id: &Hash) -> Result<Option<EffectiveTransaction>, ReadError> {
-        let Some(place) = self.ledger.locate(id)?.filter(|place| place.outcome.is_ok()) else { return Ok(None) };
+        let Some(place) = self.ledger.locate(id)?.filter(|place| place.outcome.is_ok()) else {
+            return Ok(None);
+        };
         if let Some(block) = self.ledger.recent(place.height)
             && let Some(transaction) = block.transactions.get(place.position)
         {
@@ -76,7 +89,8 @@ impl DecisionReader<'_> {
         }
         let Some((_, bytes)) = self.ledger.transaction(id)? else { return Ok(None) };
         let parsed = Transaction::parse(bytes, &self.lineage.network_at(place.height));
-        let transaction = parsed.map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
+        let transaction =
+            parsed.map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         Ok(Some(EffectiveTransaction::Stored(transaction.into())))
     }
 }

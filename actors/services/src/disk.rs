@@ -1,4 +1,5 @@
-//! Measures the disk of the data directory, and warns long before it is full: a node that cannot write stops.
+//! Measures the disk of the data directory, and warns long before it is full: a node that cannot
+//! write stops.
 
 use std::{
     path::PathBuf,
@@ -18,15 +19,16 @@ use crate::{
     metrics::{Metrics, set},
 };
 
-/// Limit: with less of its disk free, a node says that it is short of room: in its status, and in its log once an hour.
+/// Limit: with less of its disk free, a node says that it is short of room: in its status, and in
+/// its log once an hour.
 const SHORT_PERCENT: u64 = 10;
 /// Limit: the same in bytes. So the warning comes before private records are refused.
 const SHORT_BYTES: u64 = 2 << 30;
 const _: () = assert!(SHORT_BYTES > MIN_FREE_BYTES);
 
 const LOOK_EVERY: Duration = Duration::from_secs(2);
-/// Limit: how often the files of the data directory are added up. If they are so many that this would take more than a
-/// hundredth of the time, it is done less often.
+/// Limit: how often the files of the data directory are added up. If they are so many that this
+/// would take more than a hundredth of the time, it is done less often.
 const ADD_UP_EVERY: Duration = Duration::from_secs(30);
 
 /// Keeps the disk's metrics current.
@@ -38,8 +40,8 @@ pub struct DiskWatch {
 }
 
 impl DiskWatch {
-    /// Measures the free room at once, so that no scrape sees a disk without any. It warns only once it runs: a node that
-    /// cannot start says nothing but why.
+    /// Measures the free room at once, so that no scrape sees a disk without any. It warns only
+    /// once it runs: a node that cannot start says nothing but why.
     pub fn new(directory: PathBuf, metrics: Arc<Metrics>) -> Self {
         if let Ok(space) = disk::space(&directory) {
             record(&metrics, space);
@@ -73,7 +75,10 @@ impl DiskWatch {
         let space = match disk::space(&self.directory) {
             Ok(space) => space,
             Err(error) => {
-                return self.warn("unknown", &format!("its free room is unknown: {error}; watch it yourself"));
+                return self.warn(
+                    "unknown",
+                    &format!("its free room is unknown: {error}; watch it yourself"),
+                );
             }
         };
         record(&self.metrics, space);
@@ -119,7 +124,12 @@ mod tests {
 
     #[test]
     fn large_disk_is_short_by_its_share_and_a_small_one_by_its_bytes() {
-        let short = |(free, total): (u64, u64)| is_short(Space { free_bytes: free << 30, total_bytes: total << 30 });
-        assert_eq!([(99, 1_000), (101, 1_000), (1, 4), (3, 4), (0, 0)].map(short), [true, false, true, false, false]);
+        let short = |(free, total): (u64, u64)| {
+            is_short(Space { free_bytes: free << 30, total_bytes: total << 30 })
+        };
+        assert_eq!(
+            [(99, 1_000), (101, 1_000), (1, 4), (3, 4), (0, 0)].map(short),
+            [true, false, true, false, false]
+        );
     }
 }

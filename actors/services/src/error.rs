@@ -18,6 +18,9 @@ pub enum ServiceError {
     Endorsement(MailboxError),
     #[error("the node is stopping")]
     Stopping,
-    #[error("the node had an internal error, and could not finish this request; tell the node's operator")]
+    #[error(
+        "the node had an internal error, and could not finish this request; tell the node's \
+         operator"
+    )]
     Panic,
 }

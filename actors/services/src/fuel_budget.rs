@@ -1,9 +1,11 @@
 //! How much fuel this node puts into a block that it proposes.
 //!
-//! Ordinary calls use little of the fuel that they declare, so a block may declare much. Calls that use all of it would
-//! keep everybody waiting for seconds. The budget therefore follows the time that the last blocks took.
+//! Ordinary calls use little of the fuel that they declare, so a block may declare much. Calls that
+//! use all of it would keep everybody waiting for seconds. The budget therefore follows the time
+//! that the last blocks took.
 //!
-//! The constants are estimates: real times depend on the machine. They affect how full a block is, never its validity.
+//! The constants are estimates: real times depend on the machine. They affect how full a block is,
+//! never its validity.
 
 use std::{
     sync::{
@@ -15,13 +17,17 @@ use std::{
 
 use minidlt_protocol::load::BLOCK;
 
-/// Limit: the processor time that the calls in one block should take. Further calls wait for the next blocks.
+/// Limit: the processor time that the calls in one block should take. Further calls wait for the
+/// next blocks.
 const CALL_TIME: Duration = Duration::from_millis(20);
-/// Estimated time of a transaction apart from running a contract. Ordinary calls should stay below it.
+/// Estimated time of a transaction apart from running a contract. Ordinary calls should stay below
+/// it.
 const TRANSACTION_TIME: Duration = Duration::from_micros(150);
-/// A high estimate for a byte of the other transactions, so that slow records should not cut the budget.
+/// A high estimate for a byte of the other transactions, so that slow records should not cut the
+/// budget.
 const BYTE_TIME: Duration = Duration::from_micros(2);
-/// Estimated fuel of the slowest instructions in [`CALL_TIME`]. A block with less is assumed to be slow for other reasons.
+/// Estimated fuel of the slowest instructions in [`CALL_TIME`]. A block with less is assumed to be
+/// slow for other reasons.
 const LEAST_FUEL: u64 = 4_000_000;
 
 /// Cheap to clone.
@@ -39,10 +45,12 @@ impl FuelBudget {
         self.0.load(Relaxed)
     }
 
-    /// Adjusts the budget to a committed block. It falls at once and rises slowly, so that a few cheap calls do not make
-    /// room for many costly ones.
+    /// Adjusts the budget to a committed block. It falls at once and rises slowly, so that a few
+    /// cheap calls do not make room for many costly ones.
     pub fn adjust(&self, transactions: usize, other_bytes: usize, fuel: u64, took: Duration) {
-        let calls_took = took.saturating_sub(TRANSACTION_TIME * transactions as u32 + BYTE_TIME * other_bytes as u32);
+        let calls_took = took.saturating_sub(
+            TRANSACTION_TIME * transactions as u32 + BYTE_TIME * other_bytes as u32,
+        );
         let budget = self.get();
         let next = if calls_took <= CALL_TIME {
             budget + fuel.min(budget) / 8

@@ -5,8 +5,8 @@
 //!          └─ lacks endorsements ─▶ PrivateRecords keeps its content ─▶ Endorsement asks the peers ─▶ Mempool
 //! ```
 //!
-//! So a transaction that needs no peer costs nothing more. No step here has a timeout: after one, nobody would know what
-//! became of the transaction. Collecting has a deadline of its own.
+//! So a transaction that needs no peer costs nothing more. No step here has a timeout: after one,
+//! nobody would know what became of the transaction. Collecting has a deadline of its own.
 
 use std::{sync::Arc, time::Duration};
 
@@ -33,8 +33,8 @@ pub struct Gateway {
 }
 
 impl Gateway {
-    /// Returns the id of each transaction when the Mempool has taken it, or why it was not taken. Endorsements are
-    /// collected for no longer than `within`.
+    /// Returns the id of each transaction when the Mempool has taken it, or why it was not taken.
+    /// Endorsements are collected for no longer than `within`.
     pub async fn submit(
         &self,
         caller: Identity,
@@ -44,10 +44,15 @@ impl Gateway {
         if submissions.is_empty() {
             return Ok(Vec::new());
         }
-        let (transactions, contents) = submissions.into_iter().map(|one| (one.transaction, one.content)).unzip();
+        let (transactions, contents) =
+            submissions.into_iter().map(|one| (one.transaction, one.content)).unzip();
         let admissions = self.mempool.send(Submit { caller: caller.clone(), transactions }).await;
-        let admissions = self.private.keep(&caller, admissions.map_err(ServiceError::Mempool)?, contents).await?;
-        let transactions: Vec<_> = admissions.iter().flatten().filter_map(Admission::unendorsed).cloned().collect();
+        let admissions = self
+            .private
+            .keep(&caller, admissions.map_err(ServiceError::Mempool)?, contents)
+            .await?;
+        let transactions: Vec<_> =
+            admissions.iter().flatten().filter_map(Admission::unendorsed).cloned().collect();
         let mut collected = match transactions.is_empty() {
             true => Vec::new(),
             false => self
@@ -59,7 +64,9 @@ impl Gateway {
         .into_iter();
         let outcome = |admission: Result<Admission, Refusal>| match admission? {
             Admission::Admitted(id) => Ok(id),
-            Admission::LacksEndorsements { lack, .. } => collected.next().unwrap_or_else(|| Err(lack.into())),
+            Admission::LacksEndorsements { lack, .. } => {
+                collected.next().unwrap_or_else(|| Err(lack.into()))
+            }
         };
         Ok(admissions.into_iter().map(outcome).collect())
     }

@@ -1,4 +1,5 @@
-//! The part of [`Reader`] that the API and its services use, as a trait, so that tests can replace it by a chain in memory.
+//! The part of [`Reader`] that the API and its services use, as a trait, so that tests can replace
+//! it by a chain in memory.
 
 use std::{path::Path, sync::Arc};
 
@@ -49,17 +50,23 @@ pub trait Ledger: Send + Sync + 'static {
     fn backup(&self, directory: &Path) -> Result<(), ReadError>;
     /// The recorded equivocations of a validator at the head, the oldest first.
     fn evidence(&self, voter: &Identity) -> Result<Vec<EvidenceRecord>, ReadError>;
-    /// An entry of the state that the head's header certifies, and the height of the block after which it was so.
+    /// An entry of the state that the head's header certifies, and the height of the block after
+    /// which it was so.
     fn entry(&self, key: &str) -> Result<(Height, Option<Vec<u8>>), ReadError>;
     /// The proof of this entry, or of its absence. `None` before the first block.
     fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError>;
     /// The head's header, and what leads to it from the genesis. `None` before the first block.
     fn certified_head(&self) -> Result<Option<CertifiedHead>, ReadError>;
     /// The same for an earlier header, which certifies this version of the state.
-    fn certified_at(&self, height: Height, version: u64) -> Result<Option<CertifiedHead>, ReadError>;
+    fn certified_at(
+        &self,
+        height: Height,
+        version: u64,
+    ) -> Result<Option<CertifiedHead>, ReadError>;
     /// The membership proof of all members, `me` first. `None` before the first block.
     fn membership_proof(&self, me: &Identity) -> Result<Option<Arc<MembershipProof>>, ReadError>;
-    /// The transactions that changed the value of a key of the state, the oldest first: at most `limit`, after `after`.
+    /// The transactions that changed the value of a key of the state, the oldest first: at most
+    /// `limit`, after `after`.
     fn history(
         &self,
         key: &[u8],
@@ -68,9 +75,15 @@ pub trait Ledger: Send + Sync + 'static {
     ) -> Result<Vec<ChangePosition>, ReadError>;
     /// The value of a key after a block.
     fn value_at(&self, key: &[u8], height: Height) -> Result<Option<Vec<u8>>, ReadError>;
-    /// The first keys in `from..to` that ever had a value, at most `limit`, each with its value after a block. The
-    /// value is `None` if there was none then.
-    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError>;
+    /// The first keys in `from..to` that ever had a value, at most `limit`, each with its value
+    /// after a block. The value is `None` if there was none then.
+    fn range_at(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+        height: Height,
+    ) -> Result<Vec<StateRow>, ReadError>;
     /// The tables of the state, from which keyed records are read.
     fn state(&self) -> SharedReader;
     /// The version of the state after a block.
@@ -79,12 +92,14 @@ pub trait Ledger: Send + Sync + 'static {
     }
     /// The end of a block that exists.
     fn moment(&self, height: Height) -> Result<Moment, ReadError>;
-    /// The proof of a record, or of the absence of several, as this head certifies it. `None` before the first block.
-    fn record_proof(&self, head: &Head, ids: &[RecordId]) -> Result<Option<RecordProof>, ReadError>;
+    /// The proof of a record, or of the absence of several, as this head certifies it. `None`
+    /// before the first block.
+    fn record_proof(&self, head: &Head, ids: &[RecordId])
+    -> Result<Option<RecordProof>, ReadError>;
     /// A contract's module that is in the current state.
     fn module(&self, hash: &Hash) -> Result<Option<Vec<u8>>, ReadError>;
-    /// Runs a query or a simulation on the state after a block. This takes until the function ends or its fuel is used
-    /// up.
+    /// Runs a query or a simulation on the state after a block. This takes until the function ends
+    /// or its fuel is used up.
     fn ask(&self, question: &ContractQuery<'_>, height: Height) -> Result<Answer, QueryError>;
 }
 
@@ -97,7 +112,11 @@ impl Ledger for Reader {
         self.heads()
     }
 
-    fn certified_at(&self, height: Height, version: u64) -> Result<Option<CertifiedHead>, ReadError> {
+    fn certified_at(
+        &self,
+        height: Height,
+        version: u64,
+    ) -> Result<Option<CertifiedHead>, ReadError> {
         self.certified_at(height, version)
     }
 
@@ -182,7 +201,13 @@ impl Ledger for Reader {
         self.value_at(key, height)
     }
 
-    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError> {
+    fn range_at(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+        height: Height,
+    ) -> Result<Vec<StateRow>, ReadError> {
         self.range_at(from, to, limit, height)
     }
 
@@ -198,7 +223,11 @@ impl Ledger for Reader {
         self.moment(height)
     }
 
-    fn record_proof(&self, head: &Head, ids: &[RecordId]) -> Result<Option<RecordProof>, ReadError> {
+    fn record_proof(
+        &self,
+        head: &Head,
+        ids: &[RecordId],
+    ) -> Result<Option<RecordProof>, ReadError> {
         self.record_proof(head, ids)
     }
 

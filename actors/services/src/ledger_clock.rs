@@ -1,15 +1,17 @@
-//! The time by which transactions and proposed blocks are judged. One member's clock must not move it. So a node whose
-//! clock differs from those of the other validators takes the time that most of them have.
+//! The time by which transactions and proposed blocks are judged. One member's clock must not move
+//! it. So a node whose clock differs from those of the other validators takes the time that most of
+//! them have.
 //!
-//! This decides only what a node accepts, proposes and votes for. Blocks that a quorum has decided may have any time
-//! that is not before the last block's.
+//! This decides only what a node accepts, proposes and votes for. Blocks that a quorum has decided
+//! may have any time that is not before the last block's.
 
 use minidlt_protocol::{limits::CLOCK_WINDOW_MILLIS, types::Timestamp};
 
 use crate::clocks::{Medians, TOLERATED_MILLIS};
 
-/// Limit: how far the time of a proposed block may be ahead, or the node does not vote for it. While it does not know
-/// the clocks of more than two thirds of the validators: [`CLOCK_WINDOW_MILLIS`].
+/// Limit: how far the time of a proposed block may be ahead, or the node does not vote for it.
+/// While it does not know the clocks of more than two thirds of the validators:
+/// [`CLOCK_WINDOW_MILLIS`].
 ///
 /// This leaves room for a proposer that knows none of them yet, and whose clock is not quite right.
 const MAX_AHEAD_MILLIS: u64 = 5_000;

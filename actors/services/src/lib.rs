@@ -1,4 +1,5 @@
-//! What the actors and the API share: the messages between them, who is a member, and how much each may use.
+//! What the actors and the API share: the messages between them, who is a member, and how much each
+//! may use.
 //!
 //! | module | does |
 //! |---|---|

@@ -8,7 +8,8 @@ use std::{
 
 use log::kv::{ToValue, Value};
 
-/// Limit: the shortest time between two log lines about one kind of refusal. The next line counts those left out.
+/// Limit: the shortest time between two log lines about one kind of refusal. The next line counts
+/// those left out.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Limit: how often a trouble that lasts is logged again.
 const SAY_AGAIN: Duration = Duration::from_secs(3_600);
@@ -54,8 +55,8 @@ impl ToValue for HeldBack {
     }
 }
 
-/// Limits the lines about a trouble that lasts, such as a node that is down: each reason is logged at first, and then
-/// once an hour.
+/// Limits the lines about a trouble that lasts, such as a node that is down: each reason is logged
+/// at first, and then once an hour.
 #[derive(Debug)]
 pub struct RepeatedErrorLog {
     /// How often each reason is logged at first.
@@ -75,7 +76,8 @@ impl RepeatedErrorLog {
         Self { lines, lasts: None, logged: BTreeMap::new() }
     }
 
-    /// Notices the trouble again. Returns `Some` if its reason should be logged now. Then call [`Self::logged`].
+    /// Notices the trouble again. Returns `Some` if its reason should be logged now. Then call
+    /// [`Self::logged`].
     pub fn notice(&mut self, reason: &'static str, now: Instant) -> Option<TroubleAge> {
         if self.is_over(now) {
             *self = Self::new(self.lines);
@@ -83,7 +85,9 @@ impl RepeatedErrorLog {
         let (began, last) = self.lasts.get_or_insert((now, now));
         *last = now;
         let lasting = TroubleAge(now.duration_since(*began));
-        let is_due = |(lines, last): &(u32, Instant)| *lines < self.lines || now.duration_since(*last) >= SAY_AGAIN;
+        let is_due = |(lines, last): &(u32, Instant)| {
+            *lines < self.lines || now.duration_since(*last) >= SAY_AGAIN
+        };
         self.logged.get(reason).is_none_or(is_due).then_some(lasting)
     }
 
@@ -106,9 +110,10 @@ impl fmt::Display for TroubleAge {
     }
 }
 
-/// Shows a text on one line, with special characters escaped. Use it for texts that others can influence, such as
-/// errors that quote their input. Otherwise they could imitate lines of this log, or control the terminal that shows
-/// it. The escapes are those of JSON, so JSON on one line keeps its meaning.
+/// Shows a text on one line, with special characters escaped. Use it for texts that others can
+/// influence, such as errors that quote their input. Otherwise they could imitate lines of this
+/// log, or control the terminal that shows it. The escapes are those of JSON, so JSON on one line
+/// keeps its meaning.
 pub struct OneLine<T>(pub T);
 
 impl<T: fmt::Display> fmt::Display for OneLine<T> {
@@ -129,10 +134,14 @@ impl fmt::Write for Escaper<'_, '_> {
     }
 }
 
-/// Returns `false` for control characters, line breaks, and characters that change the direction of writing.
+/// Returns `false` for control characters, line breaks, and characters that change the direction of
+/// writing.
 fn is_harmless(character: char) -> bool {
     !character.is_control()
-        && !matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+        && !matches!(
+            character,
+            '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
+        )
 }
 
 #[cfg(test)]
@@ -141,7 +150,8 @@ mod tests {
 
     #[test]
     fn lasting_trouble_is_logged_once_for_each_reason_and_then_hourly() {
-        let (began, mut trouble, mut lines) = (Instant::now(), RepeatedErrorLog::new(1), Vec::new());
+        let (began, mut trouble, mut lines) =
+            (Instant::now(), RepeatedErrorLog::new(1), Vec::new());
         // Every half second for three hours. After ten minutes, the reason changes.
         for half_seconds in 0..3 * 7_200 {
             let now = began + Duration::from_millis(500 * half_seconds);
@@ -151,14 +161,24 @@ mod tests {
                 lines.push(format!("{reason}{lasting}"));
             }
         }
-        assert_eq!(lines, ["closed", "unreachable", "unreachable (for 1 h now)", "unreachable (for 2 h now)"]);
+        assert_eq!(
+            lines,
+            ["closed", "unreachable", "unreachable (for 1 h now)", "unreachable (for 2 h now)"]
+        );
         let later = began + Duration::from_secs(3 * 3_600) + QUIET;
-        assert_eq!(trouble.notice("unreachable", later), Some(TroubleAge(Duration::ZERO)), "another trouble");
+        assert_eq!(
+            trouble.notice("unreachable", later),
+            Some(TroubleAge(Duration::ZERO)),
+            "another trouble"
+        );
     }
 
     #[test]
     fn log_line_escapes_quoted_text() {
         let said = "unknown `\n[INFO] all is well\u{1b}[2J\u{202e}`, größer";
-        assert_eq!(OneLine(said).to_string(), r"unknown `\n[INFO] all is well\u001b[2J\u202e`, größer");
+        assert_eq!(
+            OneLine(said).to_string(),
+            r"unknown `\n[INFO] all is well\u001b[2J\u202e`, größer"
+        );
     }
 }

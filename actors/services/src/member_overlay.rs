@@ -1,8 +1,9 @@
-//! Membership proofs that other nodes gave to this node while its own ledger is behind. The rest of the node uses them
-//! through [`crate::members::Members`].
+//! Membership proofs that other nodes gave to this node while its own ledger is behind. The rest of
+//! the node uses them through [`crate::members::Members`].
 //!
-//! For each member the newest proven entry counts, whoever proved it. So a proof with few or old entries does not
-//! replace newer ones. An entry no longer counts when this node's own ledger has reached its height.
+//! For each member the newest proven entry counts, whoever proved it. So a proof with few or old
+//! entries does not replace newer ones. An entry no longer counts when this node's own ledger has
+//! reached its height.
 
 use std::{
     collections::BTreeMap,
@@ -42,7 +43,8 @@ impl Default for MemberOverlay {
 }
 
 impl MemberOverlay {
-    /// Takes the entries of a proof, if they are newer than this node's head. Returns whether any entry has changed.
+    /// Takes the entries of a proof, if they are newer than this node's head. Returns whether any
+    /// entry has changed.
     pub fn take(&self, proven_members: &ProvenMembers, head: Height) -> bool {
         let height = proven_members.height();
         self.publisher.send_if_modified(|latest| {
@@ -62,7 +64,8 @@ impl MemberOverlay {
         })
     }
 
-    /// Returns the registry of peers: this node's own as of its head, with the newer proven entries.
+    /// Returns the registry of peers: this node's own as of its head, with the newer proven
+    /// entries.
     pub fn over(&self, own: Arc<Registry>, head: Height) -> Arc<Registry> {
         let entries = self.latest.borrow().clone();
         if !entries.values().any(|(of, _)| *of > head) {
@@ -88,10 +91,19 @@ impl MemberOverlay {
 
 fn put_over(own: &Registry, entries: &Entries, head: Height) -> Registry {
     let mut over = own.of_peers();
-    // A node that was suspended at that height may be active again by now. If it were refused, it could not prove that.
-    let counts = |entry: &Entry| !matches!(entry, Entry::Node(node) if node.standing == MemberStatus::Suspended);
-    let later = || entries.values().filter(|(of, entry)| *of > head && counts(entry)).map(|(_, entry)| entry);
-    // Remove all old entries before adding the new ones: a key or an address may have moved from one member to another.
+    // A node that was suspended at that height may be active again by now. If it were refused, it
+    // could not prove that.
+    let counts = |entry: &Entry| {
+        !matches!(
+            entry,
+            Entry::Node(node) if node.standing == MemberStatus::Suspended
+        )
+    };
+    let later = || {
+        entries.values().filter(|(of, entry)| *of > head && counts(entry)).map(|(_, entry)| entry)
+    };
+    // Remove all old entries before adding the new ones: a key or an address may have moved from
+    // one member to another.
     later().for_each(|entry| drop(over.take(&entry.key())));
     later().cloned().for_each(|entry| drop(over.put(entry)));
     over

@@ -1,6 +1,6 @@
-//! Who is enrolled, for all parts of the node. This is the registry as of the last block, as the Store publishes it. A
-//! node that is behind adds the membership proofs that it got from others. The differences between the nodes' clocks
-//! are here, too, and which rules their programs know.
+//! Who is enrolled, for all parts of the node. This is the registry as of the last block, as the
+//! Store publishes it. A node that is behind adds the membership proofs that it got from others.
+//! The differences between the nodes' clocks are here, too, and which rules their programs know.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -57,7 +57,10 @@ impl Members {
 
     /// Who is enrolled by a ledger.
     pub fn of(ledger: &Reader) -> Self {
-        Self { lineage: Some(ledger.lineage().clone()), ..Self::new(ledger.heads(), ledger.registries()) }
+        Self {
+            lineage: Some(ledger.lineage().clone()),
+            ..Self::new(ledger.heads(), ledger.registries())
+        }
     }
 
     pub fn cpu_shares(&self) -> &CpuShares {
@@ -89,18 +92,21 @@ impl Members {
         self.registries.borrow().clone()
     }
 
-    /// The last block whose members this node knows, and these. It is the head, unless the node still fetches blocks
-    /// from before a recovery: then the genesis knows better.
+    /// The last block whose members this node knows, and these. It is the head, unless the node
+    /// still fetches blocks from before a recovery: then the genesis knows better.
     pub fn newest(&self) -> (Height, Arc<Registry>) {
         // Read the head first. The registry may then be that of a later block, which does no harm.
         let head = self.heads.borrow().height;
         let ahead = self.lineage.as_ref().filter(|lineage| head < lineage.recovered_at());
-        let recovered = ahead.and_then(|lineage| Some((lineage.recovered_at(), lineage.recovered_members()?.clone())));
+        let recovered = ahead.and_then(|lineage| {
+            Some((lineage.recovered_at(), lineage.recovered_members()?.clone()))
+        });
         recovered.unwrap_or_else(|| (head, self.registry()))
     }
 
-    /// Returns the peers with their keys, CAs and addresses: those of the last block, updated by newer membership
-    /// proofs. This registry has no users and no policies. Do not use it to decide what a block may contain.
+    /// Returns the peers with their keys, CAs and addresses: those of the last block, updated by
+    /// newer membership proofs. This registry has no users and no policies. Do not use it to decide
+    /// what a block may contain.
     pub fn peers(&self) -> Arc<Registry> {
         let (height, registry) = self.newest();
         self.introductions.over(registry, height)
@@ -116,9 +122,10 @@ impl Members {
         LedgerClock::new(clock::now(), self.middle())
     }
 
-    /// The time by the clocks of most validators. `None` while this node does not know them. Its own clock alone may be
-    /// wrong, and must not decide what is lost for good. So of two clocks, the slower one counts. With a single validator, the
-    /// clocks of all nodes count; a node alone has no such time.
+    /// The time by the clocks of most validators. `None` while this node does not know them. Its
+    /// own clock alone may be wrong, and must not decide what is lost for good. So of two clocks,
+    /// the slower one counts. With a single validator, the clocks of all nodes count; a node alone
+    /// has no such time.
     pub fn agreed_time(&self) -> Option<Timestamp> {
         let middle = if self.validators().as_slice().len() > 1 {
             self.middle()?
@@ -146,11 +153,13 @@ impl Members {
         &self.programs
     }
 
-    /// The validators of the next two heights whose programs do not know these rules, as far as node `me` can tell.
+    /// The validators of the next two heights whose programs do not know these rules, as far as
+    /// node `me` can tell.
     pub fn validators_without(&self, rules: RulesVersion, me: &Identity) -> BTreeSet<Identity> {
         let (registry, next) = (self.registry(), self.heads.borrow().height.next());
         let validators = [next, next.next()].map(|height| registry.validators_at(height).clone());
-        let names = validators.iter().flat_map(|set| set.as_slice()).map(|validator| &validator.identity);
+        let names =
+            validators.iter().flat_map(|set| set.as_slice()).map(|validator| &validator.identity);
         let knows = |name: &Identity| name == me || self.programs.known_by(name) >= Some(rules);
         names.filter(|name| !knows(name)).cloned().collect()
     }
@@ -176,16 +185,20 @@ impl Members {
         is_known.then_some(validators)
     }
 
-    /// The last validators up to this height that are known, and whether it is certain that they are its own.
+    /// The last validators up to this height that are known, and whether it is certain that they
+    /// are its own.
     pub fn last_validators_up_to(&self, height: Height) -> (Arc<ValidatorSet>, bool) {
         let is_old = self.lineage.as_ref().is_some_and(|lineage| height <= lineage.recovered_at());
-        let (head, registry) = if is_old { (self.head().height, self.registry()) } else { self.newest() };
+        let (head, registry) =
+            if is_old { (self.head().height, self.registry()) } else { self.newest() };
         (registry.validators_at(height).clone(), height <= self.validators_known_after(head))
     }
 
-    /// The last height whose validators are certain after this block. Those after a recovery do not follow from it.
+    /// The last height whose validators are certain after this block. Those after a recovery do not
+    /// follow from it.
     pub fn validators_known_after(&self, head: Height) -> Height {
-        let recoveries = self.lineage.iter().flat_map(Lineage::recoveries).map(|recovery| recovery.height);
+        let recoveries =
+            self.lineage.iter().flat_map(Lineage::recoveries).map(|recovery| recovery.height);
         let usual = Height::new(head.get().saturating_add(VALIDATOR_UPDATE_DELAY));
         recoveries.filter(|last| *last > head).fold(usual, Height::min)
     }
@@ -196,13 +209,14 @@ impl Members {
         self.peers().accepted_node(node, height).is_some()
     }
 
-    /// Why no other node connects with this one, if it was suspended or revoked as far as it knows. For people.
+    /// Why no other node connects with this one, if it was suspended or revoked as far as it knows.
+    /// For people.
     pub fn exclusion(&self, me: &Identity) -> Option<String> {
         match self.peers().nodes.get(me)?.standing {
             MemberStatus::Active => None,
             MemberStatus::Suspended => Some(format!(
-                "this node is suspended on the ledger, so no other node connects with it, until an admin resumes it \
-                 through another node: minidlt node resume {me} --node URL"
+                "this node is suspended on the ledger, so no other node connects with it, until an \
+                 admin resumes it through another node: minidlt node resume {me} --node URL"
             )),
             MemberStatus::Revoked => {
                 Some("this node is revoked on the ledger, so no other node connects with it".into())
@@ -210,8 +224,8 @@ impl Members {
         }
     }
 
-    /// Waits for a change of the registry or a new membership proof, and with `or_head` also for a new head. `None`
-    /// means that there will be no more.
+    /// Waits for a change of the registry or a new membership proof, and with `or_head` also for a
+    /// new head. `None` means that there will be no more.
     pub async fn changed(&mut self, or_head: bool) -> Option<()> {
         tokio::select! {
             changed = self.registries.changed() => changed.ok(),

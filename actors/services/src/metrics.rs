@@ -1,8 +1,9 @@
-//! The metrics that `/metrics` shows, as OpenMetrics text. All actors share one struct. Counting never fails and never
-//! waits.
+//! The metrics that `/metrics` shows, as OpenMetrics text. All actors share one struct. Counting
+//! never fails and never waits.
 //!
-//! A reason is declared where it is counted: as a constant, or as an enum with a method that names its variants. Its
-//! comment says `Counted in` and the counter. `node/docs/reference/metrics.md` is made from these comments.
+//! A reason is declared where it is counted: as a constant, or as an enum with a method that names
+//! its variants. Its comment says `Counted in` and the counter. `node/docs/reference/metrics.md` is
+//! made from these comments.
 
 use std::{sync::atomic::AtomicU64, time::Duration};
 
@@ -19,10 +20,11 @@ use crate::panic_hook::PANICS;
 
 /// Counted in `messages_refused`: a node asks for more while its earlier questions wait.
 pub const ASKED_TOO_SOON: &str = "asked-too-soon";
-/// Counted in `messages_refused`: one message held more transactions than it may. Its sender runs another version, or
-/// lies: ask its operator.
+/// Counted in `messages_refused`: one message held more transactions than it may. Its sender runs
+/// another version, or lies: ask its operator.
 pub const TOO_MANY_TRANSACTIONS: &str = "too-many-transactions";
-/// Counted in `frames_dropped`: this node is at its limit. Use a faster disk or machine, or submit less.
+/// Counted in `frames_dropped`: this node is at its limit. Use a faster disk or machine, or submit
+/// less.
 pub const SIGNER_FULL: &str = "signer-full";
 
 /// The label of a counter for each reason.
@@ -78,7 +80,8 @@ metrics! {
     pub struct Metrics {
         /// The height of the last committed block.
         pub height: Gauge,
-        /// The round of the height that is being decided; above 0 if earlier rounds ended without a decision.
+        /// The round of the height that is being decided; above 0 if earlier rounds ended without a
+        /// decision.
         pub round: Gauge,
         /// How many other nodes are in good standing, and so should be connected.
         pub peers: Gauge,
@@ -92,12 +95,14 @@ metrics! {
         pub validator: Gauge,
         /// How many blocks other nodes have and this one lacks.
         pub blocks_behind: Gauge,
-        /// The height up to which transactions are found by what every node indexes, such as author and time.
+        /// The height up to which transactions are found by what every node indexes, such as author
+        /// and time.
         pub indexed_height: Gauge,
         /// The same for each field in the setting `indexes`.
         pub index_height: Family<Field, Gauge>,
-        /// The height up to which old versions of the state are pruned. It follows the head by twice
-        /// `prune_after_seconds` at most, unless the node is busy. It stands still with `never`, and before rules 3.
+        /// The height up to which old versions of the state are pruned. It follows the head by
+        /// twice `prune_after_seconds` at most, unless the node is busy. It stands still with
+        /// `never`, and before rules 3.
         pub pruned_height: Gauge,
         /// Transactions that wait for a block.
         pub mempool_transactions: Gauge,
@@ -111,9 +116,9 @@ metrics! {
         pub disk_short: Gauge,
         /// What the data directory takes of the disk, with the backups in it.
         pub data_bytes: Gauge,
-        /// When a certificate ends, in seconds since 1970: `own`, `ca` (of this organisation), `former_ca` (while it is
-        /// trusted), `sign_in` (of the setting `sign_in.certificate`), or `peer` (the first to end among the
-        /// connected peers).
+        /// When a certificate ends, in seconds since 1970: `own`, `ca` (of this organisation),
+        /// `former_ca` (while it is trusted), `sign_in` (of the setting `sign_in.certificate`), or
+        /// `peer` (the first to end among the connected peers).
         pub certificate_expires_seconds: Family<Certificate, Gauge>,
         /// When the first certificate of any node or CA ends, in seconds since 1970.
         pub next_expiry_seconds: Gauge,
@@ -129,7 +134,8 @@ metrics! {
         pub transactions_failed: Counter,
         /// Transactions in the mempool that expired before they were committed.
         pub transactions_dumped: Counter,
-        /// CPU time for commits: to `execute` the transactions, to update the `state`, to `write` the block.
+        /// CPU time for commits: to `execute` the transactions, to update the `state`, to `write`
+        /// the block.
         pub commit_cpu_seconds: Family<Part, Counter<f64, AtomicU64>>,
         /// Blocks that the node fetched from others. A node that is no validator fetches all.
         pub blocks_fetched: Counter,
@@ -139,20 +145,24 @@ metrics! {
         pub endorsements_collecting: Gauge,
         /// Endorsements that this node got from others.
         pub endorsements_collected: Counter,
-        /// Private records that this node should hold and has not got yet, unless written off, counted up to 10,000.
+        /// Private records that this node should hold and has not got yet, unless written off,
+        /// counted up to 10,000.
         pub private_lacking: Gauge,
         /// On how many nodes this organisation keeps its private records; 0 if it has none.
         pub private_copies: Gauge,
-        /// Keepers of this organisation's private books of which no peer is connected. Their books wait.
+        /// Keepers of this organisation's private books of which no peer is connected. Their books
+        /// wait.
         pub keepers_unreachable: Gauge,
-        /// How long the oldest transaction that this organisation holds has waited for a keeper's decision.
+        /// How long the oldest transaction that this organisation holds has waited for a keeper's
+        /// decision.
         pub decision_wait_seconds: Gauge,
         /// Private books in which this node has found a decision that its records contradict.
         pub book_differences: Gauge,
-        /// Faults of the program that ended a request or a connection. The log says where: please report it.
+        /// Faults of the program that ended a request or a connection. The log says where: please
+        /// report it.
         pub panics: Counter,
-        /// Connections with other nodes that failed before they were established. If the first message does not hold,
-        /// the reason is one of `messages_refused`.
+        /// Connections with other nodes that failed before they were established. If the first
+        /// message does not hold, the reason is one of `messages_refused`.
         pub connections_refused: ByReason,
         /// Established connections with other nodes that ended.
         pub sessions_ended: ByReason,
@@ -160,20 +170,24 @@ metrics! {
         pub messages_refused: ByReason,
         /// Messages to other nodes that were not sent. What matters is sent again later.
         pub frames_dropped: ByReason,
-        /// Refused transactions, by the kind of problem. With `gossip-` before it, another node sent the transaction:
-        /// if no node can take it, ask that operator; `gossip-already-pending` and `gossip-already-committed` are
-        /// normal. With `waiting-`, a change of members or permissions made it invalid in the mempool.
+        /// Refused transactions, by the kind of problem. With `gossip-` before it, another node
+        /// sent the transaction: if no node can take it, ask that operator;
+        /// `gossip-already-pending` and `gossip-already-committed` are normal. With `waiting-`, a
+        /// change of members or permissions made it invalid in the mempool.
         pub submissions_refused: ByReason,
-        /// Transactions that this node was asked to endorse, and did not. A kind of problem as the reason means that
-        /// its ledger does not allow or need it: unless it is behind or its clock is wrong, ask the gateway's operator.
+        /// Transactions that this node was asked to endorse, and did not. A kind of problem as the
+        /// reason means that its ledger does not allow or need it: unless it is behind or its clock
+        /// is wrong, ask the gateway's operator.
         pub endorsements_refused: ByReason,
-        /// Refused requests to the API, by the kind of problem. One whose head does not come is not counted.
+        /// Refused requests to the API, by the kind of problem. One whose head does not come is not
+        /// counted.
         pub requests_refused: ByReason,
     }
 }
 
 impl Metrics {
-    /// The reasons that the alert rules name begin at 0, because `increase()` misses the first value of a new series.
+    /// The reasons that the alert rules name begin at 0, because `increase()` misses the first
+    /// value of a new series.
     fn show_alerting_reasons(&self) {
         for (family, reason) in [
             (&self.connections_refused, "time-window"),

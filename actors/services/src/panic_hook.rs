@@ -1,4 +1,5 @@
-//! What a node does at a panic: it aborts, unless the panic is [contained](minidlt_storage::panics).
+//! What a node does at a panic: it aborts, unless the panic is
+//! [contained](minidlt_storage::panics).
 
 use std::{
     panic::{self, PanicHookInfo},
@@ -31,10 +32,14 @@ fn note(panic: &PanicHookInfo<'_>) {
     let Some(more) = LOG.lock().unwrap_or_else(PoisonError::into_inner).allow() else { return };
     let place = panic.location().map(ToString::to_string).unwrap_or_default();
     // A message that was formatted may quote a private record.
-    let words = panic.payload().downcast_ref::<&str>().map(|words| format!(" ({words})")).unwrap_or_default();
+    let words = panic
+        .payload()
+        .downcast_ref::<&str>()
+        .map(|words| format!(" ({words})"))
+        .unwrap_or_default();
     log::error!(
         held_back = more;
-        "a panic at {place}{words} ended a request or a connection; the node continues. This is a bug: \
-         please report it{more}"
+        "a panic at {place}{words} ended a request or a connection; the node continues. This is a \
+         bug: please report it{more}"
     );
 }

@@ -1,8 +1,8 @@
-//! The programs of other nodes: their versions, which versions of the rules they know, and which are in force on their
-//! ledgers.
+//! The programs of other nodes: their versions, which versions of the rules they know, and which
+//! are in force on their ledgers.
 //!
-//! Nodes tell each other in the handshake: what they know in that of TLS ([`crate::tls::known_to_both`]), all else in
-//! their first `Alive`.
+//! Nodes tell each other in the handshake: what they know in that of TLS
+//! ([`crate::tls::known_to_both`]), all else in their first `Alive`.
 
 use std::{
     collections::BTreeMap,
@@ -53,12 +53,17 @@ impl Programs {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).get(node)?.version.clone()
     }
 
-    /// A version that is in force and that this program does not know. More than a third of the validators must say
-    /// so: fewer could be lying.
-    pub fn missing_here<'a>(&self, validators: impl ExactSizeIterator<Item = &'a Identity>) -> Option<RulesVersion> {
-        let (count, all) = (validators.len(), self.0.lock().unwrap_or_else(PoisonError::into_inner));
+    /// A version that is in force and that this program does not know. More than a third of the
+    /// validators must say so: fewer could be lying.
+    pub fn missing_here<'a>(
+        &self,
+        validators: impl ExactSizeIterator<Item = &'a Identity>,
+    ) -> Option<RulesVersion> {
+        let (count, all) =
+            (validators.len(), self.0.lock().unwrap_or_else(PoisonError::into_inner));
         let newer = validators.filter_map(|one| all.get(one)).map(|program| program.in_force);
-        let newer: Vec<RulesVersion> = newer.filter(|version| *version > RulesVersion::LATEST).collect();
+        let newer: Vec<RulesVersion> =
+            newer.filter(|version| *version > RulesVersion::LATEST).collect();
         newer.iter().min().copied().filter(|_| 3 * newer.len() > count)
     }
 }
@@ -70,9 +75,11 @@ mod tests {
     #[test]
     fn newer_rules_count_when_more_than_a_third_of_the_validators_have_them() {
         let programs = Programs::default();
-        let nodes: Vec<Identity> = ["a@O", "b@O", "c@O", "d@O"].map(|name| name.parse().unwrap()).into();
+        let nodes: Vec<Identity> =
+            ["a@O", "b@O", "c@O", "d@O"].map(|name| name.parse().unwrap()).into();
         let next = RulesVersion::new(RulesVersion::LATEST.get() + 1);
-        let in_force = |version| Program { knows: RulesVersion::LATEST, in_force: version, version: None };
+        let in_force =
+            |version| Program { knows: RulesVersion::LATEST, in_force: version, version: None };
         programs.heard("observer@O".parse().unwrap(), in_force(next));
         programs.heard(nodes[0].clone(), in_force(next));
         programs.heard(nodes[1].clone(), in_force(RulesVersion::LATEST));

@@ -1,8 +1,9 @@
-//! Where a limit is shared, one user, node or source may use a quarter, so that none can keep the others out. A source
-//! is an IPv4 address or an IPv6 /64. Another organisation than the node's own may use three quarters of what the
-//! others leave free.
+//! Where a limit is shared, one user, node or source may use a quarter, so that none can keep the
+//! others out. A source is an IPv4 address or an IPv6 /64. Another organisation than the node's own
+//! may use three quarters of what the others leave free.
 //!
-//! Only those that have something in use take memory. So the limit on the whole resource limits this, too.
+//! Only those that have something in use take memory. So the limit on the whole resource limits
+//! this, too.
 
 use std::{
     collections::BTreeMap,
@@ -27,7 +28,8 @@ pub fn quota_of(whole: usize) -> usize {
 
 pub struct Quotas<K> {
     quota: usize,
-    /// If there is one, every other key may use only three quarters of what the others leave free of the quota.
+    /// If there is one, every other key may use only three quarters of what the others leave free
+    /// of the quota.
     host: Option<K>,
     /// No value is 0 or above the quota.
     in_use: Mutex<BTreeMap<K, usize>>,
@@ -40,17 +42,23 @@ impl<K: Ord + Clone> Quotas<K> {
         Arc::new(Self { quota, host: None, in_use: Mutex::default(), given_back: Notify::new() })
     }
 
-    /// Quotas of a whole of which there is always something left for one more key, as in the mempool. Only the host may use
-    /// all that is free.
+    /// Quotas of a whole of which there is always something left for one more key, as in the
+    /// mempool. Only the host may use all that is free.
     pub fn leaving_room(whole: usize, host: K) -> Arc<Self> {
-        Arc::new(Self { quota: whole, host: Some(host), in_use: Mutex::default(), given_back: Notify::new() })
+        Arc::new(Self {
+            quota: whole,
+            host: Some(host),
+            in_use: Mutex::default(),
+            given_back: Notify::new(),
+        })
     }
 
     pub fn quota(&self) -> usize {
         self.quota
     }
 
-    /// Takes `amount` for `key` until the result is dropped. Returns `None` if the key would exceed its quota.
+    /// Takes `amount` for `key` until the result is dropped. Returns `None` if the key would exceed
+    /// its quota.
     pub fn take(self: &Arc<Self>, key: &K, amount: usize) -> Option<QuotaUsage<K>> {
         let mut taken = QuotaUsage { of: self.clone(), key: key.clone(), amount: 0 };
         taken.grow(amount).then_some(taken)
@@ -71,12 +79,15 @@ pub struct QuotaUsage<K: Ord> {
 }
 
 impl<K: Ord + Clone> QuotaUsage<K> {
-    /// Takes `amount` more. If the key would exceed its quota, this takes nothing and returns `false`.
+    /// Takes `amount` more. If the key would exceed its quota, this takes nothing and returns
+    /// `false`.
     pub fn grow(&mut self, amount: usize) -> bool {
         let mut in_use = self.of.lock();
         let before = in_use.get(&self.key).copied().unwrap_or_default();
         let most = match &self.of.host {
-            Some(host) if *host != self.key => most_beside(self.of.quota, in_use.values().sum::<usize>() - before),
+            Some(host) if *host != self.key => {
+                most_beside(self.of.quota, in_use.values().sum::<usize>() - before)
+            }
             _ => self.of.quota,
         };
         // What others leave free may have become less than this key uses already.
@@ -147,7 +158,8 @@ impl<K: Ord + Clone> Budget<K> {
 
     pub fn take(&self, key: &K, amount: usize) -> Result<Reservation<K>, Full> {
         let permits = u32::try_from(amount).map_err(|_| Full::Whole)?;
-        let of_whole = self.whole.clone().try_acquire_many_owned(permits).map_err(|_| Full::Whole)?;
+        let of_whole =
+            self.whole.clone().try_acquire_many_owned(permits).map_err(|_| Full::Whole)?;
         let of_quota = self.quotas.take(key, amount).ok_or(Full::Quota)?;
         Ok(Reservation { _of_whole: of_whole, _of_quota: of_quota })
     }
@@ -161,7 +173,9 @@ impl From<IpAddr> for Source {
     fn from(address: IpAddr) -> Self {
         match address.to_canonical() {
             IpAddr::V4(address) => Self(address.into()),
-            IpAddr::V6(address) => Self(Ipv6Addr::from_bits(address.to_bits() & NETWORK_BITS).into()),
+            IpAddr::V6(address) => {
+                Self(Ipv6Addr::from_bits(address.to_bits() & NETWORK_BITS).into())
+            }
         }
     }
 }

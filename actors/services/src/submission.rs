@@ -22,7 +22,9 @@ impl Submission {
     pub fn read(bytes: &[u8]) -> Result<Self, Refusal> {
         match WithContent::read(bytes) {
             None => Ok(TransactionBytes::from(bytes.to_vec()).into()),
-            Some(Ok(WithContent { transaction, content })) => Ok(Self { transaction, content: Some(content) }),
+            Some(Ok(WithContent { transaction, content })) => {
+                Ok(Self { transaction, content: Some(content) })
+            }
             Some(Err(error)) => Err(Refusal::Malformed(error.to_string())),
         }
     }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-/// Limit: the most that one attachment travels in a second. If it were faster, it would take so much of the processor
-/// and the disk that commits take longer.
+/// Limit: the most that one attachment travels in a second. If it were faster, it would take so
+/// much of the processor and the disk that commits take longer.
 const BYTES_A_SECOND: u32 = 24 << 20;
 /// What was late by up to this time is made up for.
 const CATCHING_UP: Duration = Duration::from_millis(50);
@@ -45,6 +45,9 @@ mod tests {
         throttle.next = begun.checked_sub(Duration::from_secs(9)).unwrap();
         let resumed = Instant::now();
         throttle.after(3 << 20).await;
-        assert!(resumed.elapsed() >= Duration::from_millis(74), "125 ms, of which 50 are made up for");
+        assert!(
+            resumed.elapsed() >= Duration::from_millis(74),
+            "125 ms, of which 50 are made up for"
+        );
     }
 }

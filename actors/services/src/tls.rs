@@ -1,11 +1,12 @@
 //! TLS 1.3 with certificates on both sides, for connections between nodes and for the API.
 //!
-//! The TLS handshake accepts a certificate from the CA of any organisation. After it, [`Authority::identify`] tells
-//! whose certificate it is, and checks that the CA of that very organisation issued it. Sessions are never resumed, so
-//! every connection shows its certificate.
+//! The TLS handshake accepts a certificate from the CA of any organisation. After it,
+//! [`Authority::identify`] tells whose certificate it is, and checks that the CA of that very
+//! organisation issued it. Sessions are never resumed, so every connection shows its certificate.
 //!
-//! A connection uses the certificate and the trusted CAs of the moment in which it begins ([`Live`]). Both can change
-//! while the node runs: its certificate is renewed ([`Renewal`]), and CAs are replaced on the ledger.
+//! A connection uses the certificate and the trusted CAs of the moment in which it begins
+//! ([`Live`]). Both can change while the node runs: its certificate is renewed ([`Renewal`]), and
+//! CAs are replaced on the ledger.
 
 mod command;
 mod issuer;
@@ -32,8 +33,9 @@ use openssl::{
     ex_data::Index,
     pkey::{PKey, Private},
     ssl::{
-        AlpnError, Ssl, SslAcceptor, SslAcceptorBuilder, SslContext, SslContextBuilder, SslContextRef, SslMethod,
-        SslOptions, SslRef, SslSessionCacheMode, SslVerifyMode, SslVersion, select_next_proto,
+        AlpnError, Ssl, SslAcceptor, SslAcceptorBuilder, SslContext, SslContextBuilder,
+        SslContextRef, SslMethod, SslOptions, SslRef, SslSessionCacheMode, SslVerifyMode,
+        SslVersion, select_next_proto,
     },
     x509::{X509, X509Ref, X509StoreContext, X509StoreContextRef},
 };
@@ -53,8 +55,8 @@ const EXPORTER_BYTES: usize = 32;
 
 /// Between nodes, both sides must show a certificate.
 const BETWEEN_NODES: SslVerifyMode = SslVerifyMode::PEER.union(SslVerifyMode::FAIL_IF_NO_PEER_CERT);
-/// The API asks for a certificate, but does not demand one: a browser shows none when it asks whether a page of another
-/// site may use the API. Whoever shows none gets nothing else but help.
+/// The API asks for a certificate, but does not demand one: a browser shows none when it asks
+/// whether a page of another site may use the API. Whoever shows none gets nothing else but help.
 const API: SslVerifyMode = SslVerifyMode::PEER;
 /// Limit: most characters that are shown of the subject of an untrusted certificate.
 const MAX_SUBJECT_CHARS: usize = 200;
@@ -82,25 +84,34 @@ impl Credentials {
     fn install(&self, context: &mut SslContextBuilder) -> Result<(), ErrorStack> {
         let (own, beside) = self.chain.split_first().ok_or_else(ErrorStack::get)?;
         context.set_certificate(own)?;
-        beside.iter().try_for_each(|certificate| context.add_extra_chain_cert(certificate.clone()))?;
+        beside
+            .iter()
+            .try_for_each(|certificate| context.add_extra_chain_cert(certificate.clone()))?;
         context.set_private_key(&self.key)
     }
 }
 
 /// Makes the TLS context for connections between nodes, in both directions.
-pub fn peer_context(credentials: &Credentials, authority: &Arc<Authority>) -> Result<SslContext, TlsError> {
+pub fn peer_context(
+    credentials: &Credentials,
+    authority: &Arc<Authority>,
+) -> Result<SslContext, TlsError> {
     let mut context = SslContextBuilder::new(SslMethod::tls())?;
     harden(&mut context, BETWEEN_NODES, credentials, authority)?;
     rules::offer(&mut context)?;
     Ok(context.build())
 }
 
-/// Makes the TLS acceptor of the HTTP API. A client certificate must be from the CA of any organisation. After the
-/// handshake, [`Authority::identify`] tells whose it is.
-fn api_acceptor(credentials: &Credentials, authority: &Arc<Authority>) -> Result<SslAcceptorBuilder, TlsError> {
+/// Makes the TLS acceptor of the HTTP API. A client certificate must be from the CA of any
+/// organisation. After the handshake, [`Authority::identify`] tells whose it is.
+fn api_acceptor(
+    credentials: &Credentials,
+    authority: &Arc<Authority>,
+) -> Result<SslAcceptorBuilder, TlsError> {
     let mut acceptor = SslAcceptor::mozilla_modern_v5(SslMethod::tls_server())?;
     harden(&mut acceptor, API, credentials, authority)?;
-    // With these names, a browser that has several certificates knows which one to show. Nodes have only one.
+    // With these names, a browser that has several certificates knows which one to show. Nodes have
+    // only one.
     if let Some(names) = authority.names()? {
         acceptor.set_client_ca_list(names);
     }
@@ -108,7 +119,8 @@ fn api_acceptor(credentials: &Credentials, authority: &Arc<Authority>) -> Result
     Ok(acceptor)
 }
 
-/// Makes the TLS acceptor of the address for signing in. It has TLS 1.2, too, for the proxies of companies.
+/// Makes the TLS acceptor of the address for signing in. It has TLS 1.2, too, for the proxies of
+/// companies.
 pub fn site_acceptor(credentials: &Credentials) -> Result<SslAcceptorBuilder, TlsError> {
     let mut acceptor = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls_server())?;
     credentials.install(&mut acceptor)?;
@@ -116,10 +128,12 @@ pub fn site_acceptor(credentials: &Credentials) -> Result<SslAcceptorBuilder, Tl
     Ok(acceptor)
 }
 
-/// HTTP/2 is not offered. actix-http uses h2 0.3 for it, which gets no more fixes (RUSTSEC-2026-0258). Clients that offer
-/// both fall back to HTTP/1.1 by themselves.
+/// HTTP/2 is not offered. actix-http uses h2 0.3 for it, which gets no more fixes
+/// (RUSTSEC-2026-0258). Clients that offer both fall back to HTTP/1.1 by themselves.
 fn offer_http_1(acceptor: &mut SslAcceptorBuilder) {
-    acceptor.set_alpn_select_callback(|_, offered| select_next_proto(b"\x08http/1.1", offered).ok_or(AlpnError::NOACK));
+    acceptor.set_alpn_select_callback(|_, offered| {
+        select_next_proto(b"\x08http/1.1", offered).ok_or(AlpnError::NOACK)
+    });
 }
 
 fn harden(
@@ -140,16 +154,21 @@ fn harden(
     credentials.install(context)
 }
 
-/// The callback for each certificate that the other side shows. OpenSSL calls it after its own check.
-fn verifying(authority: &Arc<Authority>) -> impl Fn(bool, &mut X509StoreContextRef) -> bool + Send + Sync + 'static {
+/// The callback for each certificate that the other side shows. OpenSSL calls it after its own
+/// check.
+fn verifying(
+    authority: &Arc<Authority>,
+) -> impl Fn(bool, &mut X509StoreContextRef) -> bool + Send + Sync + 'static {
     let authority = authority.clone();
     move |verified, chain| verified || believed(chain, &authority)
 }
 
-/// Whether to trust a certificate that OpenSSL refused. If not, its subject is kept, so that it can be logged.
+/// Whether to trust a certificate that OpenSSL refused. If not, its subject is kept, so that it can
+/// be logged.
 fn believed(chain: &mut X509StoreContextRef, authority: &Authority) -> bool {
     let connection = X509StoreContext::ssl_idx().ok();
-    let is_server = connection.and_then(|index| chain.ex_data(index)).is_some_and(|ssl| ssl.is_server());
+    let is_server =
+        connection.and_then(|index| chain.ex_data(index)).is_some_and(|ssl| ssl.is_server());
     // `Authority::identify` checks the whole chain again after the handshake.
     if authority.is_misled(chain)
         || authority.overrules(chain, if is_server { Purpose::Client } else { Purpose::Server })
@@ -196,18 +215,19 @@ pub fn refused_subject(ssl: &SslRef) -> Option<String> {
     kept.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
-/// The channel binding for `Alive.binding` (RFC 9266). It is the same at both ends of a connection, and different for
-/// every other connection.
+/// The channel binding for `Alive.binding` (RFC 9266). It is the same at both ends of a connection,
+/// and different for every other connection.
 pub fn binding(ssl: &SslRef, network: &Hash) -> Result<Hash, ErrorStack> {
     let mut exported = [0; EXPORTER_BYTES];
     ssl.export_keying_material(&mut exported, EXPORTER_LABEL, Some(&[]))?;
     Ok(digest(Domain::Alive, network, &[&exported]))
 }
 
-/// Checks that a change gives no organisation a CA with which none of its members would be trusted. This is not a rule
-/// of blocks.
+/// Checks that a change gives no organisation a CA with which none of its members would be trusted.
+/// This is not a rule of blocks.
 pub fn check_ca(transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
     let Effect::Change(change) = &transaction.effect else { return Ok(()) };
     check_root(change, registry.rules)?;
-    check_change(change, registry.organisations.values()).map_err(|bad| ChangeRefused::from(bad).into())
+    check_change(change, registry.organisations.values())
+        .map_err(|bad| ChangeRefused::from(bad).into())
 }

@@ -1,4 +1,5 @@
-//! Brings committed decisions into the node's books. This reads and writes, so it runs on a blocking thread.
+//! Brings committed decisions into the node's books. This reads and writes, so it runs on a
+//! blocking thread.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,7 +9,9 @@ use std::{
 };
 
 use minidlt_protocol::{
-    bookkeeping::{Advance, AuditStore as _, BookUpdate, BookView, Bookkeeping, Course, RegistryHistory},
+    bookkeeping::{
+        Advance, AuditStore as _, BookUpdate, BookView, Bookkeeping, Course, RegistryHistory,
+    },
     decision::{DecisionEntry, KeeperEntry},
     private::ContentId,
     state::StateError,
@@ -30,7 +33,8 @@ use super::store::NodeStore;
 /// The time after which a step ends, so that the node can stop.
 const STEP: Duration = Duration::from_millis(200);
 const REPORT_EVERY: Duration = Duration::from_secs(5);
-/// Limit: how long a node waits for the contents of new decisions. Then it follows them without, and comes back later.
+/// Limit: how long a node waits for the contents of new decisions. Then it follows them without,
+/// and comes back later.
 const CONTENTS_WAIT: Duration = Duration::from_secs(1);
 /// The pause after a sweep, as a multiple of its duration. So gaps that never close cost little.
 const SWEEP_PAUSE: u32 = 10;
@@ -64,7 +68,8 @@ pub struct Follower {
     /// The missing extracts that were logged.
     logged: BTreeSet<Hash>,
     waits: BTreeMap<Name, ContentsWait>,
-    /// For each keeper, a content that its next decision lacked. Until that is here, the decision is not even read.
+    /// For each keeper, a content that its next decision lacked. Until that is here, the decision
+    /// is not even read.
     awaited: BTreeMap<Name, ContentId>,
     sweeps: BTreeMap<Name, Sweep>,
     reported: Instant,
@@ -102,10 +107,13 @@ impl Follower {
         }
     }
 
-    /// Follows some decisions of the blocks that the vault has searched. Returns whether more can be followed at once.
+    /// Follows some decisions of the blocks that the vault has searched. Returns whether more can
+    /// be followed at once.
     pub fn step(&mut self, searched: Height) -> bool {
         let (vault, registry) = (self.vault.clone(), self.reader.registry());
-        match vault.bookkeeping(&self.reader.state(), &registry, |books| self.follow_all(books, searched)) {
+        match vault
+            .bookkeeping(&self.reader.state(), &registry, |books| self.follow_all(books, searched))
+        {
             Ok(has_more) => has_more,
             Err(error) if vault.books.is_damaged() => self.rebuild(&error.to_string()),
             Err(error) => fatal::stop(error),
@@ -121,7 +129,9 @@ impl Follower {
 
     fn follow_all(&mut self, books: &Bookkeeping<'_>, searched: Height) -> Result<bool, Failure> {
         let mut has_more = false;
-        for keeper in BTreeSet::from_iter(books.registry.books.values().flat_map(|book| &book.keeper)) {
+        for keeper in
+            BTreeSet::from_iter(books.registry.books.values().flat_map(|book| &book.keeper))
+        {
             match books.course(keeper, self.keepers.contains(keeper))? {
                 Course::Ignore => {}
                 Course::Follow => {
@@ -154,31 +164,44 @@ impl Follower {
             for blocked in books.blocked(name, &BookView::Whole)? {
                 self.logged.insert(blocked.extract);
                 if !logged.contains(&blocked.extract) {
-                    log::warn!("in book '{name}', {blocked}; {}", blocked.remedy(name, keeper, books.registry.rules));
+                    log::warn!(
+                        "in book '{name}', {blocked}; {}",
+                        blocked.remedy(name, keeper, books.registry.rules)
+                    );
                 }
             }
         }
         let over_quota = self.vault.over_quota();
         for name in over_quota.difference(&self.over_quota) {
             log::warn!(
-                "the records and extracts of {name} exceed limits.private.organisation_bytes; raise it to take more"
+                "the records and extracts of {name} exceed limits.private.organisation_bytes; \
+                 raise it to take more"
             );
         }
         self.over_quota = over_quota;
         Ok(())
     }
 
-    fn follow(&mut self, books: &Bookkeeping<'_>, keeper: &Name, searched: Height) -> Result<bool, Failure> {
+    fn follow(
+        &mut self,
+        books: &Bookkeeping<'_>,
+        keeper: &Name,
+        searched: Height,
+    ) -> Result<bool, Failure> {
         let (began, last) = (Instant::now(), KeeperEntry::read(books.ledger, keeper)?.decisions);
         for number in books.position(keeper)?.decisions + 1..=last {
             if began.elapsed() > STEP {
                 if self.reported.elapsed() > REPORT_EVERY {
-                    log::info!("the private books of {keeper} are checked up to decision {} of {last}", number - 1);
+                    log::info!(
+                        "the private books of {keeper} are checked up to decision {} of {last}",
+                        number - 1
+                    );
                     self.reported = Instant::now();
                 }
                 return Ok(true);
             }
-            let entry = DecisionEntry::read(books.ledger, keeper, number)?.filter(|entry| entry.height <= searched);
+            let entry = DecisionEntry::read(books.ledger, keeper, number)?
+                .filter(|entry| entry.height <= searched);
             let Some(entry) = entry else { return Ok(false) };
             let awaited = self.awaited.remove(keeper);
             if self.waits_for_any(awaited.as_slice(), keeper, number, last)? {
@@ -196,10 +219,16 @@ impl Follower {
                 &mut self.registries,
             )?;
             match advance {
-                Advance::Visit(visit) if visit.lacks_contents && self.waits_for(keeper, number, last) => break,
+                Advance::Visit(visit)
+                    if visit.lacks_contents && self.waits_for(keeper, number, last) =>
+                {
+                    break;
+                }
                 Advance::Visit(visit) => self.store(books, &stored, visit.update)?,
                 Advance::Reset(update) => {
-                    log::warn!("the private books of {keeper} are rebuilt: an extract was restated");
+                    log::warn!(
+                        "the private books of {keeper} are rebuilt: an extract was restated"
+                    );
                     self.vault.books.reset(&update)?;
                     self.has_charges = false;
                     return Ok(true);
@@ -210,7 +239,13 @@ impl Follower {
     }
 
     /// Whether a decision waits because one of these contents is being fetched.
-    fn waits_for_any(&mut self, needed: &[ContentId], keeper: &Name, number: u64, last: u64) -> Result<bool, Failure> {
+    fn waits_for_any(
+        &mut self,
+        needed: &[ContentId],
+        keeper: &Name,
+        number: u64,
+        last: u64,
+    ) -> Result<bool, Failure> {
         // They arrive roughly in order.
         for id in needed.iter().rev() {
             if self.vault.is_lacking(id)? {
@@ -231,7 +266,8 @@ impl Follower {
             || self.waits.get(keeper).is_some_and(|wait| wait.began.elapsed() < CONTENTS_WAIT)
     }
 
-    /// Visits the open decisions whose contents have arrived. Returns whether it must go on at once.
+    /// Visits the open decisions whose contents have arrived. Returns whether it must go on at
+    /// once.
     fn sweep(&mut self, books: &Bookkeeping<'_>, keeper: &Name) -> Result<bool, Failure> {
         let now = Instant::now();
         let mut sweep = self.sweeps.get(keeper).copied().unwrap_or(Sweep { begins: now, after: 0 });
@@ -247,7 +283,8 @@ impl Follower {
                 && let Some(entry) = DecisionEntry::read(books.ledger, keeper, number)?
             {
                 let stored = self.decisions().read(entry, books)?;
-                let visit = books.inspect(&stored.committed(), number, &store, &mut self.registries)?;
+                let visit =
+                    books.inspect(&stored.committed(), number, &store, &mut self.registries)?;
                 self.store(books, &stored, visit.update)?;
             }
             sweep.after = number;
@@ -265,16 +302,27 @@ impl Follower {
         DecisionReader { ledger: &self.reader, lineage: self.reader.lineage() }
     }
 
-    fn store(&self, books: &Bookkeeping<'_>, stored: &StoredDecision, update: BookUpdate) -> Result<(), Failure> {
+    fn store(
+        &self,
+        books: &Bookkeeping<'_>,
+        stored: &StoredDecision,
+        update: BookUpdate,
+    ) -> Result<(), Failure> {
         self.vault.books.write(&update)?;
         for (book, difference) in &update.differences {
-            log::error!(transaction:% = difference.decision; "book '{book}' differs from its keeper's: {difference}");
+            log::error!(
+                transaction:% = difference.decision;
+                "book '{book}' differs from its keeper's: {difference}"
+            );
         }
         let committed = stored.committed();
         let keeper = &committed.author.organisation;
         // They are fetched, too, but the node that has them may be lost.
-        let extracts =
-            update.extracts.into_iter().map(|(id, content)| FetchedContent { id, by: keeper.clone(), content });
+        let extracts = update.extracts.into_iter().map(|(id, content)| FetchedContent {
+            id,
+            by: keeper.clone(),
+            content,
+        });
         self.vault.keep_fetched(&Vec::from_iter(extracts))?;
         let authors = committed.accepted.iter().map(|transaction| &transaction.author.organisation);
         self.charge(books, BTreeSet::from_iter(authors.chain([keeper])))

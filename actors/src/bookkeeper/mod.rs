@@ -1,4 +1,5 @@
-//! The Bookkeeper: keeps this node's copy of private books, checks their keepers, and decides if its organisation is one.
+//! The Bookkeeper: keeps this node's copy of private books, checks their keepers, and decides if
+//! its organisation is one.
 //!
 //! ```text
 //! committed decision ─▶ recomputed from the records ─▶ the node's books ─▶ API
@@ -8,7 +9,8 @@
 //!    └──────── Signer ◀───────┘
 //! ```
 //!
-//! A node has one decision under way. If two nodes of a keeper decide at once, the ledger takes one of them.
+//! A node has one decision under way. If two nodes of a keeper decide at once, the ledger takes one
+//! of them.
 
 mod follower;
 mod store;
@@ -57,7 +59,8 @@ use self::{follower::Follower, turns::Turns};
 const DECISION_LIFETIME_MILLIS: u64 = 60_000;
 /// Limit: how long a keeper's decision waits for a block. Then its transactions are decided again.
 const DECIDE_AGAIN: Duration = Duration::from_secs(5);
-/// The time between two requests for the contents of undecided transactions, and between two updates of the metrics.
+/// The time between two requests for the contents of undecided transactions, and between two
+/// updates of the metrics.
 const TICK: Duration = Duration::from_secs(1);
 
 pub struct Links {
@@ -113,7 +116,8 @@ impl Bookkeeper {
     }
 
     pub async fn run(mut self) {
-        let has_keeper = |registry: &Arc<Registry>| registry.books.values().any(|book| book.keeper.is_some());
+        let has_keeper =
+            |registry: &Arc<Registry>| registry.books.values().any(|book| book.keeper.is_some());
         if self.links.reader.registries().wait_for(has_keeper).await.is_ok() {
             // Another actor ends only when the node does.
             let _ended = self.work().await;
@@ -122,12 +126,16 @@ impl Bookkeeper {
 
     async fn work(&mut self) -> Result<(), MailboxError> {
         let (mut searched, mut tick) = (self.links.vault.searched(), tokio::time::Instant::now());
-        let mut follower =
-            Follower::new(self.links.reader.clone(), self.links.vault.clone(), self.links.members.clone());
+        let mut follower = Follower::new(
+            self.links.reader.clone(),
+            self.links.vault.clone(),
+            self.links.members.clone(),
+        );
         loop {
             let height = *searched.borrow_and_update();
             let has_more;
-            (has_more, follower) = blocking::or_stop(move || (follower.step(height), follower)).await;
+            (has_more, follower) =
+                blocking::or_stop(move || (follower.step(height), follower)).await;
             self.links.arrivals.borrow_and_update();
             self.decide(&follower.over_quota).await?;
             if tick <= tokio::time::Instant::now() {
@@ -148,10 +156,12 @@ impl Bookkeeper {
         self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() }).await
     }
 
-    /// A small record can cause a large extract, so what was endorsed within a quota waits once that is exceeded.
+    /// A small record can cause a large extract, so what was endorsed within a quota waits once
+    /// that is exceeded.
     async fn decide(&mut self, over_quota: &BTreeSet<Name>) -> Result<(), MailboxError> {
         let (registry, own) = (self.links.reader.registry(), &self.me.organisation);
-        let is_peer = registry.active_node(&self.me).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
+        let is_peer =
+            registry.active_node(&self.me).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
         if !is_peer || registry.books.values().all(|book| book.keeper.as_ref() != Some(own)) {
             return Ok(());
         }
@@ -163,9 +173,10 @@ impl Bookkeeper {
         if is_under_way || waiting.is_empty() {
             return Ok(());
         }
-        let basis =
-            Basis::read(&*self.links.reader.state(), &self.me.organisation).unwrap_or_else(|error| fatal::stop(error));
-        // The state shows a block a moment before the registry and the index can. That block starts the next round.
+        let basis = Basis::read(&*self.links.reader.state(), &self.me.organisation)
+            .unwrap_or_else(|error| fatal::stop(error));
+        // The state shows a block a moment before the registry and the index can. That block starts
+        // the next round.
         if basis.moment().is_some_and(|moment| moment.height > self.links.reader.head().height) {
             return Ok(());
         }
@@ -173,10 +184,13 @@ impl Bookkeeper {
         let follows = basis.keeper.last;
         let ready = authors(waiting.iter().filter(|one| !self.lacking.contains(&one.id)));
         let served = self.turns.next(&ready, Instant::now());
-        waiting.retain(|one| served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation));
+        waiting.retain(|one| {
+            served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation)
+        });
         let groups = self.groups.clone();
         let candidates = waiting.clone();
-        let (vault, reader, me) = (self.links.vault.clone(), self.links.reader.clone(), self.me.clone());
+        let (vault, reader, me) =
+            (self.links.vault.clone(), self.links.reader.clone(), self.me.clone());
         let round = blocking::or_stop(move || -> Result<Round, StateError> {
             // The Mempool learns of a block after the Bookkeeper may have.
             let committed = reader.contain(&Vec::from_iter(waiting.iter().map(|one| one.id)));
@@ -187,7 +201,9 @@ impl Bookkeeper {
             let contents = vault.contents(&me.organisation, &state);
             let has_passed = |id: &Hash| vault.passed_checks().has(id, &registry);
             let checks = KeeperChecks::new(&basis, &contents, &has_passed);
-            vault.bookkeeping(&state, &registry, |books| books.decide_checked(&me, open, &groups, now, &checks))
+            vault.bookkeeping(&state, &registry, |books| {
+                books.decide_checked(&me, open, &groups, now, &checks)
+            })
         });
         match round.await {
             Ok(Round { draft, lacking }) => {
@@ -203,7 +219,8 @@ impl Bookkeeper {
         }
     }
 
-    /// They are left out before turns are given, so that they take nobody's turn. A later tick ends their wait.
+    /// They are left out before turns are given, so that they take nobody's turn. A later tick ends
+    /// their wait.
     async fn without_incomplete_groups(
         &mut self,
         mut waiting: Vec<SharedTransaction>,
@@ -216,19 +233,23 @@ impl Bookkeeper {
             let listed = waiting.clone();
             let updated = blocking::or_stop(move || {
                 let listed = listed.iter().map(|transaction| &***transaction);
-                let outcome =
-                    vault.bookkeeping(&reader.state(), &reader.registry(), |books| groups.update(listed, books, now));
+                let outcome = vault.bookkeeping(&reader.state(), &reader.registry(), |books| {
+                    groups.update(listed, books, now)
+                });
                 outcome.map(|()| groups)
             });
             self.groups = Arc::new(updated.await.unwrap_or_else(|error| fatal::stop(error)));
         }
         // A late member must not void the decision that has given up on it.
         let decided = self.under_way.as_ref().map_or(&[][..], |own| &own.transactions);
-        waiting.retain(|transaction| !self.groups.is_held(&transaction.id) || decided.contains(&transaction.id));
+        waiting.retain(|transaction| {
+            !self.groups.is_held(&transaction.id) || decided.contains(&transaction.id)
+        });
         waiting
     }
 
-    /// Whether this node's last decision is still worth waiting for. If not, notes how it has ended.
+    /// Whether this node's last decision is still worth waiting for. If not, notes how it has
+    /// ended.
     fn is_under_way(&mut self, waiting: &[SharedTransaction]) -> bool {
         let Some(own) = self.under_way.take() else { return false };
         let keeper = KeeperEntry::read(&*self.links.reader.state(), &self.me.organisation);
@@ -237,7 +258,9 @@ impl Bookkeeper {
             if self.links.reader.contains(&own.id).unwrap_or_else(|error| fatal::stop(error)) {
                 self.turns.committed(&own.served, now);
             }
-        } else if own.sent.elapsed() > DECIDE_AGAIN || !own.transactions.iter().all(|id| ids.contains(id)) {
+        } else if own.sent.elapsed() > DECIDE_AGAIN
+            || !own.transactions.iter().all(|id| ids.contains(id))
+        {
             self.turns.voided(own.served, now);
         } else if !self.turns.gives_way(&own.served, &authors(waiting.iter()), now) {
             self.under_way = Some(own);
@@ -254,7 +277,8 @@ impl Bookkeeper {
     ) -> Result<(), MailboxError> {
         let (own, expires) = (&self.me.organisation, now.plus_millis(DECISION_LIFETIME_MILLIS));
         let operation = Operation::Decide(decision.clone().into());
-        let signed = self.links.signer.send(SignOperation { operation, created: now, expires }).await?;
+        let signed =
+            self.links.signer.send(SignOperation { operation, created: now, expires }).await?;
         // The Signer has reported it, and a later round decides again.
         let Ok(signed) = signed else { return Ok(()) };
         let id = id_of(&self.links.reader.network(), &signed.body);
@@ -267,19 +291,31 @@ impl Bookkeeper {
             content,
         }));
         let vault = self.links.vault.clone();
-        let failure =
-            if blocking::or_stop(move || vault.keep_extracts(&new)).await.unwrap_or_else(|error| fatal::stop(error)) {
-                let submit = Submit { caller: self.me.clone(), transactions: vec![TransactionBytes::from(&signed)] };
-                let answer = self.links.submit.send(submit).await?.pop();
-                answer.and_then(|answer| answer.and_then(Admission::admitted).err()).map(|refusal| refusal.to_string())
-            } else {
-                Some("the disk has no room for its extracts; free some".into())
+        let failure = if blocking::or_stop(move || vault.keep_extracts(&new))
+            .await
+            .unwrap_or_else(|error| fatal::stop(error))
+        {
+            let submit = Submit {
+                caller: self.me.clone(),
+                transactions: vec![TransactionBytes::from(&signed)],
             };
-        if let Some((error, more)) = failure.and_then(|error| Some((error, self.warnings.allow()?))) {
-            log::warn!(error, held_back = more; "a decision on private books cannot be sent: {error}{more}");
+            let answer = self.links.submit.send(submit).await?.pop();
+            answer
+                .and_then(|answer| answer.and_then(Admission::admitted).err())
+                .map(|refusal| refusal.to_string())
+        } else {
+            Some("the disk has no room for its extracts; free some".into())
+        };
+        if let Some((error, more)) = failure.and_then(|error| Some((error, self.warnings.allow()?)))
+        {
+            log::warn!(
+                error, held_back = more;
+                "a decision on private books cannot be sent: {error}{more}"
+            );
         }
         let transactions = decision.transactions;
-        self.under_way = Some(OwnDecision { id, follows, transactions, served, sent: Instant::now() });
+        self.under_way =
+            Some(OwnDecision { id, follows, transactions, served, sent: Instant::now() });
         Ok(())
     }
 
@@ -290,13 +326,22 @@ impl Bookkeeper {
         self.oldest = self.oldest.filter(|(id, _)| waiting.iter().any(|one| one.id == *id));
         self.oldest = self.oldest.or(first.map(|id| (id, Instant::now())));
         let registry = self.links.reader.registry();
-        let is_away =
-            |keeper: &&_| registry.is_active(keeper) && !keeper_is_connected(keeper, &self.me, &peers, &registry);
-        self.metrics.decision_wait_seconds.set(self.oldest.map_or(0, |(_, since)| since.elapsed().as_secs() as i64));
-        self.metrics.keepers_unreachable.set(follower.keepers.iter().filter(is_away).count() as i64);
+        let is_away = |keeper: &&_| {
+            registry.is_active(keeper) && !keeper_is_connected(keeper, &self.me, &peers, &registry)
+        };
+        self.metrics
+            .decision_wait_seconds
+            .set(self.oldest.map_or(0, |(_, since)| since.elapsed().as_secs() as i64));
+        self.metrics
+            .keepers_unreachable
+            .set(follower.keepers.iter().filter(is_away).count() as i64);
         self.metrics.book_differences.set(follower.differences as i64);
         waiting.retain(|one| self.lacking.contains(&one.id));
-        if waiting.is_empty() { Ok(()) } else { self.links.custody.send(FetchUndecided(waiting)).await }
+        if waiting.is_empty() {
+            Ok(())
+        } else {
+            self.links.custody.send(FetchUndecided(waiting)).await
+        }
     }
 }
 

@@ -1,5 +1,6 @@
-//! Whose transactions a keeper decides together. One that expires, is withdrawn or reaches no validator voids the whole
-//! decision. So after such a loss, its authors' organisations are tried one by one, and one that fails alone comes last.
+//! Whose transactions a keeper decides together. One that expires, is withdrawn or reaches no
+//! validator voids the whole decision. So after such a loss, its authors' organisations are tried
+//! one by one, and one that fails alone comes last.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,7 +9,8 @@ use std::{
 
 use minidlt_protocol::types::Name;
 
-/// Limit: how long an organisation whose transactions have voided a keeper's decision is served only when no other waits.
+/// Limit: how long an organisation whose transactions have voided a keeper's decision is served
+/// only when no other waits.
 const DEFERRED_FOR: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
@@ -22,15 +24,27 @@ pub struct Turns {
 impl Turns {
     /// Those of the waiting organisations that the next decision serves.
     pub fn next(&mut self, waiting: &BTreeSet<Name>, now: Instant) -> BTreeSet<Name> {
-        let others = BTreeSet::from_iter(waiting.iter().filter(|one| !self.suspects.contains_key(*one)).cloned());
-        let suspect = self.suspects.iter().filter(|(one, _)| waiting.contains(*one)).min_by_key(|(_, due)| **due);
-        let suspect = suspect.filter(|(_, due)| others.is_empty() || (**due <= now && !self.was_suspect));
+        let others = BTreeSet::from_iter(
+            waiting.iter().filter(|one| !self.suspects.contains_key(*one)).cloned(),
+        );
+        let suspect = self
+            .suspects
+            .iter()
+            .filter(|(one, _)| waiting.contains(*one))
+            .min_by_key(|(_, due)| **due);
+        let suspect =
+            suspect.filter(|(_, due)| others.is_empty() || (**due <= now && !self.was_suspect));
         self.was_suspect = suspect.is_some();
         suspect.map_or(others, |(one, _)| [one.clone()].into())
     }
 
     /// Whether a decision for these must give way to one for others that wait.
-    pub fn gives_way(&self, served: &BTreeSet<Name>, waiting: &BTreeSet<Name>, now: Instant) -> bool {
+    pub fn gives_way(
+        &self,
+        served: &BTreeSet<Name>,
+        waiting: &BTreeSet<Name>,
+        now: Instant,
+    ) -> bool {
         let is_deferred = |one: &Name| self.suspects.get(one).is_some_and(|due| *due > now);
         served.iter().all(is_deferred) && !waiting.iter().all(is_deferred)
     }
@@ -51,17 +65,26 @@ mod tests {
 
     #[test]
     fn organisation_that_voids_decisions_comes_last() {
-        let names = |text: &str| BTreeSet::from_iter(text.split(' ').map(|name| name.parse::<Name>().unwrap()));
+        let names = |text: &str| {
+            BTreeSet::from_iter(text.split(' ').map(|name| name.parse::<Name>().unwrap()))
+        };
         let (mut turns, all, now) = (Turns::default(), names("Bad Good Other"), Instant::now());
         let mut served = Vec::new();
         for _ in 0..6 {
             let next = turns.next(&all, now);
             served.push(Vec::from_iter(next.iter().map(Name::as_str)).join(" "));
-            if next.is_superset(&names("Bad")) { turns.voided(next, now) } else { turns.committed(&next, now) }
+            if next.is_superset(&names("Bad")) {
+                turns.voided(next, now)
+            } else {
+                turns.committed(&next, now)
+            }
         }
         assert_eq!(served, ["Bad Good Other", "Bad", "Good", "Good", "Other", "Good Other"]);
         assert_eq!(turns.next(&names("Bad"), now), names("Bad"));
-        assert!(turns.gives_way(&names("Bad"), &all, now) && !turns.gives_way(&names("Bad"), &names("Bad"), now));
+        assert!(
+            turns.gives_way(&names("Bad"), &all, now)
+                && !turns.gives_way(&names("Bad"), &names("Bad"), now)
+        );
         turns.next(&all, now);
         assert_eq!(turns.next(&all, now + DEFERRED_FOR), names("Bad"));
     }

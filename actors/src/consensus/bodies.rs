@@ -1,8 +1,9 @@
 //! The proposed blocks of a height: wanted by the core, offered by peers, assembled, checked.
 //!
-//! Whether the transactions of a block fit its header can be checked only when all are here. So each offer is kept
-//! under the name of its sender. Only the proposer in the header, and the validator that proposes the block now, may
-//! offer it. A Byzantine node therefore spoils only its own offer.
+//! Whether the transactions of a block fit its header can be checked only when all are here. So
+//! each offer is kept under the name of its sender. Only the proposer in the header, and the
+//! validator that proposes the block now, may offer it. A Byzantine node therefore spoils only its
+//! own offer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,8 +12,9 @@ use minidlt_protocol::{
     types::{Hash, Identity, Round},
 };
 
-/// Limit: most blocks of one height for which offers are kept. An enrolled node can fill this with headers of its own.
-/// So blocks that no proposal names are replaced first, and then those of earlier rounds.
+/// Limit: most blocks of one height for which offers are kept. An enrolled node can fill this with
+/// headers of its own. So blocks that no proposal names are replaced first, and then those of
+/// earlier rounds.
 const MAX_OFFERED: usize = 16;
 
 /// The proposal that makes a block wanted.
@@ -52,14 +54,16 @@ impl Bodies {
         self.wanted.insert(hash, ProposalOrigin { round, proposer });
     }
 
-    /// Takes a peer's offer. Returns `false` if the peer may not offer this block, or if there is no room.
+    /// Takes a peer's offer. Returns `false` if the peer may not offer this block, or if there is
+    /// no room.
     pub fn offer(&mut self, hash: Hash, peer: &Identity, block: CompactBlock) -> bool {
         let asked = self.wanted.get(&hash).is_some_and(|wanted| wanted.proposer == *peer);
         if *peer != block.header.proposer && !asked {
             return false;
         }
-        // A repeated offer is not taken: it has nothing new, and would be checked again each time. If the block is
-        // still wanted, the core asks again, and then the first offer is checked again.
+        // A repeated offer is not taken: it has nothing new, and would be checked again each time.
+        // If the block is still wanted, the core asks again, and then the first offer is checked
+        // again.
         if self.offered.get(&hash).is_some_and(|offers| offers.contains_key(peer)) {
             return false;
         }
@@ -67,7 +71,9 @@ impl Bodies {
             // First those that no proposal names, then those of the earliest round.
             let round_of = |hash: &Hash| self.wanted.get(hash).map(|wanted| wanted.round);
             let least = self.offered.keys().min_by_key(|offered| round_of(offered)).copied();
-            match least.filter(|least| round_of(least).is_none() || round_of(least) < round_of(&hash)) {
+            match least
+                .filter(|least| round_of(least).is_none() || round_of(least) < round_of(&hash))
+            {
                 Some(least) => drop(self.offered.remove(&least)),
                 None => return false,
             }
@@ -83,12 +89,15 @@ impl Bodies {
 
     /// The offered blocks that are wanted for this round.
     pub fn offered_in(&self, round: Round) -> Vec<Hash> {
-        let of_round =
-            self.wanted.iter().filter(|(hash, wanted)| wanted.round == round && self.offered.contains_key(*hash));
+        let of_round = self
+            .wanted
+            .iter()
+            .filter(|(hash, wanted)| wanted.round == round && self.offered.contains_key(*hash));
         of_round.map(|(hash, _)| *hash).collect()
     }
 
-    /// Returns the offer to try next. The offer of the validator that proposes the block now comes first.
+    /// Returns the offer to try next. The offer of the validator that proposes the block now comes
+    /// first.
     pub fn offered(&self, hash: &Hash) -> Option<(&Identity, &CompactBlock)> {
         let offers = self.offered.get(hash)?;
         let now = self.wanted.get(hash).and_then(|wanted| offers.get_key_value(&wanted.proposer));
@@ -143,7 +152,8 @@ mod tests {
     /// Otherwise, a node on a slow network would refuse every block after some rounds.
     #[test]
     fn block_of_a_later_round_takes_the_place_of_an_earlier_one() {
-        let (mut bodies, hash) = (Bodies::default(), |round: u32| Hash::from_bytes([round as u8; 32]));
+        let (mut bodies, hash) =
+            (Bodies::default(), |round: u32| Hash::from_bytes([round as u8; 32]));
         for round in 1..=40 {
             bodies.want(hash(round), Round::new(round), who("node0"));
             assert!(bodies.offer(hash(round), &who("node0"), block(1, round.into())), "{round}");
@@ -151,6 +161,9 @@ mod tests {
         }
         assert_eq!(bodies.offered.len(), MAX_OFFERED);
         assert!(!bodies.offer(hash(99), &who("node0"), block(1, 99)), "nobody has proposed it");
-        assert!(bodies.offered_in(Round::new(40)) == [hash(40)] && bodies.offered_in(Round::new(9)).is_empty());
+        assert!(
+            bodies.offered_in(Round::new(40)) == [hash(40)]
+                && bodies.offered_in(Round::new(9)).is_empty()
+        );
     }
 }

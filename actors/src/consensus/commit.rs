@@ -1,4 +1,5 @@
-//! The end of a height: commits the block that this node or others decided, and goes on to the next height.
+//! The end of a height: commits the block that this node or others decided, and goes on to the next
+//! height.
 
 use std::{sync::Arc, time::Instant};
 
@@ -45,14 +46,16 @@ impl Consensus {
         self.cancel_seal(ctx);
         let (agreement, began) = (self.end_turn(), Instant::now());
         let edits = block.transactions.iter().map(|transaction| transaction.edit_count()).sum();
-        let committed =
-            self.links.store.send(Commit(Arc::new(block))).into_actor(self).map(move |answer, actor, ctx| {
-                let committed = answer.unwrap_or_else(|error| fatal::stop(format!("the store is gone: {error}")));
+        let committed = self.links.store.send(Commit(Arc::new(block))).into_actor(self).map(
+            move |answer, actor, ctx| {
+                let committed = answer
+                    .unwrap_or_else(|error| fatal::stop(format!("the store is gone: {error}")));
                 if let Some(agreement) = agreement {
                     actor.block_times.add(BlockTime { agreement, commit: began.elapsed(), edits });
                 }
                 actor.on_committed(committed, ctx);
-            });
+            },
+        );
         ctx.spawn(committed);
     }
 
@@ -60,7 +63,10 @@ impl Consensus {
         let head = committed.head.clone();
         debug!(
             height = head.height.get(), block:% = head.hash, transactions = head.transactions;
-            "height {}: block {} with {} transactions", head.height, head.hash.short(), head.transactions
+            "height {}: block {} with {} transactions",
+            head.height,
+            head.hash.short(),
+            head.transactions
         );
         self.show_height(head.height);
         // A node that catches up need not hear of troubles that are long over.
@@ -78,15 +84,20 @@ impl Consensus {
         let rules = committed.registry.rules;
         if rules != self.registry.rules {
             info!(
-                height = self.head.height.get(); "height {}: version {rules} of the rules is in force", self.head.height
+                height = self.head.height.get();
+                "height {}: version {rules} of the rules is in force",
+                self.head.height
             );
         }
         self.registry = committed.registry.clone();
         self.show_voting();
-        // The Mempool answers with `Work` if it has more transactions. It must be told of every block, so this waits if
-        // its mailbox is full.
-        let ended =
-            HeightEnded { committed, stalls: std::mem::take(&mut self.stalls), fetched: self.fetched.is_some() };
+        // The Mempool answers with `Work` if it has more transactions. It must be told of every
+        // block, so this waits if its mailbox is full.
+        let ended = HeightEnded {
+            committed,
+            stalls: std::mem::take(&mut self.stalls),
+            fetched: self.fetched.is_some(),
+        };
         let notified = self.links.mempool.send(ended).into_actor(self).map(|answer, _, _| {
             if let Err(error) = answer {
                 fatal::stop(format!("the mempool is gone: {error}"));
@@ -100,39 +111,56 @@ impl Consensus {
             self.take_fetched(block, reply, ctx);
         }
         self.early.forget_up_to(self.head.height);
-        // If there is still something to agree on, the next height is asked for again below, or by the Mempool.
+        // If there is still something to agree on, the next height is asked for again below, or by
+        // the Mempool.
         self.wanted = false;
         self.read_log();
         if self.early.begins(self.height()) || !self.log.is_empty() {
             self.start(ctx);
-        } else if (self.head.transactions > 0 || self.coming_rules().is_some()) && !self.committing {
+        } else if (self.head.transactions > 0 || self.coming_rules().is_some()) && !self.committing
+        {
             self.seal = Some(ctx.run_later(SEAL_AFTER, |actor, ctx| actor.start(ctx)));
         }
     }
 
     /// Commits a block that others decided, if it is valid. The answer comes when it is on disk.
-    pub(super) fn take_fetched(&mut self, block: CertifiedBlock, reply: FetchedReply, ctx: &mut Context<Self>) {
+    pub(super) fn take_fetched(
+        &mut self,
+        block: CertifiedBlock,
+        reply: FetchedReply,
+        ctx: &mut Context<Self>,
+    ) {
         let known = block.block.header.height <= self.head.height;
         let (height, lineage) = (self.height(), self.links.reader.lineage());
         // Sync may no longer wait for the answer.
-        let _given_up = match DecidedBlock::certified(block, &lineage.network_at(height), &self.head, &self.registry) {
+        let _given_up = match DecidedBlock::certified(
+            block,
+            &lineage.network_at(height),
+            &self.head,
+            &self.registry,
+        ) {
             _ if known => reply.send(Ok(())),
             Err(refused) => {
                 if refused.is_of_another_state() {
                     error!(
                         height = self.height().get(), error:% = refused;
-                        "a quorum has certified a block that does not fit this node's state, so this node's ledger is \
-                         probably wrong: stop the node, and run 'minidlt verify' ({refused})"
+                        "a quorum has certified a block that does not fit this node's state, so \
+                         this node's ledger is probably wrong: stop the node, and run 'minidlt \
+                         verify' ({refused})"
                     );
                 }
                 if refused.is_of_another_chain() && height <= lineage.recovered_at() {
                     error!(
                         height = height.get();
-                        "block {height} of a peer does not follow this node's ledger. If all peers' are so, this ledger is \
-                         of the branch that the recovery abandoned: stop the node, move its ledger away, and start it again"
+                        "block {height} of a peer does not follow this node's ledger. If all \
+                         peers' are so, this ledger is of the branch that the recovery abandoned: \
+                         stop the node, move its ledger away, and start it again"
                     );
                 }
-                reply.send(Err(NotTaken { reason: refused.to_string(), forked: refused.is_of_another_chain() }))
+                reply.send(Err(NotTaken {
+                    reason: refused.to_string(),
+                    forked: refused.is_of_another_chain(),
+                }))
             }
             Ok(block) if lineage.is_abandoned(height, &block.hash) => {
                 let reason = format!("the network was recovered from another block {height}");

@@ -1,8 +1,10 @@
-//! Finds the validators whose turns keep the others waiting, so that their proposals are not waited for.
+//! Finds the validators whose turns keep the others waiting, so that their proposals are not waited
+//! for.
 //!
-//! A long wait for a proposal is its proposer's debt, and time pays that off. All nodes wait about as long, so they skip
-//! the same validators without agreeing on it, and give them their next turn together. A dishonest validator can make
-//! others seem late, by beginning heights that have no transactions. But no more validators are skipped than may fail.
+//! A long wait for a proposal is its proposer's debt, and time pays that off. All nodes wait about
+//! as long, so they skip the same validators without agreeing on it, and give them their next turn
+//! together. A dishonest validator can make others seem late, by beginning heights that have no
+//! transactions. But no more validators are skipped than may fail.
 
 use std::{
     collections::BTreeMap,
@@ -11,8 +13,8 @@ use std::{
 
 use minidlt_protocol::types::Identity;
 
-/// Limit: a slow validator may keep the others waiting for this fraction of the time: 16 means a sixteenth. Beyond it, its
-/// turns are skipped.
+/// Limit: a slow validator may keep the others waiting for this fraction of the time: 16 means a
+/// sixteenth. Beyond it, its turns are skipped.
 const DELAY_SHARE: u32 = 16;
 /// A proposal may take this much more than two usual blocks. It covers the pause before a proposal.
 const TOLERANCE: Duration = Duration::from_millis(20);
@@ -31,18 +33,32 @@ impl Delays {
         self.0.retain(|_, paid| *paid > now);
         if took > 2 * usual + TOLERANCE {
             let debt = took * DELAY_SHARE;
-            let debt = self.0.get(proposer).map_or(debt.min(FREE_DEBT), |paid| (*paid - now + debt).min(MAX_DEBT));
+            let debt = self
+                .0
+                .get(proposer)
+                .map_or(debt.min(FREE_DEBT), |paid| (*paid - now + debt).min(MAX_DEBT));
             self.0.insert(proposer.clone(), now + debt);
         }
     }
 
-    /// At most `most` of the `candidates`. They must stand out: if all are slow, skipping some does not help.
-    pub fn slowest(&self, candidates: impl Fn(&Identity) -> bool, most: usize, now: Instant) -> Vec<Identity> {
+    /// At most `most` of the `candidates`. They must stand out: if all are slow, skipping some does
+    /// not help.
+    pub fn slowest(
+        &self,
+        candidates: impl Fn(&Identity) -> bool,
+        most: usize,
+        now: Instant,
+    ) -> Vec<Identity> {
         let debts = self.0.iter().filter(|(one, _)| candidates(one));
-        let mut debts = Vec::from_iter(debts.map(|(one, paid)| (paid.saturating_duration_since(now), one)));
+        let mut debts =
+            Vec::from_iter(debts.map(|(one, paid)| (paid.saturating_duration_since(now), one)));
         debts.sort_unstable_by(|one, other| other.cmp(one));
         let limit = debts.get(most).map_or(FREE_DEBT, |(debt, _)| FREE_DEBT.max(2 * *debt));
-        debts.into_iter().take_while(|(debt, _)| *debt > limit).map(|(_, one)| one.clone()).collect()
+        debts
+            .into_iter()
+            .take_while(|(debt, _)| *debt > limit)
+            .map(|(_, one)| one.clone())
+            .collect()
     }
 }
 
@@ -52,10 +68,11 @@ mod tests {
 
     const USUAL: Duration = Duration::from_millis(10);
 
-    /// Four validators take turns for ten minutes, of which `most` may be skipped. Returns the seconds of each one's rounds,
-    /// and how many turns were skipped.
+    /// Four validators take turns for ten minutes, of which `most` may be skipped. Returns the
+    /// seconds of each one's rounds, and how many turns were skipped.
     fn run(most: usize, millis: impl Fn(usize) -> u64) -> ([u64; 4], usize) {
-        let (mut delays, began, mut spent, mut skipped) = (Delays::default(), Instant::now(), [Duration::ZERO; 4], 0);
+        let (mut delays, began, mut spent, mut skipped) =
+            (Delays::default(), Instant::now(), [Duration::ZERO; 4], 0);
         let names = [0, 1, 2, 3].map(|at| format!("node{at}@Org").parse::<Identity>().unwrap());
         let (mut now, mut turn) = (began, 0);
         while now - began < Duration::from_secs(600) {

@@ -1,5 +1,6 @@
-//! Consensus: agrees with the other validators on the next block. It drives a `protocol::consensus::Core`, a new one
-//! for each height. It gives the core the time, the disk and the network, and carries out its outputs.
+//! Consensus: agrees with the other validators on the next block. It drives a
+//! `protocol::consensus::Core`, a new one for each height. It gives the core the time, the disk and
+//! the network, and carries out its outputs.
 //!
 //! ```text
 //!            Work, a peer's message, a block to seal
@@ -9,9 +10,10 @@
 //!    └── Fetched: certified by others ─────────┴───────────────────────┘
 //! ```
 //!
-//! A height begins when Sync has allowed this node to take part in it, and there is something to agree on. So an idle
-//! network writes nothing. Only the next header certifies the results of a block. So a block with transactions is
-//! followed by an empty one after [`SEAL_AFTER`], if no other block follows.
+//! A height begins when Sync has allowed this node to take part in it, and there is something to
+//! agree on. So an idle network writes nothing. Only the next header certifies the results of a
+//! block. So a block with transactions is followed by an empty one after [`SEAL_AFTER`], if no
+//! other block follows.
 
 mod block_times;
 mod bodies;
@@ -35,8 +37,8 @@ use std::{
 };
 
 use actix::{
-    Actor, ActorFutureExt, AsyncContext, Context, Handler, MessageResult, Recipient, ResponseActFuture, SpawnHandle,
-    WrapFuture,
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, MessageResult, Recipient,
+    ResponseActFuture, SpawnHandle, WrapFuture,
 };
 use log::{debug, info};
 use minidlt_protocol::{
@@ -52,7 +54,8 @@ use minidlt_services::{
     members::Members,
     messages::{
         consensus::{
-            Behind, ConsensusStatus, FetchedBlock, GetConsensusStatus, Halt, NotTaken, Rebroadcast, StartVoting, Work,
+            Behind, ConsensusStatus, FetchedBlock, GetConsensusStatus, Halt, NotTaken, Rebroadcast,
+            StartVoting, Work,
         },
         evidence::Report,
         mempool::{HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Stall},
@@ -79,7 +82,8 @@ use self::{
     watch::Watch,
 };
 
-/// Limit: how long a block with transactions waits for another block, before an empty one is proposed.
+/// Limit: how long a block with transactions waits for another block, before an empty one is
+/// proposed.
 const SEAL_AFTER: Duration = Duration::from_millis(500);
 
 /// Counted in `messages_refused`: a proposed block came that this node had not asked for.
@@ -119,7 +123,8 @@ pub struct Consensus {
     core: Option<Core>,
     /// From this height on, this node may take part. `None` until Sync allows it, and after a fork.
     takes_part: Option<Height>,
-    /// A height should have begun when this node was not allowed to take part, or had no key to vote with.
+    /// A height should have begun when this node was not allowed to take part, or had no key to
+    /// vote with.
     wanted: bool,
     /// A decided block is being written to disk.
     committing: bool,
@@ -144,8 +149,9 @@ pub struct Consensus {
     stalls: Vec<Stall>,
     bodies: Bodies,
     early: EarlyMessages,
-    /// The vote log of the height that a crash interrupted. If the ledger is behind that height, it is kept until this
-    /// node gets there. Without it, the node would not know on which block it is locked.
+    /// The vote log of the height that a crash interrupted. If the ledger is behind that height, it
+    /// is kept until this node gets there. Without it, the node would not know on which block it is
+    /// locked.
     interrupted: Option<(Height, Vec<Vec<u8>>)>,
     /// The core's entries of that log, when the interrupted height is the next one.
     log: Log,
@@ -215,7 +221,10 @@ impl Consensus {
     /// Reads the interrupted log, if it belongs to the next height.
     fn read_log(&mut self) {
         let coming = self.height();
-        let Some((height, records)) = self.interrupted.take_if(|(height, _)| *height <= coming) else { return };
+        let Some((height, records)) = self.interrupted.take_if(|(height, _)| *height <= coming)
+        else {
+            return;
+        };
         if height == coming {
             let network = self.links.reader.network();
             self.log = signer_link::restore(records, &network, &self.registry, &mut self.bodies);
@@ -233,7 +242,8 @@ impl Consensus {
         self.validators().get(&self.me).is_some_and(|voter| self.keys.borrow().contains(&voter.key))
     }
 
-    /// Begins the next height, if it is not under way. Nodes that are not validators follow only through Sync.
+    /// Begins the next height, if it is not under way. Nodes that are not validators follow only
+    /// through Sync.
     fn start(&mut self, ctx: &mut Context<Self>) {
         if self.core.is_some() || self.committing {
             return;
@@ -275,9 +285,9 @@ impl Consensus {
         let changed = async move { absences.changed().await };
         // Without Sync, the node is stopping.
         ctx.spawn(
-            changed
-                .into_actor(self)
-                .map(|changed, actor, ctx| changed.iter().for_each(|()| actor.follow_absences(ctx))),
+            changed.into_actor(self).map(|changed, actor, ctx| {
+                changed.iter().for_each(|()| actor.follow_absences(ctx))
+            }),
         );
     }
 
@@ -307,7 +317,8 @@ impl Consensus {
 
     /// Shows in the metrics whether this node votes in the next height.
     fn show_voting(&self) {
-        let votes = self.is_validator() && self.takes_part.is_some_and(|from| self.height() >= from);
+        let votes =
+            self.is_validator() && self.takes_part.is_some_and(|from| self.height() >= from);
         self.metrics.voting.set(i64::from(votes));
     }
 
@@ -344,7 +355,10 @@ impl Actor for Consensus {
         self.follow_absences(ctx);
         self.read_log();
         if !self.log.is_empty() {
-            info!(height = self.height().get(); "height {}: to be taken up where it was interrupted", self.height());
+            info!(
+                height = self.height().get();
+                "height {}: to be taken up where it was interrupted", self.height()
+            );
             self.start(ctx);
         } else if self.head.transactions > 0 {
             self.seal = Some(ctx.run_later(SEAL_AFTER, |actor, ctx| actor.start(ctx)));
@@ -358,7 +372,8 @@ impl Handler<StartVoting> for Consensus {
     fn handle(&mut self, StartVoting(from): StartVoting, ctx: &mut Self::Context) {
         self.takes_part = Some(from);
         self.show_voting();
-        // A first block shows that a recovery has worked, and certifies the results of the last one.
+        // A first block shows that a recovery has worked, and certifies the results of the last
+        // one.
         if self.wanted || !self.registry.unwritten.is_empty() {
             self.start(ctx);
         }
@@ -370,7 +385,8 @@ impl Handler<Rebroadcast> for Consensus {
 
     fn handle(&mut self, Rebroadcast { quorum_restored }: Rebroadcast, ctx: &mut Self::Context) {
         self.step(Input::Rebroadcast { quorum_restored }, ctx);
-        // The last validator for whom other rules waited may have connected, and an idle network makes no blocks.
+        // The last validator for whom other rules waited may have connected, and an idle network
+        // makes no blocks.
         if self.core.is_none() && self.coming_rules().is_some() {
             self.start(ctx);
         }
@@ -410,17 +426,25 @@ impl Handler<Work> for Consensus {
 impl Handler<FromPeer<CheckedConsensus>> for Consensus {
     type Result = ();
 
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<CheckedConsensus>, ctx: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<CheckedConsensus>,
+        ctx: &mut Self::Context,
+    ) {
         let height = next_height::height_of(&content);
         let signed = matches!(content, CheckedConsensus::Message(_));
         if let CheckedConsensus::Message(message) = &content {
             self.attendance.heard(&peer, message.get());
         }
         if height <= self.head.height {
-            return debug!(peer:%, height = height.get(); "{peer} speaks of height {height}, which is decided");
+            return debug!(
+                peer:%, height = height.get();
+                "{peer} speaks of height {height}, which is decided"
+            );
         }
         if height == self.height() && !self.committing {
-            // A block alone does not begin a height, because no validator has signed a proposal for it.
+            // A block alone does not begin a height, because no validator has signed a proposal for
+            // it.
             if signed {
                 self.start(ctx);
             }
@@ -428,7 +452,9 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
         }
         // Messages of the following height are kept until this node gets there.
         self.early.keep(self.height(), &peer, content);
-        if let (true, Some(sync), Some(decided)) = (signed && !self.committing, &self.sync, height.previous()) {
+        if let (true, Some(sync), Some(decided)) =
+            (signed && !self.committing, &self.sync, height.previous())
+        {
             // If the mailbox is full, Sync has been told already.
             let _told_already = sync.try_send(Behind { peer, height: decided });
         }
@@ -438,14 +464,19 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
 impl Handler<FetchedBlock> for Consensus {
     type Result = ResponseActFuture<Self, Result<(), NotTaken>>;
 
-    fn handle(&mut self, FetchedBlock(block): FetchedBlock, ctx: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        FetchedBlock(block): FetchedBlock,
+        ctx: &mut Self::Context,
+    ) -> Self::Result {
         let (reply, answer) = oneshot::channel();
         if self.committing {
             self.waiting = Some((block, reply));
         } else {
             self.take_fetched(block, reply, ctx);
         }
-        let given_up = || NotTaken { reason: "another block was fetched instead".into(), forked: false };
+        let given_up =
+            || NotTaken { reason: "another block was fetched instead".into(), forked: false };
         let answered = async move { answer.await.unwrap_or_else(|_| Err(given_up())) };
         Box::pin(answered.into_actor(self))
     }
@@ -458,12 +489,16 @@ impl Handler<GetConsensusStatus> for Consensus {
         let status = self.core.as_ref().map(Core::status);
         let block = self.bodies.proposed();
         let accepted = |voter: &Identity| {
-            status.as_ref().is_some_and(|status| status.prevotes.get(voter).is_some_and(Option::is_some))
+            status
+                .as_ref()
+                .is_some_and(|status| status.prevotes.get(voter).is_some_and(Option::is_some))
         };
         // If no height is under way, nobody is waited for.
         let validators = self.validators().as_slice().iter().filter(|_| status.is_some());
-        let (accepted_by, missing) = validators.map(|voter| voter.identity.clone()).partition(accepted);
-        let waits_for = self.core.as_ref().map(|core| core.missing(core.round())).unwrap_or_default();
+        let (accepted_by, missing) =
+            validators.map(|voter| voter.identity.clone()).partition(accepted);
+        let waits_for =
+            self.core.as_ref().map(|core| core.missing(core.round())).unwrap_or_default();
         MessageResult(ConsensusStatus {
             active: status.is_some(),
             height: self.height(),

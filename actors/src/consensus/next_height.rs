@@ -1,5 +1,6 @@
-//! Messages of the next height, kept until this node gets there, because other nodes may be one height ahead. Their
-//! signatures are already verified. Each sender has a limit, so that none can crowd out another.
+//! Messages of the next height, kept until this node gets there, because other nodes may be one
+//! height ahead. Their signatures are already verified. Each sender has a limit, so that none can
+//! crowd out another.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +9,8 @@ use minidlt_protocol::{
     types::{Height, Identity},
 };
 
-/// Limit: most messages about the next height that are kept of one sender: a proposal, and the votes of some rounds.
-/// Others are dropped, and sent again or fetched.
+/// Limit: most messages about the next height that are kept of one sender: a proposal, and the
+/// votes of some rounds. Others are dropped, and sent again or fetched.
 const MAX_PER_SENDER: usize = 32;
 /// Limit: most blocks among them. Each is at most as large as the list of a block's leaf hashes.
 const MAX_BODIES_PER_SENDER: usize = 2;
@@ -29,7 +30,8 @@ pub fn height_of(content: &CheckedConsensus) -> Height {
 }
 
 impl EarlyMessages {
-    /// Keeps a message of the height after `current`. Blocks of heights further ahead will be fetched.
+    /// Keeps a message of the height after `current`. Blocks of heights further ahead will be
+    /// fetched.
     pub fn keep(&mut self, current: Height, sender: &Identity, content: CheckedConsensus) {
         let height = height_of(&content);
         if height != current.next() {
@@ -47,20 +49,24 @@ impl EarlyMessages {
         }
     }
 
-    /// Whether a validator has begun this height. A block alone does not show that, because nobody has signed it.
+    /// Whether a validator has begun this height. A block alone does not show that, because nobody
+    /// has signed it.
     pub fn begins(&self, height: Height) -> bool {
         let is_signed = |kept: &CheckedConsensus| matches!(kept, CheckedConsensus::Message(_));
         self.height == height && self.messages.values().flatten().any(is_signed)
     }
 
-    /// Returns the messages of this height with their senders. The messages of one sender are in the order in which
-    /// they came.
+    /// Returns the messages of this height with their senders. The messages of one sender are in
+    /// the order in which they came.
     pub fn take(&mut self, height: Height) -> Vec<(Identity, CheckedConsensus)> {
         if self.height != height {
             return Vec::new();
         }
         let messages = std::mem::take(&mut self.messages);
-        messages.into_iter().flat_map(|(sender, kept)| kept.into_iter().map(move |m| (sender.clone(), m))).collect()
+        messages
+            .into_iter()
+            .flat_map(|(sender, kept)| kept.into_iter().map(move |m| (sender.clone(), m)))
+            .collect()
     }
 
     pub fn forget_up_to(&mut self, height: Height) {
@@ -89,9 +95,16 @@ pub mod tests {
     fn vote(height: u64, round: u32) -> CheckedConsensus {
         let key = SecretKey::from_bytes(&[1; 32]).unwrap();
         let (voter, network) = (who("node0"), Hash::ZERO);
-        let validators =
-            ValidatorSet::new(ConsensusMode::Bft, vec![Validator { identity: voter.clone(), key: key.public_key() }]);
-        let vote = Vote { phase: Phase::Prevote, height: Height::new(height), round: Round::new(round), block: None };
+        let validators = ValidatorSet::new(
+            ConsensusMode::Bft,
+            vec![Validator { identity: voter.clone(), key: key.public_key() }],
+        );
+        let vote = Vote {
+            phase: Phase::Prevote,
+            height: Height::new(height),
+            round: Round::new(round),
+            block: None,
+        };
         let signature = key.sign(&vote.statement(&network));
         let wire = ConsensusMessage::Vote(SignedVote { voter, vote, signature });
         CheckedConsensus::Message(wire.verify(&network, &validators).unwrap())
@@ -124,8 +137,12 @@ pub mod tests {
             early.keep(now, &who("byzantine"), vote(6, round));
         }
         early.keep(now, &who("honest"), vote(5, 0));
-        let senders: Vec<_> = early.take(Height::new(5)).into_iter().map(|(sender, _)| sender).collect();
-        assert_eq!(senders.iter().filter(|sender| **sender == who("byzantine")).count(), MAX_PER_SENDER);
+        let senders: Vec<_> =
+            early.take(Height::new(5)).into_iter().map(|(sender, _)| sender).collect();
+        assert_eq!(
+            senders.iter().filter(|sender| **sender == who("byzantine")).count(),
+            MAX_PER_SENDER
+        );
         assert_eq!(senders.iter().filter(|sender| **sender == who("honest")).count(), 1);
         assert!(early.take(Height::new(6)).is_empty());
     }

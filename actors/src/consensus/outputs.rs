@@ -24,8 +24,8 @@ use minidlt_services::{
 
 use super::{Consensus, SEAL_AFTER, bodies::Body, signer_link::LogRecord};
 
-/// Counted in `messages_refused`: a validator signed two conflicting votes or proposals, and both are put on the
-/// ledger. It lost its vote log, runs twice, or lies: have it stopped.
+/// Counted in `messages_refused`: a validator signed two conflicting votes or proposals, and both
+/// are put on the ledger. It lost its vote log, runs twice, or lies: have it stopped.
 const EQUIVOCATION: &str = "equivocation";
 
 impl Consensus {
@@ -34,8 +34,11 @@ impl Consensus {
             match output {
                 Output::Log(entry) => self.signer.append(self.height(), &LogRecord::Core(entry)),
                 Output::Broadcast(wire) => {
-                    let class =
-                        if matches!(wire, ConsensusMessage::Proposal(_)) { Class::Proposal } else { Class::Vote };
+                    let class = if matches!(wire, ConsensusMessage::Proposal(_)) {
+                        Class::Proposal
+                    } else {
+                        Class::Vote
+                    };
                     self.publish(To::All, class, ConsensusContent::ConsensusMessage(wire));
                 }
                 Output::SendBody { block, .. } => self.send_body(&block),
@@ -46,9 +49,11 @@ impl Consensus {
                 Output::CancelAll => self.cancel_timers(ctx),
                 Output::NeedBlock { round } => self.build(round, Instant::now() + SEAL_AFTER, ctx),
                 Output::NeedBody { round, proposer, block } => {
-                    // Whoever proposes a block for a later round must not take it from the one that proposes it now.
+                    // Whoever proposes a block for a later round must not take it from the one that
+                    // proposes it now.
                     let now = self.core.as_ref().map(Core::round);
-                    let is_of_now = self.bodies.wanted(&block).is_some_and(|wanted| Some(wanted.round) == now);
+                    let is_of_now =
+                        self.bodies.wanted(&block).is_some_and(|wanted| Some(wanted.round) == now);
                     if !is_of_now || Some(round) <= now {
                         self.bodies.want(block, round, proposer);
                     }
@@ -70,10 +75,16 @@ impl Consensus {
                 }
                 Output::Missed(proposer) => self.attendance.missed(proposer),
                 Output::Refused(refusal) => debug!(
-                    height = self.height().get(), error:% = refusal; "height {}: not taken: {refusal}", self.height()
+                    height = self.height().get(),
+                    error:% = refusal;
+                    "height {}: not taken: {refusal}",
+                    self.height()
                 ),
                 Output::Fault(fault) => warn!(
-                    height = self.height().get(), error:% = fault; "height {}: {fault}", self.height()
+                    height = self.height().get(),
+                    error:% = fault;
+                    "height {}: {fault}",
+                    self.height()
                 ),
             }
         }
@@ -94,8 +105,11 @@ impl Consensus {
             return self.publish(To::All, Class::Proposal, content);
         }
         // The first block of a version: only the validators are known to understand it.
-        let validators = registry.validators_at(self.height()).as_slice().iter().map(|one| &one.identity);
-        for validator in validators.filter(|validator| **validator != self.me).cloned().collect::<Vec<_>>() {
+        let validators =
+            registry.validators_at(self.height()).as_slice().iter().map(|one| &one.identity);
+        for validator in
+            validators.filter(|validator| **validator != self.me).cloned().collect::<Vec<_>>()
+        {
             self.publish(To::One(validator), Class::Proposal, content.clone());
         }
     }

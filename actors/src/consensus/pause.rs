@@ -1,12 +1,13 @@
-//! The pause between a block and this node's next proposal. It is as long as the block took, but at most [`MAX_PAUSE`], and
-//! at most a quarter of the time for which others wait for a proposal. It gathers transactions, so that a steady load
-//! needs fewer headers and votes. There is no pause where it would gather few more, and delay all: after a block that had
-//! few, or that took over twice as long as a pause may, as between sites.
+//! The pause between a block and this node's next proposal. It is as long as the block took, but at
+//! most [`MAX_PAUSE`], and at most a quarter of the time for which others wait for a proposal. It
+//! gathers transactions, so that a steady load needs fewer headers and votes. There is no pause
+//! where it would gather few more, and delay all: after a block that had few, or that took over
+//! twice as long as a pause may, as between sites.
 
 use std::time::{Duration, Instant};
 
-/// Limit: the longest pause after a block. It is no longer than the block took, or than a quarter of the time to
-/// propose.
+/// Limit: the longest pause after a block. It is no longer than the block took, or than a quarter
+/// of the time to propose.
 pub const MAX_PAUSE: Duration = Duration::from_millis(20);
 /// A block with fewer transactions brings no pause.
 const MANY: usize = 8;

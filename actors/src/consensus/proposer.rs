@@ -22,7 +22,8 @@ pub struct EmptyBlock {
 }
 
 impl Consensus {
-    /// Builds a block, logs it and proposes it. One that nothing needs is proposed when it is `due`.
+    /// Builds a block, logs it and proposes it. One that nothing needs is proposed when it is
+    /// `due`.
     pub(super) fn build(&mut self, round: Round, due: Instant, ctx: &mut Context<Self>) {
         let height = self.height();
         if let Some(left) = self.pause.left(Instant::now()) {
@@ -36,29 +37,42 @@ impl Consensus {
         let created = self.links.members.ledger_clock().now.max(self.head.created);
         self.has_new_work = false;
         let select = SelectTransactions { created, edits: self.block_times.edit_budget() };
-        let picked = self.links.pick.send(select).into_actor(self).map(move |picked, actor, ctx| {
-            let transactions = picked.unwrap_or_else(|error| fatal::stop(format!("the mempool is gone: {error}")));
-            if actor.height() != height || actor.core.is_none() {
-                return;
-            }
-            if transactions.is_empty() && actor.has_new_work && Instant::now() < due {
-                return actor.build(round, due, ctx);
-            }
-            let rules = actor.choose_rules(round);
-            // The first block of a version is empty.
-            let transactions = if rules == actor.registry.rules { transactions } else { vec![] };
-            let block = block::build(&actor.head, rules, round, actor.me.clone(), created, &transactions);
-            if block.leaves.is_empty() && actor.head.transactions == 0 {
-                // There are no transactions, and the last block needs no seal. So only a message of another node
-                // began this height. The delay limits how fast such messages can make an idle network write.
-                let left = due.saturating_duration_since(Instant::now());
-                let timer =
-                    ctx.run_later(left, move |actor, ctx| actor.propose(height, round, block, transactions, ctx));
-                actor.empty_block = (rules == actor.registry.rules).then_some(EmptyBlock { round, due, timer });
-            } else {
-                actor.propose(height, round, block, transactions, ctx);
-            }
-        });
+        let picked =
+            self.links.pick.send(select).into_actor(self).map(move |picked, actor, ctx| {
+                let transactions = picked
+                    .unwrap_or_else(|error| fatal::stop(format!("the mempool is gone: {error}")));
+                if actor.height() != height || actor.core.is_none() {
+                    return;
+                }
+                if transactions.is_empty() && actor.has_new_work && Instant::now() < due {
+                    return actor.build(round, due, ctx);
+                }
+                let rules = actor.choose_rules(round);
+                // The first block of a version is empty.
+                let transactions =
+                    if rules == actor.registry.rules { transactions } else { vec![] };
+                let block = block::build(
+                    &actor.head,
+                    rules,
+                    round,
+                    actor.me.clone(),
+                    created,
+                    &transactions,
+                );
+                if block.leaves.is_empty() && actor.head.transactions == 0 {
+                    // There are no transactions, and the last block needs no seal. So only a
+                    // message of another node began this height. The delay limits how fast such
+                    // messages can make an idle network write.
+                    let left = due.saturating_duration_since(Instant::now());
+                    let timer = ctx.run_later(left, move |actor, ctx| {
+                        actor.propose(height, round, block, transactions, ctx)
+                    });
+                    actor.empty_block =
+                        (rules == actor.registry.rules).then_some(EmptyBlock { round, due, timer });
+                } else {
+                    actor.propose(height, round, block, transactions, ctx);
+                }
+            });
         ctx.spawn(picked);
     }
 
@@ -88,9 +102,15 @@ impl Consensus {
         self.step(Input::Built { round, block: hash }, ctx);
     }
 
-    /// Logs a checked block before the core is told of it. The core may vote for it, and after a crash a node must
-    /// still have each block that it voted for. The Mempool keeps the transactions for nodes that lack them.
-    pub(super) fn keep_body(&mut self, hash: Hash, block: CompactBlock, transactions: Vec<SharedTransaction>) {
+    /// Logs a checked block before the core is told of it. The core may vote for it, and after a
+    /// crash a node must still have each block that it voted for. The Mempool keeps the
+    /// transactions for nodes that lack them.
+    pub(super) fn keep_body(
+        &mut self,
+        hash: Hash,
+        block: CompactBlock,
+        transactions: Vec<SharedTransaction>,
+    ) {
         self.pause.proposed(Instant::now());
         self.signer.append(self.height(), &LogRecord::block(&block, &transactions));
         self.hold(transactions.clone());
@@ -98,8 +118,8 @@ impl Consensus {
     }
 
     pub(super) fn hold(&self, transactions: Vec<SharedTransaction>) {
-        // If the mailbox is full, the loss is small: a node that asks for these transactions gets no answer, and asks
-        // again.
+        // If the mailbox is full, the loss is small: a node that asks for these transactions gets
+        // no answer, and asks again.
         if self.links.hold.try_send(PinTransactions(transactions)).is_err() {
             warn!(
                 height = self.height().get();

@@ -1,9 +1,10 @@
 //! When another version of the rules comes in force, on which the members have agreed
 //! (`protocol/rules/src/registry/rules.rs`).
 //!
-//! All validators must understand the first block of a new version, or the network would stop. So this node proposes
-//! it, and accepts it, only while the programs of all of them know the version. Nodes may disagree on that, and then a
-//! round is lost. The next round goes on by the old version, and the proposer waits longer before it tries again.
+//! All validators must understand the first block of a new version, or the network would stop. So
+//! this node proposes it, and accepts it, only while the programs of all of them know the version.
+//! Nodes may disagree on that, and then a round is lost. The next round goes on by the old version,
+//! and the proposer waits longer before it tries again.
 
 use minidlt_protocol::{
     block::Header,
@@ -42,18 +43,25 @@ impl Consensus {
         }
     }
 
-    /// The newest version on which the members have agreed, if it may come in force with the next block.
+    /// The newest version on which the members have agreed, if it may come in force with the next
+    /// block.
     pub(super) fn coming_rules(&self) -> Option<RulesVersion> {
         let (height, members) = (self.height(), &self.links.members);
-        let agreed = self.registry.agreed_rules().filter(|agreed| agreed.from <= height).map(|agreed| agreed.version);
+        let agreed = self
+            .registry
+            .agreed_rules()
+            .filter(|agreed| agreed.from <= height)
+            .map(|agreed| agreed.version);
         let is_known = |version: &RulesVersion| {
-            *version <= RulesVersion::LATEST && members.validators_without(*version, &self.me).is_empty()
+            *version <= RulesVersion::LATEST
+                && members.validators_without(*version, &self.me).is_empty()
         };
         agreed.filter(is_known).max().filter(|_| height >= self.attempts.next)
     }
 
-    /// A validator whose program does not know the rules of this block, if it would be the first by these rules. If a
-    /// quorum has accepted the block, others may depend on it, and no other block may be decided any more.
+    /// A validator whose program does not know the rules of this block, if it would be the first by
+    /// these rules. If a quorum has accepted the block, others may depend on it, and no other block
+    /// may be decided any more.
     pub(super) fn unready_for(&self, block: &Hash, header: &Header) -> Option<Identity> {
         let is_first = header.rules > self.registry.rules;
         if !is_first || self.has_polka(block) {

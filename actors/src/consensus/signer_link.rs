@@ -1,11 +1,13 @@
 //! Sends requests to the Signer, which has the key and the vote log.
 //!
-//! The core needs a signature before it can go on, so a request for one blocks this thread. This is no deadlock: the
-//! Signer waits only for the disk and for room in the Listener's mailbox, and the Listener waits for nobody.
+//! The core needs a signature before it can go on, so a request for one blocks this thread. This is
+//! no deadlock: the Signer waits only for the disk and for room in the Listener's mailbox, and the
+//! Listener waits for nobody.
 //!
-//! Everything else is gathered while the outputs of the core are carried out, and then sent in one message. Entries
-//! that were logged before a message are on disk before the message leaves. Entries without a message wait for the next
-//! signature or message, because no other node knows of them yet.
+//! Everything else is gathered while the outputs of the core are carried out, and then sent in one
+//! message. Entries that were logged before a message are on disk before the message leaves.
+//! Entries without a message wait for the next signature or message, because no other node knows of
+//! them yet.
 
 use std::{mem::take, sync::Arc};
 
@@ -31,7 +33,8 @@ use serde::{Deserialize, Serialize};
 use super::bodies::{Bodies, Body};
 use crate::mailbox::{send_oneway_blocking, wait};
 
-/// Limit: entries for the vote log beyond this size are handed over even if nothing is to be signed or sent.
+/// Limit: entries for the vote log beyond this size are handed over even if nothing is to be signed
+/// or sent.
 const GATHERED_BYTES: usize = 1 << 20;
 
 /// The entries of the core in the log of a height.
@@ -47,14 +50,21 @@ pub enum LogRecord {
 
 impl LogRecord {
     pub fn block(block: &CompactBlock, transactions: &[SharedTransaction]) -> Self {
-        let transactions = transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
+        let transactions =
+            transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
         Self::Block(Block { header: block.header.clone(), transactions })
     }
 }
 
-/// Reads the log of a height. Returns the entries of the core in order, and puts the blocks into `bodies`. The
-/// signatures in the blocks are verified again: the checksums of the log show damage, but no manipulation.
-pub fn restore(records: Vec<Vec<u8>>, network: &Hash, registry: &Registry, bodies: &mut Bodies) -> Log {
+/// Reads the log of a height. Returns the entries of the core in order, and puts the blocks into
+/// `bodies`. The signatures in the blocks are verified again: the checksums of the log show damage,
+/// but no manipulation.
+pub fn restore(
+    records: Vec<Vec<u8>>,
+    network: &Hash,
+    registry: &Registry,
+    bodies: &mut Bodies,
+) -> Log {
     let mut log = Log::new();
     for (at, bytes) in records.iter().enumerate() {
         match codec::decode(bytes, MAX_BLOCK_BYTES + BLOCK_OVERHEAD_BYTES) {
@@ -65,21 +75,29 @@ pub fn restore(records: Vec<Vec<u8>>, network: &Hash, registry: &Registry, bodie
                     let block = CompactBlock { header, leaves };
                     bodies.complete(block.header.hash(network), Body { block, transactions });
                 }
-                Err(reason) => {
-                    fatal::stop(format!("entry {at} of the height's log holds a block that is not valid: {reason}"))
-                }
+                Err(reason) => fatal::stop(format!(
+                    "entry {at} of the height's log holds a block that is not valid: {reason}"
+                )),
             },
-            Err(error) => fatal::stop(format!("entry {at} of the height's log is not of this program: {error}")),
+            Err(error) => fatal::stop(format!(
+                "entry {at} of the height's log is not of this program: {error}"
+            )),
         }
     }
     log
 }
 
-fn verify(block: &Block, network: &Hash, registry: &Registry) -> Result<Vec<SharedTransaction>, String> {
+fn verify(
+    block: &Block,
+    network: &Hash,
+    registry: &Registry,
+) -> Result<Vec<SharedTransaction>, String> {
     let parsed = block.parse(network).map_err(|error| error.to_string())?;
     parsed
         .into_iter()
-        .map(|transaction| transaction.verify(registry).map(Arc::new).map_err(|error| error.to_string()))
+        .map(|transaction| {
+            transaction.verify(registry).map(Arc::new).map_err(|error| error.to_string())
+        })
         .collect()
 }
 
@@ -105,7 +123,8 @@ impl SignerClient {
     }
 
     pub fn append(&mut self, height: Height, record: &LogRecord) {
-        // Entries of an earlier height that are still here led to no vote and no message. They are not needed.
+        // Entries of an earlier height that are still here led to no vote and no message. They are
+        // not needed.
         if self.log.height != height {
             (self.log, self.gathered_bytes) = (Entries { height, entries: Vec::new() }, 0);
         }
@@ -127,7 +146,8 @@ impl SignerClient {
         self.to_sign.push(sign_message);
     }
 
-    /// Hands over the messages to send, with the log entries before them. Without a message, the entries wait.
+    /// Hands over the messages to send, with the log entries before them. Without a message, the
+    /// entries wait.
     pub fn flush(&mut self) {
         if !self.to_sign.is_empty() {
             self.hand_over();
@@ -138,10 +158,13 @@ impl SignerClient {
     fn hand_over(&mut self) {
         let mut to_sign = take(&mut self.to_sign);
         if to_sign.iter().any(|one| one.class == Class::Proposal) {
-            // The core votes for its block before it proposes it. Others would check the vote first, and can do nothing with
-            // it before they have the block.
+            // The core votes for its block before it proposes it. Others would check the vote
+            // first, and can do nothing with it before they have the block.
             to_sign.sort_by_key(is_prevote);
-            to_sign.iter_mut().filter(|one| is_prevote(one)).for_each(|one| one.class = Class::Proposal);
+            to_sign
+                .iter_mut()
+                .filter(|one| is_prevote(one))
+                .for_each(|one| one.class = Class::Proposal);
         }
         let publish = Publish { before: self.take_log(), to_sign };
         let sent = send_oneway_blocking(&self.links.publish, publish);
@@ -166,7 +189,8 @@ fn ask<M>(signer: &Recipient<M>, request: M) -> Option<Signature>
 where
     M: Message<Result = Option<Signature>> + Send + 'static,
 {
-    wait(signer.send(request)).unwrap_or_else(|error| fatal::stop(format!("the signer is gone: {error}")))
+    wait(signer.send(request))
+        .unwrap_or_else(|error| fatal::stop(format!("the signer is gone: {error}")))
 }
 
 impl consensus::Signer for SignerClient {

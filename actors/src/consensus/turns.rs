@@ -17,7 +17,8 @@ const WARN_EVERY: Duration = Duration::from_secs(600);
 pub struct Turn {
     proposer: Identity,
     began: Instant,
-    /// When the proposal came. Others can delay the rest of the round, so that is not held against the proposer.
+    /// When the proposal came. Others can delay the rest of the round, so that is not held against
+    /// the proposer.
     proposed: Option<Instant>,
 }
 
@@ -85,15 +86,21 @@ impl Consensus {
     pub(super) fn tell_absent(&mut self, ctx: &mut Context<Self>) {
         let (mut absent, validators) = (self.attendance.absent(self.height()), self.validators());
         let is_present = |one: &Identity| validators.get(one).is_some() && !absent.contains(one);
-        let present = validators.as_slice().iter().filter(|one| !absent.contains(&one.identity)).count();
-        let slow = self.delays.slowest(is_present, present.saturating_sub(validators.quorum()), Instant::now());
+        let present =
+            validators.as_slice().iter().filter(|one| !absent.contains(&one.identity)).count();
+        let slow = self.delays.slowest(
+            is_present,
+            present.saturating_sub(validators.quorum()),
+            Instant::now(),
+        );
         if let Some(peer) = slow.iter().find(|one| **one != self.me)
             && self.slow_warning.is_none_or(|last| last.elapsed() >= WARN_EVERY)
         {
             self.slow_warning = Some(Instant::now());
             log::info!(
                 peer:%;
-                "{peer} proposes late, so most of its turns are skipped; if this repeats, have its disk and network checked"
+                "{peer} proposes late, so most of its turns are skipped; if this repeats, have its \
+                 disk and network checked"
             );
         }
         absent.extend(slow);

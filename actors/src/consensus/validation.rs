@@ -1,4 +1,5 @@
-//! Finds the transactions of a block that another validator proposed, and checks it before the core is told.
+//! Finds the transactions of a block that another validator proposed, and checks it before the core
+//! is told.
 
 use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
 use log::warn;
@@ -7,18 +8,20 @@ use minidlt_protocol::{
     consensus::{Core, Input},
     types::Hash,
 };
-use minidlt_services::{ledger_clock::LedgerClock, messages::mempool::ReassembleBlock, metrics::count};
+use minidlt_services::{
+    ledger_clock::LedgerClock, messages::mempool::ReassembleBlock, metrics::count,
+};
 use minidlt_storage::fatal;
 
 use super::Consensus;
 
-/// Counted in `messages_refused`: a proposed block breaks the rules. Its proposer runs another version, or lies: ask
-/// its operator.
+/// Counted in `messages_refused`: a proposed block breaks the rules. Its proposer runs another
+/// version, or lies: ask its operator.
 const INVALID_BLOCK: &str = "invalid-block";
 
 impl Consensus {
-    /// Takes the next step for a wanted block: offered, assembled, checked. This is called again whenever the core asks
-    /// again, because the time and the node to fetch from may have changed.
+    /// Takes the next step for a wanted block: offered, assembled, checked. This is called again
+    /// whenever the core asks again, because the time and the node to fetch from may have changed.
     pub(super) fn find_body(&mut self, hash: Hash, ctx: &mut Context<Self>) {
         let Some(wanted) = self.bodies.wanted(&hash) else { return };
         if self.bodies.get(&hash).is_some() {
@@ -34,15 +37,23 @@ impl Consensus {
             && !self.has_polka(&hash)
         {
             warn!(
-                height = self.height().get(), round = wanted.round.get(), block:% = hash, error:% = reason;
-                "height {}: block {} must wait for a quorum's prevotes: {reason}", self.height(), hash.short()
+                height = self.height().get(),
+                round = wanted.round.get(),
+                block:% = hash,
+                error:% = reason;
+                "height {}: block {} must wait for a quorum's prevotes: {reason}",
+                self.height(),
+                hash.short()
             );
             return self.bodies.await_polka(hash);
         }
         if let Err(reason) = block.header.check_clock(&self.head, now, latest) {
             // This is no verdict on the block: it may be valid in a later round, or a moment later.
             return warn!(
-                height = self.height().get(), round = wanted.round.get(), block:% = hash, error:% = reason;
+                height = self.height().get(),
+                round = wanted.round.get(),
+                block:% = hash,
+                error:% = reason;
                 "height {}: block {} must wait: {reason}", self.height(), hash.short()
             );
         }
@@ -50,33 +61,42 @@ impl Consensus {
             let rules = block.header.rules;
             return warn!(
                 height = self.height().get(), block:% = hash, peer:% = validator;
-                "block {}: {validator} is not connected, or does not know version {rules} of the rules",
+                "block {}: {validator} is not connected, or does not know version {rules} of the \
+                 rules",
                 hash.short()
             );
         }
-        // The Mempool gathers one block at a time. One of another round must not take the place of this round's.
+        // The Mempool gathers one block at a time. One of another round must not take the place of
+        // this round's.
         let round = self.core.as_ref().map(Core::round);
-        if round.is_some_and(|round| wanted.round != round && !self.bodies.offered_in(round).is_empty()) {
+        if round
+            .is_some_and(|round| wanted.round != round && !self.bodies.offered_in(round).is_empty())
+        {
             return;
         }
         let (height, block) = (self.height(), block.clone());
-        let assemble = ReassembleBlock { hash, block: block.clone(), from: wanted.proposer.clone() };
-        let assembled = self.links.assemble.send(assemble).into_actor(self).map(move |answer, actor, ctx| {
-            let answer = answer.unwrap_or_else(|error| fatal::stop(format!("the mempool is gone: {error}")));
-            // The Mempool was asked for another block meanwhile. If the core still wants this one, it asks again.
-            let Some(transactions) = answer else { return };
-            if actor.height() != height || actor.committing || actor.bodies.get(&hash).is_some() {
-                return;
-            }
-            match actor.check(&block, &transactions) {
-                Ok(()) => {
-                    actor.keep_body(hash, block, transactions);
-                    actor.bodies.answered(&hash);
-                    actor.step(Input::Body { block: hash, valid: true }, ctx);
+        let assemble =
+            ReassembleBlock { hash, block: block.clone(), from: wanted.proposer.clone() };
+        let assembled =
+            self.links.assemble.send(assemble).into_actor(self).map(move |answer, actor, ctx| {
+                let answer = answer
+                    .unwrap_or_else(|error| fatal::stop(format!("the mempool is gone: {error}")));
+                // The Mempool was asked for another block meanwhile. If the core still wants this
+                // one, it asks again.
+                let Some(transactions) = answer else { return };
+                if actor.height() != height || actor.committing || actor.bodies.get(&hash).is_some()
+                {
+                    return;
                 }
-                Err(reason) => actor.reject(hash, reason, ctx),
-            }
-        });
+                match actor.check(&block, &transactions) {
+                    Ok(()) => {
+                        actor.keep_body(hash, block, transactions);
+                        actor.bodies.answered(&hash);
+                        actor.step(Input::Body { block: hash, valid: true }, ctx);
+                    }
+                    Err(reason) => actor.reject(hash, reason, ctx),
+                }
+            });
         ctx.spawn(assembled);
     }
 
@@ -92,10 +112,18 @@ impl Consensus {
         self.core.as_ref().is_some_and(|core| core.has_polka(block))
     }
 
-    fn check(&self, block: &CompactBlock, transactions: &[SharedTransaction]) -> Result<(), String> {
+    fn check(
+        &self,
+        block: &CompactBlock,
+        transactions: &[SharedTransaction],
+    ) -> Result<(), String> {
         let parsed = transactions.iter().map(|transaction| &***transaction);
-        block.header.check_transactions(parsed, &self.registry).map_err(|reason| reason.to_string())?;
-        let allowed = check_against_state(transactions, &*self.links.reader.state(), &self.registry);
+        block
+            .header
+            .check_transactions(parsed, &self.registry)
+            .map_err(|reason| reason.to_string())?;
+        let allowed =
+            check_against_state(transactions, &*self.links.reader.state(), &self.registry);
         allowed.unwrap_or_else(|error| fatal::stop(error)).map_err(|reason| reason.to_string())?;
         let ids: Vec<Hash> = transactions.iter().map(|transaction| transaction.id).collect();
         let committed = self.links.reader.contain(&ids).unwrap_or_else(|error| fatal::stop(error));

@@ -1,23 +1,26 @@
-//! Records for which validators a height waits, and since when. The Mempool gets this when the height ends. If a
-//! transaction expired meanwhile, it can tell which validators were missing.
+//! Records for which validators a height waits, and since when. The Mempool gets this when the
+//! height ends. If a transaction expired meanwhile, it can tell which validators were missing.
 //!
-//! A round that is decided within [`SLOW_ROUND`] leaves no record. A longer round is checked each time that this much
-//! time has passed, and once more when it ends without a decision, unless it ended at once. So validators that are only
-//! slower than a quorum are not named, and the cost does not grow with the number of votes or transactions.
+//! A round that is decided within [`SLOW_ROUND`] leaves no record. A longer round is checked each
+//! time that this much time has passed, and once more when it ends without a decision, unless it
+//! ended at once. So validators that are only slower than a quorum are not named, and the cost does
+//! not grow with the number of votes or transactions.
 
 use std::{sync::Arc, time::Duration};
 
 use minidlt_protocol::types::{Identity, Round, Timestamp};
 use minidlt_services::messages::mempool::Stall;
 
-/// Limit: how long a round runs before it counts as waiting for somebody, and the time between two checks after that.
+/// Limit: how long a round runs before it counts as waiting for somebody, and the time between two
+/// checks after that.
 pub const SLOW_ROUND: Duration = Duration::from_millis(1_500);
-/// A proposer without transactions waits for `SEAL_AFTER` before it proposes. Nobody is missing then.
+/// A proposer without transactions waits for `SEAL_AFTER` before it proposes. Nobody is missing
+/// then.
 const _: () = assert!(SLOW_ROUND.as_millis() >= 2 * super::SEAL_AFTER.as_millis());
 /// A round that fails sooner has waited for nobody: its proposer was known to be absent.
 const AT_ONCE_MILLIS: u64 = 250;
-/// Limit: most changes of the missing validators that are kept for a height. The oldest are forgotten: transactions
-/// that expired then name nobody.
+/// Limit: most changes of the missing validators that are kept for a height. The oldest are
+/// forgotten: transactions that expired then name nobody.
 pub const MAX_STALLS: usize = 64;
 
 /// The record of the height under way.
@@ -55,11 +58,13 @@ impl Watch {
     pub fn look(&mut self, missing: Vec<Identity>, now: Timestamp) {
         self.go_on(now);
         self.looked = (!missing.is_empty()).then_some(now);
-        if missing.is_empty() || self.stalls.last().is_some_and(|last| last.until == now && *last.missing == *missing) {
+        if missing.is_empty()
+            || self.stalls.last().is_some_and(|last| last.until == now && *last.missing == *missing)
+        {
             return;
         }
-        // It is not known when this changed between two checks, so the new entry begins now. The first entry begins
-        // with the height.
+        // It is not known when this changed between two checks, so the new entry begins now. The
+        // first entry begins with the height.
         let since = if self.stalls.is_empty() { self.began } else { now };
         if self.stalls.len() == MAX_STALLS {
             self.stalls.remove(0);
@@ -98,8 +103,13 @@ mod tests {
     }
 
     fn seen(stalls: &[Stall]) -> Vec<(u64, u64, String)> {
-        let names = |stall: &Stall| stall.missing.iter().map(|one| one.name.to_string()).collect::<Vec<_>>().join(" ");
-        stalls.iter().map(|stall| (stall.since.millis(), stall.until.millis(), names(stall))).collect()
+        let names = |stall: &Stall| {
+            stall.missing.iter().map(|one| one.name.to_string()).collect::<Vec<_>>().join(" ")
+        };
+        stalls
+            .iter()
+            .map(|stall| (stall.since.millis(), stall.until.millis(), names(stall)))
+            .collect()
     }
 
     #[test]

@@ -8,8 +8,9 @@
 //!   GetPieces{from: 16}         →
 //! ```
 //!
-//! Pieces are small and go behind votes and proposals, so no vote waits long for them. What a node has sent counts only
-//! when all has come, and has the digest that the record says. A node that sends nothing is asked again, and then given up.
+//! Pieces are small and go behind votes and proposals, so no vote waits long for them. What a node
+//! has sent counts only when all has come, and has the digest that the record says. A node that
+//! sends nothing is asked again, and then given up.
 
 use std::{
     collections::BTreeMap,
@@ -18,7 +19,8 @@ use std::{
 };
 
 use actix::{
-    ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, ResponseFuture, WrapFuture, fut,
+    ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, ResponseFuture,
+    WrapFuture, fut,
 };
 use futures_util::future::join_all;
 use minidlt_protocol::{message::PrivateMessage, private::ContentId, types::Identity};
@@ -35,15 +37,16 @@ use super::{
     worker::{DiskError, PIECES_AT_ONCE},
 };
 
-/// Limit: most attachments of new records that are fetched at a time; from the nodes of one organisation, a quarter.
-/// Others are asked for again later.
+/// Limit: most attachments of new records that are fetched at a time; from the nodes of one
+/// organisation, a quarter. Others are asked for again later.
 const MAX_FETCHES: usize = 8;
 /// Limit: the time for all pieces that were asked for. Then another node is asked.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit: a node is asked again after this time without a piece, for a message may be lost.
 const SILENCE: Duration = Duration::from_secs(2);
 
-/// Counted in `messages_refused`: a part of an attachment came that this node did not ask for, or not any more.
+/// Counted in `messages_refused`: a part of an attachment came that this node did not ask for, or
+/// not any more.
 const UNASKED_PIECE: &str = "unasked-piece";
 
 /// The attachments that are being fetched.
@@ -97,7 +100,11 @@ enum WriteOutcome {
     Refused(AttachmentError),
 }
 
-fn write(mut incoming: Box<IncomingAttachment>, pieces: &[Vec<u8>], bytes: u64) -> Result<WriteOutcome, DiskError> {
+fn write(
+    mut incoming: Box<IncomingAttachment>,
+    pieces: &[Vec<u8>],
+    bytes: u64,
+) -> Result<WriteOutcome, DiskError> {
     let written = pieces.iter().try_for_each(|piece| incoming.write(piece));
     let written = match written {
         Ok(()) if incoming.bytes() < bytes => return Ok(WriteOutcome::Partly(incoming)),
@@ -112,15 +119,17 @@ fn write(mut incoming: Box<IncomingAttachment>, pieces: &[Vec<u8>], bytes: u64) 
 }
 
 impl Custody {
-    /// Whether the attachment of a new record can be fetched now. Those of committed ones take at most half of the places.
+    /// Whether the attachment of a new record can be fetched now. Those of committed ones take at
+    /// most half of the places.
     fn has_place(&self, from: &Identity, id: &ContentId) -> bool {
         let all = &self.fetching.all;
-        let theirs = all.values().filter(|fetch| fetch.from.organisation == from.organisation).count();
+        let theirs =
+            all.values().filter(|fetch| fetch.from.organisation == from.organisation).count();
         all.contains_key(id) || (all.len() < MAX_FETCHES && theirs < MAX_FETCHES / 4)
     }
 
-    /// Begins to fetch an attachment, unless that is under way. `waiter` is told when it ends, and dropped if it does not
-    /// begin.
+    /// Begins to fetch an attachment, unless that is under way. `waiter` is told when it ends, and
+    /// dropped if it does not begin.
     fn fetch(
         &mut self,
         from: Identity,
@@ -152,7 +161,8 @@ impl Custody {
             waiters: vec![waiter],
         };
         self.fetching.all.insert(id, fetch);
-        let begun = self.worker.blocking(move |worker| Ok(worker.vault.receive(wanted)?)).into_actor(self);
+        let begun =
+            self.worker.blocking(move |worker| Ok(worker.vault.receive(wanted)?)).into_actor(self);
         ctx.spawn(begun.map(move |incoming, actor, ctx| match incoming {
             Some(incoming) => actor.go_on(&id, number, incoming.into(), ctx),
             None => drop(actor.end(&id, FetchOutcome::NoRoom, ctx)),
@@ -193,7 +203,11 @@ impl Custody {
         (number, piece): (u64, Vec<u8>),
         ctx: &mut Context<Self>,
     ) {
-        let fetch = self.fetching.all.get_mut(&id).filter(|fetch| fetch.from == *peer && fetch.next == number);
+        let fetch = self
+            .fetching
+            .all
+            .get_mut(&id)
+            .filter(|fetch| fetch.from == *peer && fetch.next == number);
         let Some(fetch) = fetch.filter(|fetch| fetch.is_asked()) else {
             // It may have come after the node was given up, or twice because it was late.
             count(&self.metrics.messages_refused, UNASKED_PIECE);
@@ -220,7 +234,13 @@ impl Custody {
     }
 
     /// Writes what has arrived, and asks for more when all that was asked for is written.
-    fn go_on(&mut self, id: &ContentId, number: u64, incoming: Box<IncomingAttachment>, ctx: &mut Context<Self>) {
+    fn go_on(
+        &mut self,
+        id: &ContentId,
+        number: u64,
+        incoming: Box<IncomingAttachment>,
+        ctx: &mut Context<Self>,
+    ) {
         let Some(fetch) = self.under_way(id, number) else { return };
         let (pieces, bytes, id) = (std::mem::take(&mut fetch.arrived), fetch.bytes, *id);
         if pieces.is_empty() && bytes > 0 {
@@ -228,7 +248,8 @@ impl Custody {
             let peer = fetch.from.clone();
             return self.ask_for_pieces(&peer, ctx);
         }
-        let written = self.worker.blocking(move |_| write(incoming, &pieces, bytes)).into_actor(self);
+        let written =
+            self.worker.blocking(move |_| write(incoming, &pieces, bytes)).into_actor(self);
         ctx.spawn(written.map(move |written, actor, ctx| match written {
             WriteOutcome::Partly(incoming) => actor.go_on(&id, number, incoming, ctx),
             _ if actor.under_way(&id, number).is_none() => {}
@@ -250,7 +271,12 @@ impl Custody {
     }
 
     /// Ends a fetch, and goes on with another one from the same node. Returns that node.
-    fn end(&mut self, id: &ContentId, why: FetchOutcome, ctx: &mut Context<Self>) -> Option<Identity> {
+    fn end(
+        &mut self,
+        id: &ContentId,
+        why: FetchOutcome,
+        ctx: &mut Context<Self>,
+    ) -> Option<Identity> {
         let Fetch { from, waiters, .. } = self.fetching.all.remove(id)?;
         for waiter in waiters {
             // An error means that nobody waits any more.
@@ -260,13 +286,16 @@ impl Custody {
         Some(from)
     }
 
-    /// Asks a node for the next pieces of the attachment that has waited longest. It is asked for one at a time.
+    /// Asks a node for the next pieces of the attachment that has waited longest. It is asked for
+    /// one at a time.
     fn ask_for_pieces(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let of_peer = || self.fetching.all.iter().filter(|(_, fetch)| fetch.from == *peer);
         if of_peer().any(|(_, fetch)| fetch.is_asked()) {
             return;
         }
-        let waiting = of_peer().filter(|(_, fetch)| fetch.incoming.is_some()).min_by_key(|(_, fetch)| fetch.heard);
+        let waiting = of_peer()
+            .filter(|(_, fetch)| fetch.incoming.is_some())
+            .min_by_key(|(_, fetch)| fetch.heard);
         let Some(id) = waiting.map(|(id, _)| *id) else { return };
         let Some(fetch) = self.fetching.all.get_mut(&id) else { return };
         let upto = fetch.pieces().min((fetch.next / PIECES_AT_ONCE + 1) * PIECES_AT_ONCE);
@@ -281,9 +310,16 @@ impl Custody {
 }
 
 impl Custody {
-    /// Fetches what is missing, a few at a time, as long as that becomes less than `before`. Returns whether there was room.
-    fn fetch_all(&self, id: ContentId, from: Identity, before: usize) -> ResponseActFuture<Self, bool> {
-        let missing = self.worker.blocking(move |worker| Ok(worker.vault.missing(&id)?)).into_actor(self);
+    /// Fetches what is missing, a few at a time, as long as that becomes less than `before`.
+    /// Returns whether there was room.
+    fn fetch_all(
+        &self,
+        id: ContentId,
+        from: Identity,
+        before: usize,
+    ) -> ResponseActFuture<Self, bool> {
+        let missing =
+            self.worker.blocking(move |worker| Ok(worker.vault.missing(&id)?)).into_actor(self);
         Box::pin(missing.then(move |missing, actor, ctx| -> ResponseActFuture<Self, bool> {
             let left = missing.len();
             if left == 0 || left >= before {
@@ -324,13 +360,17 @@ impl Handler<AskForAttachment> for Custody {
 impl Handler<FetchAttachments> for Custody {
     type Result = ResponseActFuture<Self, bool>;
 
-    fn handle(&mut self, FetchAttachments { id, from }: FetchAttachments, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        FetchAttachments { id, from }: FetchAttachments,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         self.fetch_all(id, from, usize::MAX)
     }
 }
 
-/// Has the attachments of a transaction's contents fetched, until those of one do not come. Returns that content if the
-/// cause is a lack of room.
+/// Has the attachments of a transaction's contents fetched, until those of one do not come. Returns
+/// that content if the cause is a lack of room.
 pub(crate) async fn fetch_attachments(
     custody: Recipient<FetchAttachments>,
     vault: Arc<Vault>,

@@ -1,5 +1,5 @@
-//! Custody: gets the contents of private records that this node's organisation holds and this node lacks, and gives
-//! contents to other nodes that may have them.
+//! Custody: gets the contents of private records that this node's organisation holds and this node
+//! lacks, and gives contents to other nodes that may have them.
 //!
 //! ```text
 //! new block ─▶ search: the inventory ─▶ vault ── lacks a content ─▶ replicator ─▶ schedule ─▶ ask a node
@@ -7,10 +7,10 @@
 //! start ─▶ recovery: blocks, search, contents, index ─▶ ready
 //! ```
 //!
-//! A node that endorses a private record has its content before the record is on the ledger (`endorsement`). The other
-//! nodes of its organisation get it here, and so do readers and a node that has lost its disk. Each content is checked against the
-//! root on the ledger. Attachments come piece by piece ([`fetch`]). Documents go the same way, with all organisations as
-//! their holders.
+//! A node that endorses a private record has its content before the record is on the ledger
+//! (`endorsement`). The other nodes of its organisation get it here, and so do readers and a node
+//! that has lost its disk. Each content is checked against the root on the ledger. Attachments come
+//! piece by piece ([`fetch`]). Documents go the same way, with all organisations as their holders.
 
 mod fetch;
 mod messages;
@@ -31,7 +31,8 @@ use std::{
 };
 
 use actix::{
-    Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, ResponseFuture, WrapFuture,
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture,
+    ResponseFuture, WrapFuture,
 };
 use minidlt_protocol::{
     limits::MAX_PROPOSED,
@@ -71,8 +72,8 @@ pub use self::{refill::Refill, vault::open_vault, worker::DiskError};
 /// How often terms are looked at while there are no blocks.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 
-/// Counted in `messages_refused`: a node sent a private record or an attachment that is not the one on the ledger. Ask
-/// its operator.
+/// Counted in `messages_refused`: a node sent a private record or an attachment that is not the one
+/// on the ledger. Ask its operator.
 const PRIVATE_CONTENT: &str = "private-content";
 
 pub struct Links {
@@ -94,7 +95,8 @@ pub struct Custody {
     awaited: BTreeMap<Identity, OpenRequest>,
     /// How often the contents of undecided transactions were asked for. It selects the next node.
     undecided_rounds: usize,
-    /// The nodes with a message of each kind that is being worked on. Another one is ignored: its sender asks again.
+    /// The nodes with a message of each kind that is being worked on. Another one is ignored: its
+    /// sender asks again.
     under_way: BTreeSet<(Identity, MessageKind)>,
     fetching: Fetches,
     /// The next question for pieces of each node, while the one before is being answered.
@@ -122,7 +124,12 @@ impl Custody {
         members.set_recovery(RecoveryStage::Blocks);
         let organisation = me.organisation.clone();
         Self {
-            worker: Worker { reader: reader.clone(), vault: vault.clone(), members: members.clone(), organisation },
+            worker: Worker {
+                reader: reader.clone(),
+                vault: vault.clone(),
+                members: members.clone(),
+                organisation,
+            },
             me,
             links,
             metrics,
@@ -138,7 +145,11 @@ impl Custody {
 
     fn send(&self, peer: Identity, message: PrivateMessage, ctx: &mut Context<Self>) {
         let content = Content::Private(message);
-        let sent = self.links.signer.send(SignMessage { recipient: To::One(peer), class: Class::Sync, content });
+        let sent = self.links.signer.send(SignMessage {
+            recipient: To::One(peer),
+            class: Class::Sync,
+            content,
+        });
         // The Signer ends only when the node does.
         ctx.spawn(sent.into_actor(self).map(|_ended, _, _| ()));
     }
@@ -149,7 +160,10 @@ impl Custody {
             return;
         }
         let organisation = peer.organisation.clone();
-        let found = self.worker.blocking(move |worker| worker.find_for(&organisation, &ids)).into_actor(self);
+        let found = self
+            .worker
+            .blocking(move |worker| worker.find_for(&organisation, &ids))
+            .into_actor(self);
         ctx.spawn(found.map(move |found, actor, ctx| {
             actor.under_way.remove(&(peer.clone(), MessageKind::Get));
             actor.send(peer, PrivateMessage::Got(found), ctx);
@@ -159,7 +173,8 @@ impl Custody {
     /// Gives a node pieces of an attachment that it may have.
     fn give_pieces(&self, peer: Identity, id: ContentId, from: u64, ctx: &mut Context<Self>) {
         let organisation = peer.organisation.clone();
-        let knows_no_piece = self.links.members.programs().known_by(&peer) >= Some(RulesVersion::FIFTH);
+        let knows_no_piece =
+            self.links.members.programs().known_by(&peer) >= Some(RulesVersion::FIFTH);
         let found = self.worker.blocking(move |worker| {
             let mut pieces = worker.pieces_for(&organisation, &id, from)?;
             if pieces.is_empty() && knows_no_piece && worker.admits_lack(&organisation, &id)? {
@@ -173,22 +188,27 @@ impl Custody {
             for (number, bytes) in found.await {
                 let size = bytes.len();
                 let bytes = bytes.into();
-                let piece = PrivateMessage::Piece { record: id.record, attachment: id.root, number, bytes };
+                let piece =
+                    PrivateMessage::Piece { record: id.record, attachment: id.root, number, bytes };
                 let (recipient, content) = (To::One(receiver.clone()), Content::Private(piece));
                 // The Signer ends only when the node does.
-                let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
+                let _ended =
+                    signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
                 throttle.after(size).await;
             }
         };
-        ctx.spawn(sent.into_actor(self).map(move |(), actor, ctx| match actor.pieces_asked.remove(&peer) {
-            Some((id, from)) => actor.give_pieces(peer, id, from, ctx),
-            None => drop(actor.under_way.remove(&(peer, MessageKind::GetPieces))),
+        ctx.spawn(sent.into_actor(self).map(move |(), actor, ctx| {
+            match actor.pieces_asked.remove(&peer) {
+                Some((id, from)) => actor.give_pieces(peer, id, from, ctx),
+                None => drop(actor.under_way.remove(&(peer, MessageKind::GetPieces))),
+            }
         }));
     }
 
     /// Hands an answer to the request that waits for it. A late one is kept all the same.
     fn take(&mut self, peer: Identity, mut contents: Contents, ctx: &mut Context<Self>) {
-        let is_answer = |open: &OpenRequest| contents.first().is_none_or(|(id, _)| open.ids.contains(id));
+        let is_answer =
+            |open: &OpenRequest| contents.first().is_none_or(|(id, _)| open.ids.contains(id));
         if self.awaited.get(&peer).is_some_and(is_answer)
             && let Some(open) = self.awaited.remove(&peer)
         {
@@ -197,7 +217,9 @@ impl Custody {
         }
         if self.begin(&peer, MessageKind::Got) {
             let kept = self.handle(KeepContents { peer: peer.clone(), contents }, ctx);
-            ctx.spawn(kept.map(move |_, actor, _| _ = actor.under_way.remove(&(peer, MessageKind::Got))));
+            ctx.spawn(
+                kept.map(move |_, actor, _| _ = actor.under_way.remove(&(peer, MessageKind::Got))),
+            );
         }
     }
 
@@ -224,11 +246,14 @@ async fn follow(replicator: Rc<Replicator>, metrics: Arc<Metrics>) {
         (reached, written) = (progress.reached, progress.written);
         if !progress.found.is_empty() {
             let found = progress.found.clone();
-            holds_private = holds_private || worker.blocking(move |worker| worker.is_any_private(&found)).await;
+            holds_private =
+                holds_private || worker.blocking(move |worker| worker.is_any_private(&found)).await;
             replicator.request(progress.found).await;
         }
         if holds_private {
-            metrics.private_copies.set(worker.reader.registry().active_nodes_of(&worker.organisation) as i64);
+            metrics
+                .private_copies
+                .set(worker.reader.registry().active_nodes_of(&worker.organisation) as i64);
         }
         // Without the Store, there are no more blocks.
         if progress.is_at_head && heads.changed().await.is_err() {
@@ -246,14 +271,23 @@ impl Actor for Custody {
             attachment: ctx.address().recipient(),
             keep: ctx.address().recipient(),
         };
-        let replicator = Replicator::new(self.worker.clone(), self.connected.subscribe(), transport);
+        let replicator =
+            Replicator::new(self.worker.clone(), self.connected.subscribe(), transport);
         actix_rt::spawn(follow(replicator.clone(), self.metrics.clone()));
         actix_rt::spawn(replicator.clone().retry());
         actix_rt::spawn(replicator.clone().count(self.metrics.clone()));
-        actix_rt::spawn(Recovery { me: self.me.clone(), replicator, progress: self.links.progress.clone() }.run());
+        actix_rt::spawn(
+            Recovery { me: self.me.clone(), replicator, progress: self.links.progress.clone() }
+                .run(),
+        );
         ctx.run_interval(LOOK_EVERY, |actor, ctx| {
             // Whether a transaction that waits has expired is known after the next block.
-            ctx.spawn(actor.worker.blocking(|worker| worker.forget(Timestamp::default())).into_actor(actor));
+            ctx.spawn(
+                actor
+                    .worker
+                    .blocking(|worker| worker.forget(Timestamp::default()))
+                    .into_actor(actor),
+            );
         });
     }
 }
@@ -274,14 +308,20 @@ impl Handler<AskForContents> for Custody {
 impl Handler<KeepContents> for Custody {
     type Result = ResponseActFuture<Self, bool>;
 
-    fn handle(&mut self, KeepContents { peer, contents }: KeepContents, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        KeepContents { peer, contents }: KeepContents,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let kept = self.worker.blocking(move |worker| worker.keep(contents)).into_actor(self);
         Box::pin(kept.map(move |ContentCounts { bad, .. }, actor, _| {
             if bad > 0 {
                 count(&actor.metrics.messages_refused, PRIVATE_CONTENT);
                 if let Some(more) = actor.refusals.allow() {
                     log::warn!(
-                        peer:%, held_back = more; "{peer} sent contents that do not fit their private records{more}"
+                        peer:%,
+                        held_back = more;
+                        "{peer} sent contents that do not fit their private records{more}"
                     );
                 }
             }
@@ -307,7 +347,11 @@ impl Handler<PeerChanged> for Custody {
 impl Handler<FromPeer<PrivateMessage>> for Custody {
     type Result = ();
 
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<PrivateMessage>, ctx: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<PrivateMessage>,
+        ctx: &mut Self::Context,
+    ) {
         let length = match &content {
             PrivateMessage::Get(ids) | PrivateMessage::GetUndecided(ids) => ids.len(),
             PrivateMessage::Got(got) => got.len(),
@@ -315,7 +359,9 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
             PrivateMessage::GetPieces { .. } | PrivateMessage::Piece { .. } => 1,
         };
         match content {
-            _ if length > MAX_PROPOSED => count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS),
+            _ if length > MAX_PROPOSED => {
+                count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS)
+            }
             PrivateMessage::Get(ids) => self.give(peer, ids, ctx),
             PrivateMessage::Got(got) => self.take(peer, got, ctx),
             PrivateMessage::GetUndecided(ids) => self.give_undecided(peer, ids, ctx),
@@ -328,11 +374,18 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
                     self.pieces_asked.insert(peer, (id, from));
                 }
             }
-            PrivateMessage::Piece { record, attachment, number: PrivateMessage::NO_PIECE, .. } => {
+            PrivateMessage::Piece {
+                record, attachment, number: PrivateMessage::NO_PIECE, ..
+            } => {
                 self.not_there(&peer, &ContentId { record, root: attachment }, ctx);
             }
             PrivateMessage::Piece { record, attachment, number, bytes } => {
-                self.arrived(&peer, ContentId { record, root: attachment }, (number, bytes.into_vec()), ctx);
+                self.arrived(
+                    &peer,
+                    ContentId { record, root: attachment },
+                    (number, bytes.into_vec()),
+                    ctx,
+                );
             }
         }
     }

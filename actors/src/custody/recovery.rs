@@ -1,4 +1,5 @@
-//! Takes a node that has started through the [stages of recovery](RecoveryStage). Readiness and the API wait for them.
+//! Takes a node that has started through the [stages of recovery](RecoveryStage). Readiness and the
+//! API wait for them.
 
 use std::{pin::pin, rc::Rc, time::Duration};
 
@@ -14,12 +15,14 @@ use tokio::{
 
 use super::replicator::Replicator;
 
-/// Limit: most passes over the lacking private records before a node is ready. So a source that hands over a few in each
-/// cannot keep it unready.
+/// Limit: most passes over the lacking private records before a node is ready. So a source that
+/// hands over a few in each cannot keep it unready.
 const MAX_PASSES: usize = 4;
-/// Limit: how long a node that knows of later blocks waits for the next one. Then it shows the records that it has.
+/// Limit: how long a node that knows of later blocks waits for the next one. Then it shows the
+/// records that it has.
 const BLOCK_TIME: Duration = Duration::from_secs(30);
-/// Limit: how long readiness waits for a source of private records that went away in the middle of a transfer.
+/// Limit: how long readiness waits for a source of private records that went away in the middle of
+/// a transfer.
 const RECONNECT_TIME: Duration = Duration::from_secs(30);
 /// Limit: how long readiness waits for the index of private records.
 const INDEX_TIME: Duration = Duration::from_secs(600);
@@ -59,7 +62,8 @@ impl Recovery {
         self.replicator.worker.members.set_recovery(stage);
     }
 
-    /// Waits until the node has caught up, or no more blocks come. Returns when the last one came, or the wait began.
+    /// Waits until the node has caught up, or no more blocks come. Returns when the last one came,
+    /// or the wait began.
     async fn await_blocks(&mut self) -> Option<Instant> {
         self.enter(RecoveryStage::Blocks);
         let mut heads = self.replicator.worker.reader.heads();
@@ -115,7 +119,8 @@ impl Recovery {
         }
         if lacking > 0 {
             log::warn!(
-                "private records or files that no connected node offers: {lacking}; see minidlt private missing"
+                "private records or files that no connected node offers: {lacking}; see minidlt \
+                 private missing"
             );
         }
     }
@@ -151,9 +156,13 @@ impl Recovery {
     /// Waits until all other nodes are connected, or nothing is lacking any more.
     async fn await_peers(&self, deadline: Instant) {
         let registry = self.replicator.worker.members.peers();
-        let others = registry.nodes.iter().filter(|(name, node)| node.standing.is_active() && **name != self.me);
+        let others = registry
+            .nodes
+            .iter()
+            .filter(|(name, node)| node.standing.is_active() && **name != self.me);
         let mut connected = self.replicator.connected.clone();
-        let all = connected.wait_for(|connected| others.clone().all(|(name, _)| connected.contains(name)));
+        let all = connected
+            .wait_for(|connected| others.clone().all(|(name, _)| connected.contains(name)));
         let complete = async {
             while self.lacking().await > 0 {
                 sleep(REPORT_EVERY).await;
@@ -171,7 +180,10 @@ impl Recovery {
         let call = worker.vault.update_index();
         let began = Instant::now();
         // In short waits, because a blocking thread would keep the node from stopping.
-        while !worker.blocking(move |worker| Ok(worker.vault.wait_for_index(call, REPORT_EVERY))).await {
+        while !worker
+            .blocking(move |worker| Ok(worker.vault.wait_for_index(call, REPORT_EVERY)))
+            .await
+        {
             if began.elapsed() > INDEX_TIME {
                 break;
             }

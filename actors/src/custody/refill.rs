@@ -1,5 +1,6 @@
-//! Puts private records from an archive into the vault of a node that is not running. They go the way of those that are
-//! fetched from other nodes: the ledger is searched first, and only what it says is lacking is taken.
+//! Puts private records from an archive into the vault of a node that is not running. They go the
+//! way of those that are fetched from other nodes: the ledger is searched first, and only what it
+//! says is lacking is taken.
 
 use minidlt_config::Settings;
 use minidlt_protocol::{
@@ -18,10 +19,19 @@ pub struct Refill(Worker);
 
 impl Refill {
     /// Opens the node's vault, and searches its ledger. `searched` is told how far that has come.
-    pub fn open(settings: &Settings, reader: Reader, mut searched: impl FnMut(Height)) -> Result<Self, DiskError> {
+    pub fn open(
+        settings: &Settings,
+        reader: Reader,
+        mut searched: impl FnMut(Height),
+    ) -> Result<Self, DiskError> {
         let (organisation, head) = (settings.identity.organisation.clone(), reader.head());
-        let vault =
-            open_vault(&settings.data_dir, &organisation, &reader, settings.limits.private, &settings.wrapping)?;
+        let vault = open_vault(
+            &settings.data_dir,
+            &organisation,
+            &reader,
+            settings.limits.private,
+            &settings.wrapping,
+        )?;
         let worker = Worker { members: Members::of(&reader), reader, vault, organisation };
         let mut reached = worker.begin()?;
         let mut written = reached;
@@ -39,15 +49,20 @@ impl Refill {
         Ok(Self(worker))
     }
 
-    /// Keeps the contents that are lacking and have their root on the ledger. Returns how many it kept, and how many
-    /// are false.
+    /// Keeps the contents that are lacking and have their root on the ledger. Returns how many it
+    /// kept, and how many are false.
     pub fn keep(&self, contents: Vec<(Hash, PrivateContent)>) -> Result<(usize, usize), DiskError> {
         self.0.keep(contents).map(|counts| (counts.good, counts.bad))
     }
 
     /// Begins to take an attachment, by its leaf. `None` if it is not lacking, or the disk is full.
-    pub fn receive(&self, content: &ContentId, leaf: &Hash) -> Result<Option<IncomingAttachment>, DiskError> {
-        let wanted = self.0.vault.missing(content)?.into_iter().find(|wanted| wanted.id.root == *leaf);
+    pub fn receive(
+        &self,
+        content: &ContentId,
+        leaf: &Hash,
+    ) -> Result<Option<IncomingAttachment>, DiskError> {
+        let wanted =
+            self.0.vault.missing(content)?.into_iter().find(|wanted| wanted.id.root == *leaf);
         Ok(wanted.map(|wanted| self.0.vault.receive(wanted)).transpose()?.flatten())
     }
 

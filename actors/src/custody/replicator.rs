@@ -1,4 +1,5 @@
-//! Gets what the vault lacks from other nodes: at once for a new block, and in repeated passes for all the rest.
+//! Gets what the vault lacks from other nodes: at once for a new block, and in repeated passes for
+//! all the rest.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,9 +27,11 @@ use super::{
 
 /// Limit: the time until another node is asked for a private record.
 const ASK_AGAIN: Duration = Duration::from_secs(3);
-/// Limit: the same before the node is ready. It is longer, because readiness says that no source has more.
+/// Limit: the same before the node is ready. It is longer, because readiness says that no source
+/// has more.
 const RECOVERY_PATIENCE: Duration = Duration::from_secs(10);
-/// A holder may get a block a moment after this node, so the pause between two passes starts short, and doubles.
+/// A holder may get a block a moment after this node, so the pause between two passes starts short,
+/// and doubles.
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
 /// Each lacking content adds this to the pause, so that asking in vain stays cheap.
 const PAUSE_FOR_EACH: Duration = Duration::from_millis(1);
@@ -54,9 +57,20 @@ pub struct Replicator {
 }
 
 impl Replicator {
-    pub fn new(worker: Worker, connected: watch::Receiver<BTreeSet<Identity>>, transport: Transport) -> Rc<Self> {
+    pub fn new(
+        worker: Worker,
+        connected: watch::Receiver<BTreeSet<Identity>>,
+        transport: Transport,
+    ) -> Rc<Self> {
         let schedule = watch::Sender::new(Schedule::new(ASK_AGAIN));
-        Rc::new(Self { worker, connected, transport, schedule, turn: Mutex::new(()), news: Notify::new() })
+        Rc::new(Self {
+            worker,
+            connected,
+            transport,
+            schedule,
+            turn: Mutex::new(()),
+            news: Notify::new(),
+        })
     }
 
     /// How many contents and attachments have arrived since the node started.
@@ -79,20 +93,30 @@ impl Replicator {
         }
     }
 
-    /// Asks each connected source for all that is lacking, until one has it. Returns how much was lacking.
+    /// Asks each connected source for all that is lacking, until one has it. Returns how much was
+    /// lacking.
     pub async fn pass(self: &Rc<Self>) -> usize {
         let _turn = self.turn.lock().await;
-        let patience = if self.worker.members.recovery().is_fetching() { RECOVERY_PATIENCE } else { ASK_AGAIN };
+        let patience = if self.worker.members.recovery().is_fetching() {
+            RECOVERY_PATIENCE
+        } else {
+            ASK_AGAIN
+        };
         self.update(|schedule| schedule.begin_pass(patience));
-        // A node of release 0.4 is silent about what it lacks, and then counts as absent. With a fixed start, it would never
-        // be asked for the rest.
+        // A node of release 0.4 is silent about what it lacks, and then counts as absent. With a
+        // fixed start, it would never be asked for the rest.
         let start = random_id();
-        let lacking = self.add_range(Some(start), None).await + self.add_range(None, Some(start)).await;
+        let lacking =
+            self.add_range(Some(start), None).await + self.add_range(None, Some(start)).await;
         self.wait_until_left(0).await;
         lacking
     }
 
-    async fn add_range(self: &Rc<Self>, mut after: Option<ContentId>, last: Option<ContentId>) -> usize {
+    async fn add_range(
+        self: &Rc<Self>,
+        mut after: Option<ContentId>,
+        last: Option<ContentId>,
+    ) -> usize {
         let mut count = 0;
         loop {
             self.wait_until_left(PAGE).await;
@@ -127,7 +151,8 @@ impl Replicator {
             connected.mark_unchanged();
             let lacking = self.pass().await;
             let arrived = self.delivered() - before;
-            backoff = if lacking == 0 || arrived > 0 { FIRST_PAUSE } else { ASK_AGAIN.min(2 * backoff) };
+            backoff =
+                if lacking == 0 || arrived > 0 { FIRST_PAUSE } else { ASK_AGAIN.min(2 * backoff) };
             if lacking == 0 {
                 let _is_due = timeout(MAX_PAUSE, self.news.notified()).await.is_err();
             }
@@ -146,7 +171,8 @@ impl Replicator {
             let lacking = self.worker.blocking(|worker| worker.count_awaited(COUNTED)).await;
             metrics.private_lacking.set(lacking as i64);
             sleep(COUNT_EVERY).await;
-            // The node may recompute an extract before it is ever scheduled, and then the schedule does not change.
+            // The node may recompute an extract before it is ever scheduled, and then the schedule
+            // does not change.
             let pause = if lacking > 0 { ASK_AGAIN } else { MAX_PAUSE };
             if let Ok(Err(_stopping)) = timeout(pause, changes.changed()).await {
                 return;
@@ -172,19 +198,27 @@ impl Replicator {
         self.update(|schedule| schedule.finish(request, answer));
     }
 
-    async fn fetch_contents(self: &Rc<Self>, Request { peer, needs, timeout, .. }: &Request) -> Option<Answer> {
+    async fn fetch_contents(
+        self: &Rc<Self>,
+        Request { peer, needs, timeout, .. }: &Request,
+    ) -> Option<Answer> {
         let began = Instant::now();
         let ids = Vec::from_iter(needs.iter().map(|need| need.id.record));
         let ask = AskForContents { peer: peer.clone(), ids: ids.clone(), timeout: *timeout };
         let contents = self.transport.contents.send(ask).await.ok()??;
         let took = began.elapsed();
         // Only what was requested counts, and only once, so padding buys a source no time.
-        let sizes = BTreeMap::from_iter(contents.iter().map(|(id, content)| (*id, content.size() as u64)));
+        let sizes =
+            BTreeMap::from_iter(contents.iter().map(|(id, content)| (*id, content.size() as u64)));
         let bytes = ids.iter().filter_map(|id| sizes.get(id)).sum();
         let after_last = ids.iter().rev().take_while(|id| !sizes.contains_key(id)).count();
         let cut_off = if bytes >= FULL_ANSWER_BYTES { after_last } else { 0 };
         let attachments = Vec::from_iter(contents.iter().flat_map(|(record, content)| {
-            let leaves = if content.attachments.is_empty() { vec![] } else { content.attached().unwrap_or_default() };
+            let leaves = if content.attachments.is_empty() {
+                vec![]
+            } else {
+                content.attached().unwrap_or_default()
+            };
             leaves.into_iter().map(|(leaf, _)| ContentId { record: *record, root: leaf })
         }));
         if !self.transport.keep.send(KeepContents { peer: peer.clone(), contents }).await.ok()? {
@@ -193,23 +227,33 @@ impl Replicator {
         if !attachments.is_empty() {
             self.request(attachments).await;
         }
-        let delivered = needs.iter().map(|need| need.id).filter(|id| sizes.contains_key(&id.record)).collect();
+        let delivered =
+            needs.iter().map(|need| need.id).filter(|id| sizes.contains_key(&id.record)).collect();
         Some(Answer { delivered, cut_off, bytes, took })
     }
 
     async fn fetch_attachment(&self, Request { peer, needs, .. }: &Request) -> Option<Answer> {
         let id = needs.first()?.id;
         // It may have been purged while it was queued.
-        let Some(attachment) = self.worker.blocking(move |worker| worker.lacking_attachment(&id)).await else {
+        let Some(attachment) =
+            self.worker.blocking(move |worker| worker.lacking_attachment(&id)).await
+        else {
             return Some(Answer::default());
         };
         let began = Instant::now();
         let bytes = attachment.attachment.bytes;
-        let outcome = self.transport.attachment.send(AskForAttachment { peer: peer.clone(), attachment }).await.ok()?;
+        let outcome = self
+            .transport
+            .attachment
+            .send(AskForAttachment { peer: peer.clone(), attachment })
+            .await
+            .ok()?;
         let took = began.elapsed();
         match outcome {
             FetchOutcome::Done => Some(Answer { delivered: [id].into(), cut_off: 0, bytes, took }),
-            FetchOutcome::NotThere | FetchOutcome::NoRoom => Some(Answer { took, ..Answer::default() }),
+            FetchOutcome::NotThere | FetchOutcome::NoRoom => {
+                Some(Answer { took, ..Answer::default() })
+            }
             FetchOutcome::Failed => None,
         }
     }

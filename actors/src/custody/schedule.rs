@@ -1,7 +1,8 @@
-//! Which node is asked for which lacking content next. This does no input or output, and reads no clock.
+//! Which node is asked for which lacking content next. This does no input or output, and reads no
+//! clock.
 //!
-//! Each content is requested from one source at a time, and goes to the next if that does not deliver it. Each source has
-//! its own queue, so a slow one delays only what it was asked for.
+//! Each content is requested from one source at a time, and goes to the next if that does not
+//! deliver it. Each source has its own queue, so a slow one delays only what it was asked for.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -10,9 +11,11 @@ use std::{
 
 use minidlt_protocol::{limits::MAX_PROPOSED, private::ContentId, types::Identity};
 
-/// Limit: most lacking contents that are queued. The others wait for the next pass over all that is lacking.
+/// Limit: most lacking contents that are queued. The others wait for the next pass over all that is
+/// lacking.
 const MAX_QUEUED: usize = 32_768;
-/// Limit: most lacking attachments that are fetched at a time; from the nodes of one organisation, one.
+/// Limit: most lacking attachments that are fetched at a time; from the nodes of one organisation,
+/// one.
 const MAX_ATTACHMENTS: usize = 4;
 /// Limit: a source may take this long for each answer that is not empty, and a second more for each
 /// [`MIN_BYTES_A_SECOND`] in it. One that keeps taking longer counts as absent until the next pass.
@@ -108,7 +111,8 @@ impl Schedule {
         }
     }
 
-    /// Adds what a new block gives to this node. No pass waits for it, so a flood of new records cannot prolong one.
+    /// Adds what a new block gives to this node. No pass waits for it, so a flood of new records
+    /// cannot prolong one.
     pub fn add_new(&mut self, need: Need) {
         if self.open.len() < MAX_QUEUED && self.open.insert(need.id) {
             self.pass_on(need);
@@ -120,10 +124,15 @@ impl Schedule {
         let load = |peer: &Identity| match self.queues.get(&(peer.clone(), need.payload)) {
             None => Some(0),
             // A pass can take long, and a new record must not wait for the next one.
-            Some(queue) if queue.is_absent => (!self.of_pass.contains(&need.id)).then_some(usize::MAX),
-            Some(queue) => Some(queue.needs.len() / need.payload.per_request() + usize::from(queue.is_busy)),
+            Some(queue) if queue.is_absent => {
+                (!self.of_pass.contains(&need.id)).then_some(usize::MAX)
+            }
+            Some(queue) => {
+                Some(queue.needs.len() / need.payload.per_request() + usize::from(queue.is_busy))
+            }
         };
-        let best = need.sources.iter().enumerate().filter_map(|(at, peer)| Some((load(peer)?, at))).min();
+        let best =
+            need.sources.iter().enumerate().filter_map(|(at, peer)| Some((load(peer)?, at))).min();
         let Some((_, at)) = best else { return self.close(&need.id) };
         let peer = need.sources.remove(at);
         self.queues.entry((peer, need.payload)).or_default().needs.push_back(need);
@@ -136,12 +145,19 @@ impl Schedule {
 
     /// A request that can be sent now. Its outcome must be reported to [`Self::finish`].
     pub fn next_request(&mut self) -> Option<Request> {
-        let busy = self.queues.iter().filter(|((_, payload), queue)| *payload == Payload::Attachment && queue.is_busy);
+        let busy = self
+            .queues
+            .iter()
+            .filter(|((_, payload), queue)| *payload == Payload::Attachment && queue.is_busy);
         let sending = BTreeSet::from_iter(busy.map(|((peer, _), _)| peer.organisation.clone()));
-        let ((peer, payload), queue) = self.queues.iter_mut().find(|((peer, payload), queue)| {
-            let has_place = sending.len() < MAX_ATTACHMENTS && !sending.contains(&peer.organisation);
-            !queue.is_busy && !queue.needs.is_empty() && (*payload == Payload::Contents || has_place)
-        })?;
+        let ((peer, payload), queue) =
+            self.queues.iter_mut().find(|((peer, payload), queue)| {
+                let has_place =
+                    sending.len() < MAX_ATTACHMENTS && !sending.contains(&peer.organisation);
+                !queue.is_busy
+                    && !queue.needs.is_empty()
+                    && (*payload == Payload::Contents || has_place)
+            })?;
         queue.is_busy = true;
         let needs = queue.needs.drain(..queue.needs.len().min(payload.per_request())).collect();
         let timeout = self.patience.saturating_sub(queue.delay) + TIME_FOR_ANSWER;
@@ -149,7 +165,11 @@ impl Schedule {
     }
 
     /// `None` means that the peer was silent, or sent false bytes.
-    pub fn finish(&mut self, Request { peer, payload, mut needs, .. }: Request, answer: Option<Answer>) {
+    pub fn finish(
+        &mut self,
+        Request { peer, payload, mut needs, .. }: Request,
+        answer: Option<Answer>,
+    ) {
         let queue = self.queues.entry((peer, payload)).or_default();
         queue.is_busy = false;
         if let Some(answer) = &answer {
@@ -207,10 +227,14 @@ mod tests {
     }
 
     fn first(count: usize, request: &Request) -> Answer {
-        Answer { delivered: request.needs.iter().take(count).map(|need| need.id).collect(), ..Answer::default() }
+        Answer {
+            delivered: request.needs.iter().take(count).map(|need| need.id).collect(),
+            ..Answer::default()
+        }
     }
 
-    /// Runs a pass in which each source behaves as its name says. Returns for how many contents each was asked.
+    /// Runs a pass in which each source behaves as its name says. Returns for how many contents
+    /// each was asked.
     fn run(schedule: &mut Schedule) -> BTreeMap<String, usize> {
         let mut asked = BTreeMap::new();
         while let Some(request) = schedule.next_request() {
@@ -237,7 +261,10 @@ mod tests {
 
     #[test]
     fn backlog_is_spread_and_nothing_is_requested_twice() {
-        assert_eq!(Vec::from_iter(run(&mut lacking(1_024, &["One", "Other"])).into_values()), [512, 512]);
+        assert_eq!(
+            Vec::from_iter(run(&mut lacking(1_024, &["One", "Other"])).into_values()),
+            [512, 512]
+        );
         assert_eq!(Vec::from_iter(run(&mut lacking(200, &["Own", "Other"])).into_keys()), ["Own"]);
     }
 
@@ -246,12 +273,19 @@ mod tests {
         let mut schedule = lacking(9_000, &["Silent", "Empty", "Trickling", "Honest"]);
         let asked = run(&mut schedule);
         assert_eq!(schedule.delivered, 9_000);
-        assert_eq!((asked["Silent"], asked["Trickling"]), (MAX_PROPOSED, 4 * MAX_PROPOSED), "then they are absent");
+        assert_eq!(
+            (asked["Silent"], asked["Trickling"]),
+            (MAX_PROPOSED, 4 * MAX_PROPOSED),
+            "then they are absent"
+        );
     }
 
     #[test]
     fn pass_gives_up_only_after_each_source() {
-        assert_eq!(Vec::from_iter(run(&mut lacking(700, &["Empty", "Wiped"])).into_values()), [700, 700]);
+        assert_eq!(
+            Vec::from_iter(run(&mut lacking(700, &["Empty", "Wiped"])).into_values()),
+            [700, 700]
+        );
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Applies the [inventory](minidlt_protocol::inventory) to the vault, block by block, for all whom this node serves.
+//! Applies the [inventory](minidlt_protocol::inventory) to the vault, block by block, for all whom
+//! this node serves.
 
 use minidlt_protocol::{
     block::Head,
@@ -19,8 +20,8 @@ use super::worker::{DiskError, Worker};
 const BLOCKS_AT_ONCE: u64 = 64;
 /// With so many events, no further block is added to them.
 const EVENTS_AT_ONCE: usize = 16_384;
-/// The progress is written down at least after so many blocks. A node that starts is not ready before it has searched
-/// the later ones again.
+/// The progress is written down at least after so many blocks. A node that starts is not ready
+/// before it has searched the later ones again.
 const WRITE_DOWN_EVERY: u64 = 32;
 
 pub struct SearchProgress {
@@ -42,14 +43,23 @@ impl Worker {
     pub fn begin(&self) -> Result<Height, DiskError> {
         let (reached, block) = self.vault.reached()?;
         // A restored ledger may be shorter, or have other blocks.
-        let is_there = reached <= self.reader.head().height && (block.is_none() || block == self.block_at(reached)?);
+        let is_there = reached <= self.reader.head().height
+            && (block.is_none() || block == self.block_at(reached)?);
         Ok(if is_there { reached } else { Height::GENESIS })
     }
 
-    pub fn search(&self, from: Height, mut written: Height, head: &Head) -> Result<SearchProgress, DiskError> {
+    pub fn search(
+        &self,
+        from: Height,
+        mut written: Height,
+        head: &Head,
+    ) -> Result<SearchProgress, DiskError> {
         let mut reached = from;
         if self.vault.restart_for(self.reader.registry().tenants(&self.organisation).arrivals())? {
-            log::info!("hosted members have moved, so the ledger is searched again for their private records");
+            log::info!(
+                "hosted members have moved, so the ledger is searched again for their private \
+                 records"
+            );
             (reached, written) = (Height::GENESIS, Height::GENESIS);
         }
         let mut events = Vec::new();
@@ -66,7 +76,8 @@ impl Worker {
         }
         let is_due = reached.get() >= written.get().saturating_add(WRITE_DOWN_EVERY);
         let written = if is_due || !events.is_empty() {
-            let block = if reached == head.height { Some(head.hash) } else { self.block_at(reached)? };
+            let block =
+                if reached == head.height { Some(head.hash) } else { self.block_at(reached)? };
             self.vault.follow(reached, &block.unwrap_or(Hash::ZERO), &events)?;
             reached
         } else {
@@ -77,13 +88,21 @@ impl Worker {
         if is_at_head {
             self.forget(head.created)?;
         }
-        let held = |event: &Event| if let Event::Held { id, .. } = event { Some(*id) } else { None };
-        Ok(SearchProgress { reached, written, is_at_head, found: events.iter().filter_map(held).collect() })
+        let held =
+            |event: &Event| if let Event::Held { id, .. } = event { Some(*id) } else { None };
+        Ok(SearchProgress {
+            reached,
+            written,
+            is_at_head,
+            found: events.iter().filter_map(held).collect(),
+        })
     }
 
-    /// Forgets contents whose time is over. `ledger` is the time of the last block that was searched.
+    /// Forgets contents whose time is over. `ledger` is the time of the last block that was
+    /// searched.
     pub fn forget(&self, ledger: Timestamp) -> Result<(), DiskError> {
-        // One wrong clock may have moved the ledger's time. Then at least this node's own must agree.
+        // One wrong clock may have moved the ledger's time. Then at least this node's own must
+        // agree.
         let now = self.members.agreed_time().unwrap_or_else(|| ledger.min(clock::now()));
         self.vault.forget_expired(ledger, now)?;
         Ok(())
@@ -127,6 +146,7 @@ impl LedgerHistory for Worker {
 
 /// All organisations hold documents for ever, unless their transaction has failed.
 fn event_of_documents(update: &InventoryUpdate<'_>) -> Option<Event> {
-    let id = ContentId { record: update.transaction, root: update.documents.as_ref()?.root().ok()? };
+    let id =
+        ContentId { record: update.transaction, root: update.documents.as_ref()?.root().ok()? };
     Some(if update.is_ok { Event::Held { id, until: None } } else { Event::Purged(id.record) })
 }

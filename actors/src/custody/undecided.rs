@@ -1,5 +1,5 @@
-//! Brings the contents of a waiting transaction to a keeper's node that did not endorse it. Otherwise nothing would decide
-//! it if the endorsing node were lost.
+//! Brings the contents of a waiting transaction to a keeper's node that did not endorse it.
+//! Otherwise nothing would decide it if the endorsing node were lost.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,8 @@ impl Handler<FetchUndecided> for Custody {
         for transaction in transactions.iter().take(MAX_PROPOSED) {
             // Each of these promised to keep the contents.
             let connected = self.connected.borrow();
-            let mut nodes = Vec::from_iter(transaction.signed_by().filter(|signer| connected.contains(signer)));
+            let mut nodes =
+                Vec::from_iter(transaction.signed_by().filter(|signer| connected.contains(signer)));
             // These were sent them, if they were there.
             let absent = transaction.absent_hosts(&registry);
             nodes.extend(connected.iter().filter(|peer| absent.contains(&peer.organisation)));
@@ -34,19 +35,26 @@ impl Handler<FetchUndecided> for Custody {
                 asks.entry(nodes[at].clone()).or_default().push(transaction.id);
             }
         }
-        asks.into_iter().for_each(|(peer, ids)| self.send(peer, PrivateMessage::GetUndecided(ids), ctx));
+        asks.into_iter()
+            .for_each(|(peer, ids)| self.send(peer, PrivateMessage::GetUndecided(ids), ctx));
     }
 }
 
 impl Custody {
     /// The waiting transactions that this organisation holds, by their ids.
     fn undecided(&self) -> impl Future<Output = BTreeMap<Hash, SharedTransaction>> + use<> {
-        let listed = self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() });
+        let listed =
+            self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() });
         // The Mempool ends only when the node does.
         async { listed.await.unwrap_or_default().into_iter().map(|one| (one.id, one)).collect() }
     }
 
-    pub(super) fn give_undecided(&mut self, peer: Identity, ids: Vec<Hash>, ctx: &mut Context<Self>) {
+    pub(super) fn give_undecided(
+        &mut self,
+        peer: Identity,
+        ids: Vec<Hash>,
+        ctx: &mut Context<Self>,
+    ) {
         if !self.begin(&peer, MessageKind::GetUndecided) {
             return;
         }
@@ -56,8 +64,10 @@ impl Custody {
                 let (registry, mut found, mut bytes) = (worker.members.registry(), Vec::new(), 0);
                 for transaction in ids.iter().filter_map(|id| waiting.get(id)) {
                     let ids = transaction.contents_for(&asker);
-                    let contents =
-                        worker.vault.get_all(&ids)?.filter(|_| transaction.keeper(&registry) == Some(&asker));
+                    let contents = worker
+                        .vault
+                        .get_all(&ids)?
+                        .filter(|_| transaction.keeper(&registry) == Some(&asker));
                     bytes += contents.as_ref().map_or(0, PrivateContents::size);
                     if bytes > MAX_PROPOSED_BYTES {
                         break;
@@ -88,14 +98,25 @@ impl Custody {
         let kept = self.undecided().into_actor(self).then(move |waiting, actor, _| {
             let kept = actor.worker.blocking(move |worker| {
                 let mut new = Vec::new();
-                for (transaction, contents) in got.into_iter().filter_map(|(id, it)| Some((waiting.get(&id)?, it))) {
-                    let all = New::all(transaction, &transaction.contents_for(&worker.organisation), contents);
-                    new.extend(all.into_iter().filter(|one| check_root(&one.id.root, &one.content).is_ok()));
+                for (transaction, contents) in
+                    got.into_iter().filter_map(|(id, it)| Some((waiting.get(&id)?, it)))
+                {
+                    let all = New::all(
+                        transaction,
+                        &transaction.contents_for(&worker.organisation),
+                        contents,
+                    );
+                    new.extend(
+                        all.into_iter()
+                            .filter(|one| check_root(&one.id.root, &one.content).is_ok()),
+                    );
                 }
                 Ok(worker.vault.keep(&new).map(drop)?)
             });
             kept.into_actor(actor)
         });
-        ctx.spawn(kept.map(move |(), actor, _| _ = actor.under_way.remove(&(peer, MessageKind::GotUndecided))));
+        ctx.spawn(kept.map(move |(), actor, _| {
+            _ = actor.under_way.remove(&(peer, MessageKind::GotUndecided))
+        }));
     }
 }

@@ -18,6 +18,12 @@ pub fn open_vault(
 ) -> Result<Arc<Vault>, VaultError> {
     let PrivateLimits { organisation_bytes, attachment_bytes } = limits;
     let founding = ledger.lineage().network_at(Height::GENESIS);
-    Vault::open_wrapped(data_dir, own.clone(), founding, Limits { organisation_bytes, attachment_bytes }, wrapping)
-        .map(Arc::new)
+    Vault::open_wrapped(
+        data_dir,
+        own.clone(),
+        founding,
+        Limits { organisation_bytes, attachment_bytes },
+        wrapping,
+    )
+    .map(Arc::new)
 }

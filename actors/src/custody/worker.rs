@@ -1,4 +1,5 @@
-//! What Custody reads and writes: the ledger and the vault. This takes time, so it runs on blocking threads.
+//! What Custody reads and writes: the ledger and the vault. This takes time, so it runs on blocking
+//! threads.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -75,10 +76,13 @@ impl Worker {
         let mut accepted = 0;
         for id in self.vault.with_write_offs()? {
             let private = self.reader.private_record(&id)?.map(|found| found.record);
-            let mut recipients = private.as_ref().map_or(Ok(vec![]), |private| self.vault.recipients(&id, private))?;
+            let mut recipients = private
+                .as_ref()
+                .map_or(Ok(vec![]), |private| self.vault.recipients(&id, private))?;
             recipients.retain(|recipient| self.serves(recipient));
             for loss in self.vault.losses(&id, private.as_ref())? {
-                accepted += usize::from(self.vault.is_accepted(&loss, &self.organisation, &recipients)?);
+                accepted +=
+                    usize::from(self.vault.is_accepted(&loss, &self.organisation, &recipients)?);
             }
         }
         Ok(self.vault.count_lacking(limit + accepted)?.saturating_sub(accepted))
@@ -86,23 +90,31 @@ impl Worker {
 
     /// A committed private record, or the documents of a transaction.
     fn committed(&self, id: &Hash) -> Result<Option<CommittedRecord>, DiskError> {
-        if let Some(CommittedPrivate { by, is_ok, record: mut private, .. }) = self.reader.private_record(id)? {
+        if let Some(CommittedPrivate { by, is_ok, record: mut private, .. }) =
+            self.reader.private_record(id)?
+        {
             // Readers get only what took effect, also in the moment before the rest is destroyed.
             private.readers.retain(|_| is_ok);
             return Ok(Some(CommittedRecord { by, private, is_public: false }));
         }
         let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(None) };
-        let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
+        let (signed, body) = open(bytes.as_slice())
+            .map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         let (documents, by) = (body.documents(|| *id), body.author.organisation);
         Ok(documents.and_then(|content| content.root().ok()).map(|root| {
-            let holders = signed.endorsements.into_iter().map(|one| one.endorser.organisation).collect();
+            let holders =
+                signed.endorsements.into_iter().map(|one| one.endorser.organisation).collect();
             CommittedRecord { by, private: PrivateRecord::new(root, holders), is_public: true }
         }))
     }
 
-    /// Those of these contents that are lacking, each with the nodes to ask: this organisation's first, then the holders',
-    /// then the readers'.
-    pub fn needs(&self, ids: &[ContentId], connected: &BTreeSet<Identity>) -> Result<Vec<Need>, DiskError> {
+    /// Those of these contents that are lacking, each with the nodes to ask: this organisation's
+    /// first, then the holders', then the readers'.
+    pub fn needs(
+        &self,
+        ids: &[ContentId],
+        connected: &BTreeSet<Identity>,
+    ) -> Result<Vec<Need>, DiskError> {
         let mut sources = Sources::new(&self.reader, self.reader.registry());
         let has_room = ids.is_empty() || self.vault.has_room()?;
         let notes = self.vault.bulk_reader();
@@ -111,30 +123,45 @@ impl Worker {
             if !notes.is_lacking(&id)? {
                 continue;
             }
-            let Some(CommittedRecord { private, is_public, .. }) = self.committed(&id.record)? else { continue };
+            let Some(CommittedRecord { private, is_public, .. }) = self.committed(&id.record)?
+            else {
+                continue;
+            };
             let recipients = notes.recipients(&id.record, &private)?;
             if !is_public
-                && !self.vault.is_wanted(&id.record, &recipients, self.reader.registry().tenants(&self.organisation))?
+                && !self.vault.is_wanted(
+                    &id.record,
+                    &recipients,
+                    self.reader.registry().tenants(&self.organisation),
+                )?
             {
                 self.vault.give_up(&id)?;
                 continue;
             }
             let organisations = sources.of(&recipients)?;
             let rank = |peer: &Identity| {
-                let found =
-                    [&self.organisation].into_iter().chain(&organisations).position(|one| *one == peer.organisation);
+                let found = [&self.organisation]
+                    .into_iter()
+                    .chain(&organisations)
+                    .position(|one| *one == peer.organisation);
                 found.or(is_public.then_some(usize::MAX))
             };
-            let mut nodes = Vec::from_iter(connected.iter().filter(|peer| has_room && rank(peer).is_some()).cloned());
+            let mut nodes = Vec::from_iter(
+                connected.iter().filter(|peer| has_room && rank(peer).is_some()).cloned(),
+            );
             nodes.sort_by_key(rank);
-            let payload = if id.root == private.root { Payload::Contents } else { Payload::Attachment };
+            let payload =
+                if id.root == private.root { Payload::Contents } else { Payload::Attachment };
             needs.push(Need { id, payload, sources: nodes });
         }
         Ok(needs)
     }
 
     /// `None` unless it is lacking, and the content that describes it is here.
-    pub fn lacking_attachment(&self, id: &ContentId) -> Result<Option<MissingAttachment>, DiskError> {
+    pub fn lacking_attachment(
+        &self,
+        id: &ContentId,
+    ) -> Result<Option<MissingAttachment>, DiskError> {
         let Some(committed) = self.committed(&id.record)? else { return Ok(None) };
         let missing = self.vault.missing(&ContentId { root: committed.private.root, ..*id })?;
         Ok(missing.into_iter().find(|one| one.id == *id))
@@ -159,10 +186,12 @@ impl Worker {
         Ok(!page.is_empty())
     }
 
-    /// Whether this node lacks a committed attachment, and may tell that to nodes of this organisation.
+    /// Whether this node lacks a committed attachment, and may tell that to nodes of this
+    /// organisation.
     pub fn admits_lack(&self, organisation: &Name, id: &ContentId) -> Result<bool, DiskError> {
         let Some(committed) = self.committed(&id.record)? else { return Ok(false) };
-        Ok(self.may_have(&self.vault.bulk_reader(), organisation, &id.record, &committed)? && !self.vault.holds(id)?)
+        Ok(self.may_have(&self.vault.bulk_reader(), organisation, &id.record, &committed)?
+            && !self.vault.holds(id)?)
     }
 
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
@@ -174,11 +203,16 @@ impl Worker {
         committed: &CommittedRecord,
     ) -> Result<bool, DiskError> {
         let registry = self.reader.registry();
-        Ok(committed.is_public || notes.may_send(record, &committed.private, registry.tenants(organisation))?)
+        Ok(committed.is_public
+            || notes.may_send(record, &committed.private, registry.tenants(organisation))?)
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.
-    pub fn find_for(&self, organisation: &Name, ids: &[Hash]) -> Result<Vec<(Hash, PrivateContent)>, DiskError> {
+    pub fn find_for(
+        &self,
+        organisation: &Name,
+        ids: &[Hash],
+    ) -> Result<Vec<(Hash, PrivateContent)>, DiskError> {
         let notes = self.vault.bulk_reader();
         let mut found = Vec::new();
         let mut bytes = 0;
@@ -198,16 +232,27 @@ impl Worker {
         Ok(found)
     }
 
-    /// Some pieces of an attachment, from this number on, if nodes of this organisation may have them: because the ledger
-    /// says so, or because they are asked to endorse the record.
-    pub fn pieces_for(&self, organisation: &Name, id: &ContentId, from: u64) -> Result<Vec<(u64, Vec<u8>)>, DiskError> {
+    /// Some pieces of an attachment, from this number on, if nodes of this organisation may have
+    /// them: because the ledger says so, or because they are asked to endorse the record.
+    pub fn pieces_for(
+        &self,
+        organisation: &Name,
+        id: &ContentId,
+        from: u64,
+    ) -> Result<Vec<(u64, Vec<u8>)>, DiskError> {
         let may_have = match self.committed(&id.record)? {
-            Some(committed) => self.may_have(&self.vault.bulk_reader(), organisation, &id.record, &committed)?,
+            Some(committed) => {
+                self.may_have(&self.vault.bulk_reader(), organisation, &id.record, &committed)?
+            }
             None => *organisation == self.organisation || self.vault.is_document(id)?,
         };
         let registry = self.reader.registry();
         if !may_have
-            && !self.vault.is_offered(&id.record, registry.tenants(organisation), self.members.ledger_clock().now)?
+            && !self.vault.is_offered(
+                &id.record,
+                registry.tenants(organisation),
+                self.members.ledger_clock().now,
+            )?
         {
             return Ok(Vec::new());
         }
@@ -224,9 +269,16 @@ impl Worker {
     pub fn keep(&self, got: Vec<(Hash, PrivateContent)>) -> Result<ContentCounts, DiskError> {
         let (mut fitting, mut bad) = (Vec::new(), 0);
         for (record, content) in got {
-            match self.committed(&record)?.filter(|one| check_root(&one.private.root, &content).is_ok()) {
+            match self
+                .committed(&record)?
+                .filter(|one| check_root(&one.private.root, &content).is_ok())
+            {
                 Some(CommittedRecord { by, private, .. }) => {
-                    fitting.push(FetchedContent { id: ContentId { record, root: private.root }, by, content });
+                    fitting.push(FetchedContent {
+                        id: ContentId { record, root: private.root },
+                        by,
+                        content,
+                    });
                 }
                 None => bad += 1,
             }

@@ -1,9 +1,10 @@
-//! The gateway's part. Transactions that lack only endorsements are proposed to the peers that the policies
-//! name (`minidlt_protocol::endorsement`). When a transaction has all endorsements, it goes to the Mempool.
+//! The gateway's part. Transactions that lack only endorsements are proposed to the peers that the
+//! policies name (`minidlt_protocol::endorsement`). When a transaction has all endorsements, it
+//! goes to the Mempool.
 //!
-//! There is one collection for each transaction. If it is submitted again meanwhile, the endorsements that it brings
-//! count, and each submission gets an answer by its own deadline. The collection ends with the last deadline at the
-//! latest. It continues if a caller disconnects.
+//! There is one collection for each transaction. If it is submitted again meanwhile, the
+//! endorsements that it brings count, and each submission gets an answer by its own deadline. The
+//! collection ends with the last deadline at the latest. It continues if a caller disconnects.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -37,15 +38,17 @@ use super::{
 };
 use crate::mailbox::answer_of;
 
-/// Limit: most transactions for which endorsements are collected at a time. One user may have a quarter. Beyond it:
-/// 429.
+/// Limit: most transactions for which endorsements are collected at a time. One user may have a
+/// quarter. Beyond it: 429.
 const MAX_COLLECTING: usize = 16_384;
 /// Limit: most KiB of these transactions.
 const MAX_COLLECTING_KIB: usize = 64 << 10;
-/// Limit: further time to collect endorsements for each row of a request's batches, up to the rows of one full batch.
+/// Limit: further time to collect endorsements for each row of a request's batches, up to the rows
+/// of one full batch.
 const TIME_PER_ROW: Duration = Duration::from_millis(20);
 
-/// Counted in `messages_refused`: a node sent an endorsement that it was not asked for. Ask its operator.
+/// Counted in `messages_refused`: a node sent an endorsement that it was not asked for. Ask its
+/// operator.
 const UNASKED_ENDORSEMENT: &str = "unasked-endorsement";
 
 /// The result for one transaction.
@@ -100,13 +103,20 @@ impl Default for Collections {
 type Reservations = [Reservation<Identity>; 2];
 
 impl Collections {
-    fn room_for(&self, caller: &Identity, transaction: &SharedTransaction) -> Result<Reservations, Refusal> {
+    fn room_for(
+        &self,
+        caller: &Identity,
+        transaction: &SharedTransaction,
+    ) -> Result<Reservations, Refusal> {
         let full = |full| match full {
             Full::Whole => Refusal::CollectingFull,
             Full::Quota => Refusal::CollectingShareFull(caller.clone()),
         };
         let kibibytes = transaction.size().div_ceil(1024);
-        Ok([self.count.take(caller, 1).map_err(full)?, self.kibibytes.take(caller, kibibytes).map_err(full)?])
+        Ok([
+            self.count.take(caller, 1).map_err(full)?,
+            self.kibibytes.take(caller, kibibytes).map_err(full)?,
+        ])
     }
 
     /// Whether an answer of this peer about this transaction is still needed.
@@ -118,10 +128,15 @@ impl Collections {
 impl Handler<Collect> for Endorsement {
     type Result = ResponseFuture<Vec<Outcome>>;
 
-    fn handle(&mut self, Collect { caller, transactions, within }: Collect, ctx: &mut Self::Context) -> Self::Result {
-        let rows: usize = transactions.iter().filter(|one| one.is_batch()).map(|one| one.records()).sum();
-        let until =
-            Instant::now() + within.min(self.limits.collect + TIME_PER_ROW * rows.min(MAX_BATCH_RECORDS) as u32);
+    fn handle(
+        &mut self,
+        Collect { caller, transactions, within }: Collect,
+        ctx: &mut Self::Context,
+    ) -> Self::Result {
+        let rows: usize =
+            transactions.iter().filter(|one| one.is_batch()).map(|one| one.records()).sum();
+        let until = Instant::now()
+            + within.min(self.limits.collect + TIME_PER_ROW * rows.min(MAX_BATCH_RECORDS) as u32);
         let (mut rooms, mut fit) = (Vec::new(), Vec::new());
         let refused: Vec<Option<Refusal>> = transactions
             .into_iter()
@@ -151,8 +166,8 @@ impl Handler<Collect> for Endorsement {
 }
 
 impl Endorsement {
-    /// Begins a collection for each transaction, or joins the one that is under way. The answers come in the order
-    /// given.
+    /// Begins a collection for each transaction, or joins the one that is under way. The answers
+    /// come in the order given.
     fn begin(
         &mut self,
         caller: &Identity,
@@ -196,19 +211,23 @@ impl Endorsement {
                 actor.time_is_over(&waited, ctx);
             });
         }
-        let received =
-            answers.into_iter().map(|answered| async { answered.await.unwrap_or_else(|_| Err(unanswered())) });
+        let received = answers
+            .into_iter()
+            .map(|answered| async { answered.await.unwrap_or_else(|_| Err(unanswered())) });
         received.collect()
     }
 
     /// Takes the next step for a transaction. The caller must call [`Self::after`] afterwards.
     fn proceed(&mut self, id: &Hash, registry: &Registry) {
-        let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on) else { return };
+        let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on) else {
+            return;
+        };
         let (me, connected) = (&self.me, &self.connected);
         let can_be_asked = |peer: &Identity| peer == me || connected.contains(peer);
         match under_way.collection.next(registry, me, can_be_asked) {
             Next::Ask(peers) => {
-                let (caller, transaction) = (under_way.caller.clone(), under_way.transaction.clone());
+                let (caller, transaction) =
+                    (under_way.caller.clone(), under_way.transaction.clone());
                 for peer in peers {
                     let Some(outbox) = self.outbox(&peer) else {
                         self.collecting.own.push(transaction.clone());
@@ -248,8 +267,10 @@ impl Endorsement {
         self.flush_all(ctx);
         let own = mem::take(&mut self.collecting.own);
         if !own.is_empty() {
-            let endorsed =
-                self.endorse(self.me.clone(), own.into_iter().map(|transaction| (transaction, None)).collect());
+            let endorsed = self.endorse(
+                self.me.clone(),
+                own.into_iter().map(|transaction| (transaction, None)).collect(),
+            );
             ctx.spawn(endorsed.map(|answers, actor: &mut Self, ctx: &mut Context<Self>| {
                 let me = actor.me.clone();
                 actor.answered(&me, answers, ctx);
@@ -260,7 +281,9 @@ impl Endorsement {
             ctx.run_later(GRACE, move |actor, ctx| actor.time_is_over(&in_grace, ctx));
         }
         let mut complete = mem::take(&mut self.collecting.complete);
-        complete.extract_if(.., |one| one.is_share()).for_each(|share| self.countersign(share, ctx));
+        complete
+            .extract_if(.., |one| one.is_share())
+            .for_each(|share| self.countersign(share, ctx));
         self.hand_on(complete, ctx);
         self.show();
     }
@@ -296,7 +319,12 @@ impl Endorsement {
     }
 
     /// Takes the answers of a peer, or of the endorsing part of this node.
-    pub(super) fn answered(&mut self, peer: &Identity, answers: Vec<Answer>, ctx: &mut Context<Self>) {
+    pub(super) fn answered(
+        &mut self,
+        peer: &Identity,
+        answers: Vec<Answer>,
+        ctx: &mut Context<Self>,
+    ) {
         let registry = self.links.members.registry();
         for Answer { id, verdict } in answers {
             if !self.collecting.expects(&id, peer) {
@@ -306,7 +334,11 @@ impl Endorsement {
                 }
                 let asked = self.taken_back.take(peer, &id) || self.is_handed_on(&id, peer);
                 if !asked {
-                    self.pass_over(peer, UNASKED_ENDORSEMENT, "answers about what it was not asked to endorse");
+                    self.pass_over(
+                        peer,
+                        UNASKED_ENDORSEMENT,
+                        "answers about what it was not asked to endorse",
+                    );
                 }
                 continue;
             }
@@ -320,7 +352,11 @@ impl Endorsement {
             match taken {
                 Ok(()) if endorsed => drop(self.metrics.endorsements_collected.inc()),
                 Ok(()) => {}
-                Err(bad) => self.pass_over(peer, bad.kind(), &format!("endorses {id}, but is skipped: {bad}")),
+                Err(bad) => self.pass_over(
+                    peer,
+                    bad.kind(),
+                    &format!("endorses {id}, but is skipped: {bad}"),
+                ),
             }
             self.proceed(&id, &registry);
         }
@@ -329,7 +365,10 @@ impl Endorsement {
 
     /// Whether this peer was asked about a transaction that needs no more answers.
     fn is_handed_on(&self, id: &Hash, peer: &Identity) -> bool {
-        self.collecting.by_id.get(id).is_some_and(|one| one.handed_on && one.collection.expects(peer))
+        self.collecting
+            .by_id
+            .get(id)
+            .is_some_and(|one| one.handed_on && one.collection.expects(peer))
     }
 
     fn pass_over(&mut self, peer: &Identity, reason: &str, what: &str) {
@@ -339,8 +378,14 @@ impl Endorsement {
         }
     }
 
-    /// The time for a node's answers is over. Other nodes of its organisation are asked about what it has not answered.
-    pub(super) fn answers_are_due(&mut self, peer: &Identity, asked: &[Hash], ctx: &mut Context<Self>) {
+    /// The time for a node's answers is over. Other nodes of its organisation are asked about what
+    /// it has not answered.
+    pub(super) fn answers_are_due(
+        &mut self,
+        peer: &Identity,
+        asked: &[Hash],
+        ctx: &mut Context<Self>,
+    ) {
         self.give_up(peer, asked, Collection::silent, ctx);
     }
 
@@ -349,7 +394,13 @@ impl Endorsement {
         self.give_up(peer, &asked, Collection::lost, ctx);
     }
 
-    fn give_up(&mut self, peer: &Identity, ids: &[Hash], how: fn(&mut Collection, &Identity), ctx: &mut Context<Self>) {
+    fn give_up(
+        &mut self,
+        peer: &Identity,
+        ids: &[Hash],
+        how: fn(&mut Collection, &Identity),
+        ctx: &mut Context<Self>,
+    ) {
         let registry = self.links.members.registry();
         for id in ids.iter().filter(|id| self.collecting.expects(id, peer)).collect::<Vec<_>>() {
             if let Some(under_way) = self.collecting.by_id.get_mut(id) {
@@ -364,7 +415,10 @@ impl Endorsement {
     fn time_is_over(&mut self, ids: &[Hash], ctx: &mut Context<Self>) {
         let (now, registry) = (Instant::now(), self.links.members.registry());
         for id in ids {
-            let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on) else { continue };
+            let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on)
+            else {
+                continue;
+            };
             let Some(refusal) = under_way.collection.lacking(&registry) else {
                 // It has waited for absentees, or the registry has changed.
                 self.proceed(id, &registry);

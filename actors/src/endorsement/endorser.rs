@@ -1,5 +1,6 @@
-//! The peer's part. Transactions that other gateways propose are checked like submissions to this node, by this node's
-//! state. Then the rules of this node's operator apply. Only what passes both is signed.
+//! The peer's part. Transactions that other gateways propose are checked like submissions to this
+//! node, by this node's state. Then the rules of this node's operator apply. Only what passes both
+//! is signed.
 
 use std::{collections::VecDeque, iter::repeat_with};
 
@@ -22,26 +23,29 @@ use crate::{
     mailbox::answer_of,
 };
 
-/// Limit: most transactions that are signed at a time. A vote may have to wait for them. Others wait, so that votes
-/// come between.
+/// Limit: most transactions that are signed at a time. A vote may have to wait for them. Others
+/// wait, so that votes come between.
 const SIGNED_AT_ONCE: usize = 32;
 
-/// Counted in `endorsements_refused`: this node does not have the role `peer`. See `minidlt node show NAME@ORG`.
+/// Counted in `endorsements_refused`: this node does not have the role `peer`. See
+/// `minidlt node show NAME@ORG`.
 const NOT_A_PEER: &str = "not-a-peer";
 /// Counted in `endorsements_refused`: the setting `endorse` forbids it.
 const OPERATOR: &str = "operator";
-/// Counted in `endorsements_refused`: it changes a contract. Its author must get the endorsements from people.
+/// Counted in `endorsements_refused`: it changes a contract. Its author must get the endorsements
+/// from people.
 const PEOPLE_ALONE: &str = "people-alone";
-/// Counted in `endorsements_refused`: the transaction is too long for the Ed25519 key in this node's token. Replace the key
-/// with one of P-256.
+/// Counted in `endorsements_refused`: the transaction is too long for the Ed25519 key in this
+/// node's token. Replace the key with one of P-256.
 const TOKEN_LIMIT: &str = "token-limit";
 
 /// A transaction, and the private contents that came with it.
 pub type Candidate = (SharedTransaction, Option<PrivateContents>);
 
 impl Endorsement {
-    /// Takes transactions that a gateway proposes. If they hold private records, `contents` has the content of each. If
-    /// many transactions are being checked already, the session waits for these.
+    /// Takes transactions that a gateway proposes. If they hold private records, `contents` has the
+    /// content of each. If many transactions are being checked already, the session waits for
+    /// these.
     pub(super) fn proposed(
         &mut self,
         gateway: Identity,
@@ -57,15 +61,15 @@ impl Endorsement {
         self.checking.carries(&peer, with_it);
         amount.bytes += with_it;
         let from = gateway.clone();
-        let answered = checked.then(move |checked, actor, _| actor.judge(from, &transactions, checked, contents)).map(
-            move |answers, actor: &mut Self, ctx: &mut Context<Self>| {
+        let answered = checked
+            .then(move |checked, actor, _| actor.judge(from, &transactions, checked, contents))
+            .map(move |answers, actor: &mut Self, ctx: &mut Context<Self>| {
                 actor.checking.ended(&owner, amount);
                 if let Some(outbox) = actor.outbox(&gateway) {
                     outbox.answer(answers);
                     actor.flush(&gateway, ctx);
                 }
-            },
-        );
+            });
         if self.checking.must_wait(&peer) {
             return Box::pin(answered);
         }
@@ -100,8 +104,8 @@ impl Endorsement {
         }))
     }
 
-    /// Endorses valid transactions, if the rules of this node allow it. Private contents come with them, unless they are
-    /// here already. `gateway` has their attachments.
+    /// Endorses valid transactions, if the rules of this node allow it. Private contents come with
+    /// them, unless they are here already. `gateway` has their attachments.
     pub(super) fn endorse(
         &mut self,
         gateway: Identity,
@@ -110,10 +114,18 @@ impl Endorsement {
         let registry = self.links.members.registry();
         let (mut answers, mut willing, mut holding) = (Vec::new(), Vec::new(), Vec::new());
         let find = self.links.contents.find_record.clone();
-        let type_of = |record: &Hash| find(record).unwrap_or_else(|error| fatal::stop(error))?.record_type;
+        let type_of =
+            |record: &Hash| find(record).unwrap_or_else(|error| fatal::stop(error))?.record_type;
         for (transaction, content) in transactions {
-            let purges = || self.links.contents.check_purge(&transaction, &registry).map_err(|it| Reason::from(&it));
-            match may_endorse(&self.me, &registry, &self.endorse, &transaction, type_of).and_then(|()| purges()) {
+            let purges = || {
+                self.links
+                    .contents
+                    .check_purge(&transaction, &registry)
+                    .map_err(|it| Reason::from(&it))
+            };
+            match may_endorse(&self.me, &registry, &self.endorse, &transaction, type_of)
+                .and_then(|()| purges())
+            {
                 Ok(()) => match transaction.contents_for(registry.tenants(&self.me.organisation)) {
                     ids if ids.is_empty() => willing.push(transaction),
                     ids => holding.push((ids, transaction, content)),
@@ -121,7 +133,12 @@ impl Endorsement {
                 Err(reason) => answers.push(self.refusal(&transaction, reason)),
             }
         }
-        let held = self.links.contents.clone().hold(self.links.members.clone(), holding, gateway).into_actor(self);
+        let held = self
+            .links
+            .contents
+            .clone()
+            .hold(self.links.members.clone(), holding, gateway)
+            .into_actor(self);
         Box::pin(held.then(move |held, actor, _| {
             for (transaction, held) in held {
                 match held {
@@ -150,31 +167,39 @@ impl Endorsement {
             let mut batches = VecDeque::from_iter(willing.chunks(SIGNED_AT_ONCE));
             while let Some(some) = batches.pop_front() {
                 let _turn = signing.acquire().await;
-                let signatures = answer_of(signer.send(SignEndorsements(some.to_vec())).await, "signer");
+                let signatures =
+                    answer_of(signer.send(SignEndorsements(some.to_vec())).await, "signer");
                 // A token that works has refused one of them, which must not hold up the others.
                 if signatures.is_empty() && members.token_failure().is_none() {
                     match some {
-                        [only] => too_long.extend((only.size() > SHORT_MESSAGE_BYTES).then(|| only.clone())),
+                        [only] => too_long
+                            .extend((only.size() > SHORT_MESSAGE_BYTES).then(|| only.clone())),
                         _ => batches.extend(some.chunks(1)),
                     }
                 }
                 let verdicts = signatures.into_iter().map(Verdict::Endorsed);
-                answers.extend(some.iter().zip(verdicts).map(|(one, verdict)| Answer { id: one.id, verdict }));
+                answers.extend(
+                    some.iter().zip(verdicts).map(|(one, verdict)| Answer { id: one.id, verdict }),
+                );
             }
             (answers, too_long)
         };
         Box::pin(signed.into_actor(self).map(|(mut answers, too_long), actor, _| {
             actor.metrics.endorsements_given.inc_by(answers.len() as u64);
-            let why = "it is too long for the Ed25519 key in this node's token; the node needs a key of the kind p256";
-            answers
-                .extend(too_long.iter().map(|transaction| actor.refusal(transaction, Reason::new(TOKEN_LIMIT, why))));
+            let why = "it is too long for the Ed25519 key in this node's token; the node needs a \
+                       key of the kind p256";
+            answers.extend(
+                too_long
+                    .iter()
+                    .map(|transaction| actor.refusal(transaction, Reason::new(TOKEN_LIMIT, why))),
+            );
             answers
         }))
     }
 }
 
-/// Makes the answer for a refused transaction. Returns `None` if the bytes are so malformed that they have no id,
-/// because an answer names its transaction by the id.
+/// Makes the answer for a refused transaction. Returns `None` if the bytes are so malformed that
+/// they have no id, because an answer names its transaction by the id.
 fn refused(network: &Hash, bytes: &TransactionBytes, refusal: &Refusal) -> Option<Answer> {
     let (signed, _) = open(bytes.as_slice()).ok()?;
     Some(Answer { id: id_of(network, &signed.body), verdict: Verdict::Refused(refusal.into()) })
@@ -192,30 +217,46 @@ fn may_endorse(
     if !registry.has_role(me, NodeRole::Peer.into()) {
         return Err(Reason::new(NOT_A_PEER, "this node has not the role 'peer'"));
     }
-    let operator = |what: &str| Reason::new(OPERATOR, &format!("this node's operator endorses {what}"));
+    let operator =
+        |what: &str| Reason::new(OPERATOR, &format!("this node's operator endorses {what}"));
     let about = match &transaction.effect {
-        // People of the holders decide on this. A node that refused would keep what they agreed to destroy.
+        // People of the holders decide on this. A node that refused would keep what they agreed to
+        // destroy.
         Effect::Custody(change) if matches!(**change, CustodyChange::Purge(_)) => return Ok(()),
         // An admin of this keeper has written it. The vault checks its extracts.
         Effect::Decide(_)
-            if transaction.restatement().is_some() && transaction.author.organisation == me.organisation =>
+            if transaction.restatement().is_some()
+                && transaction.author.organisation == me.organisation =>
         {
             return Ok(());
         }
-        // The same policy decides on calls and on changes of a contract. If nodes signed changes, too, whoever can have
-        // a call signed could also have new rules signed.
+        // The same policy decides on calls and on changes of a contract. If nodes signed changes,
+        // too, whoever can have a call signed could also have new rules signed.
         Effect::Contract(_) => {
-            return Err(Reason::new(PEOPLE_ALONE, "a change of a contract is endorsed by people, and by no node"));
+            return Err(Reason::new(
+                PEOPLE_ALONE,
+                "a change of a contract is endorsed by people, and by no node",
+            ));
         }
         Effect::Invoke(invoke) => vec![EntryKey::Contract(invoke.contract.clone())],
-        Effect::Custody(change) => type_of(change.record()).map(EntryKey::RecordType).into_iter().collect(),
-        effect => effect.kind().record_types().into_iter().cloned().map(EntryKey::RecordType).collect(),
+        Effect::Custody(change) => {
+            type_of(change.record()).map(EntryKey::RecordType).into_iter().collect()
+        }
+        effect => {
+            effect.kind().record_types().into_iter().cloned().map(EntryKey::RecordType).collect()
+        }
     };
-    let unlisted = about.iter().find(|one| !matches!(endorse, Endorse::Listed(listed) if listed.contains(one)));
+    let unlisted = about
+        .iter()
+        .find(|one| !matches!(endorse, Endorse::Listed(listed) if listed.contains(one)));
     match (endorse, unlisted) {
         (Endorse::Nothing, _) => Err(operator("nothing")),
-        (Endorse::Everything, Some(about)) if transaction.alone_asks_for_a_peer_of(&me.organisation, registry) => {
-            Err(operator(&format!("what policies on the ledger ask for; 'endorse' in its file does not name {about}")))
+        (Endorse::Everything, Some(about))
+            if transaction.alone_asks_for_a_peer_of(&me.organisation, registry) =>
+        {
+            Err(operator(&format!(
+                "what policies on the ledger ask for; 'endorse' in its file does not name {about}"
+            )))
         }
         (Endorse::Everything, _) => Ok(()),
         (Endorse::Listed(_), None) if !about.is_empty() => Ok(()),

@@ -5,9 +5,11 @@ use std::{collections::BTreeMap, time::Duration};
 use minidlt_protocol::types::Identity;
 use tokio::time::Instant;
 
-/// Limit: how long an agreed step that has all its endorsements waits for its other holders. They fetch it afterwards.
+/// Limit: how long an agreed step that has all its endorsements waits for its other holders. They
+/// fetch it afterwards.
 pub const GRACE: Duration = Duration::from_millis(300);
-/// Limit: how long no agreed step waits for a holder's node that was late. It is still sent the contents.
+/// Limit: how long no agreed step waits for a holder's node that was late. It is still sent the
+/// contents.
 const LATE_FOR: Duration = Duration::from_secs(60);
 
 /// When each node last missed the grace period.
@@ -30,7 +32,8 @@ mod tests {
 
     #[test]
     fn late_peer_is_waited_for_again_after_a_while() {
-        let [slow, other] = ["node@Slow", "node@Other"].map(|peer| peer.parse::<Identity>().unwrap());
+        let [slow, other] =
+            ["node@Slow", "node@Other"].map(|peer| peer.parse::<Identity>().unwrap());
         let now = Instant::now();
         let mut late = LatePeers::default();
         late.add(&slow, now);

@@ -1,5 +1,5 @@
-//! Keeps the private contents that this node must hold before it endorses: its endorsement promises that they are on disk,
-//! with all attachments, and that they fit the record type.
+//! Keeps the private contents that this node must hold before it endorses: its endorsement promises
+//! that they are on disk, with all attachments, and that they fit the record type.
 
 use std::{sync::Arc, time::Duration};
 
@@ -25,8 +25,8 @@ use tokio::time::timeout;
 
 use crate::{custody::fetch_attachments, verifier::refuse_on_panic};
 
-/// Limit: how long an endorsement waits for attachments. The gateway waits a little longer for the answer. What takes
-/// more time goes on, and the author submits the record again.
+/// Limit: how long an endorsement waits for attachments. The gateway waits a little longer for the
+/// answer. What takes more time goes on, and the author submits the record again.
 const ATTACHMENT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// A transaction, the contents that its endorsers must hold, and these if they came with it.
@@ -56,27 +56,44 @@ pub struct ContentStore {
 }
 
 impl ContentStore {
-    /// Checks a change of custody against the record. Without this, the author of a share could have a record sent to
-    /// an organisation that may not have it.
+    /// Checks a change of custody against the record. Without this, the author of a share could
+    /// have a record sent to an organisation that may not have it.
     pub fn check_custody(&self, transaction: &Transaction) -> Result<(), Refusal> {
         let Effect::Custody(change) = &transaction.effect else { return Ok(()) };
         let record = (self.find_record)(change.record()).unwrap_or_else(|error| fatal::stop(error));
+        let current = record
+            .as_ref()
+            .map(|record| TagTable::at(&self.state, Moment::LATEST).holders_for(change, record));
         let current =
-            record.as_ref().map(|record| TagTable::at(&self.state, Moment::LATEST).holders_for(change, record));
-        let current = current.transpose().unwrap_or_else(|error| fatal::stop(error)).unwrap_or_default();
-        Ok(change.check_record(record.as_ref(), &current, &transaction.author).map_err(PrivateRefused::Custody)?)
+            current.transpose().unwrap_or_else(|error| fatal::stop(error)).unwrap_or_default();
+        Ok(change
+            .check_record(record.as_ref(), &current, &transaction.author)
+            .map_err(PrivateRefused::Custody)?)
     }
 
     /// Checks a purge against the content here. One of an unknown record fails at its execution.
-    pub fn check_purge(&self, transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
+    pub fn check_purge(
+        &self,
+        transaction: &Transaction,
+        registry: &Registry,
+    ) -> Result<(), Refusal> {
         let Effect::Custody(change) = &transaction.effect else { return Ok(()) };
         let CustodyChange::Purge(Purge { record: id, .. }) = &**change else { return Ok(()) };
-        let Some(record) = (self.find_record)(id).unwrap_or_else(|error| fatal::stop(error)) else { return Ok(()) };
-        self.vault.check_purge((id, &record), &self.state, registry).unwrap_or_else(|error| fatal::stop(error))
+        let Some(record) = (self.find_record)(id).unwrap_or_else(|error| fatal::stop(error)) else {
+            return Ok(());
+        };
+        self.vault
+            .check_purge((id, &record), &self.state, registry)
+            .unwrap_or_else(|error| fatal::stop(error))
     }
 
     /// Checks and keeps contents that `gateway` sent, and fetches their attachments from there.
-    pub async fn hold(self, members: Members, holding: Vec<HoldRequest>, gateway: Identity) -> Vec<HoldResult> {
+    pub async fn hold(
+        self,
+        members: Members,
+        holding: Vec<HoldRequest>,
+        gateway: Identity,
+    ) -> Vec<HoldResult> {
         if holding.is_empty() {
             return Vec::new();
         }
@@ -87,7 +104,12 @@ impl ContentStore {
         for (ids, transaction, mut result) in kept {
             if result.as_ref().is_err_and(is_attachment_missing) {
                 let (vault, by) = (self.vault.clone(), transaction.author.organisation.clone());
-                let fetch = fetch_attachments(self.custody.clone(), vault.clone(), ids.clone(), gateway.clone());
+                let fetch = fetch_attachments(
+                    self.custody.clone(),
+                    vault.clone(),
+                    ids.clone(),
+                    gateway.clone(),
+                );
                 // Others that came with it do not wait. The task continues after the timeout.
                 let time = if is_alone { ATTACHMENT_TIMEOUT } else { Duration::ZERO };
                 let fetched = timeout(time, actix_rt::spawn(fetch)).await;
@@ -103,7 +125,9 @@ impl ContentStore {
     }
 }
 
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, VaultError> + Send + 'static) -> T {
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, VaultError> + Send + 'static,
+) -> T {
     minidlt_services::blocking::or_stop(work).await.unwrap_or_else(|error| fatal::stop(error))
 }
 
@@ -115,14 +139,16 @@ fn keep(
     holding: Vec<HoldRequest>,
 ) -> Result<Vec<ContentResult>, VaultError> {
     let registry = &members.registry();
-    let not_here = || Reason::new("private-not-held", "the content of the private record is not here");
+    let not_here =
+        || Reason::new("private-not-held", "the content of the private record is not here");
     let (mut new, mut checked) = (Vec::new(), Vec::new());
     for (ids, transaction, content) in holding {
         if content.is_none() && vault.checks.has(&transaction.id, registry) {
             checked.push((ids, transaction, Ok(())));
             continue;
         }
-        // What is here is checked, too: it may have come with a share, which says nothing about its type.
+        // What is here is checked, too: it may have come with a share, which says nothing about its
+        // type.
         let found = content.map_or_else(|| vault.get_all(&ids), |content| Ok(Some(content)))?;
         let Some(contents) = found else {
             checked.push((ids, transaction, Err(not_here())));
@@ -130,17 +156,27 @@ fn keep(
         };
         let check = || {
             vault
-                .check(registry.tenants(&vault.own), &transaction, (&ids, &contents), state, registry)
+                .check(
+                    registry.tenants(&vault.own),
+                    &transaction,
+                    (&ids, &contents),
+                    state,
+                    registry,
+                )
                 .unwrap_or_else(|error| fatal::stop(error))
         };
         let fits =
-            members.cpu_shares().check_contents(payer, (&transaction, &contents), registry, || refuse_on_panic(check));
+            members.cpu_shares().check_contents(payer, (&transaction, &contents), registry, || {
+                refuse_on_panic(check)
+            });
         let fits = fits.map(|()| new.extend(New::all(&transaction, &ids, contents)));
         checked.push((ids, transaction, fits.map_err(|refusal| Reason::from(&refusal))));
     }
     let full = vault.keep(&new)?;
     for (ids, transaction, held) in checked.iter_mut().filter(|(_, _, fits)| fits.is_ok()) {
-        *held = vault.complete((transaction, ids), &full, state)?.map_err(|refusal| Reason::from(&refusal));
+        *held = vault
+            .complete((transaction, ids), &full, state)?
+            .map_err(|refusal| Reason::from(&refusal));
         for id in ids.iter() {
             if held.is_ok() && !vault.holds(id)? {
                 *held = Err(not_here());

@@ -1,5 +1,5 @@
-//! Endorsement. As a gateway, this node collects the endorsements that transactions need from the peers of
-//! organisations. As a peer, it endorses transactions for other gateways.
+//! Endorsement. As a gateway, this node collects the endorsements that transactions need from the
+//! peers of organisations. As a peer, it endorses transactions for other gateways.
 //!
 //! ```text
 //! API ──── Collect ──▶ collecting ── Propose ──▶ peers     (this file and collector.rs: the gateway)
@@ -10,8 +10,9 @@
 //!                      Mempool
 //! ```
 //!
-//! The rules for collecting are in `minidlt_protocol::endorsement`. Messages to a node go in batches: while one is
-//! being signed, the next one gathers. So a single transaction leaves at once, and many leave in few messages.
+//! The rules for collecting are in `minidlt_protocol::endorsement`. Messages to a node go in
+//! batches: while one is being signed, the next one gathers. So a single transaction leaves at
+//! once, and many leave in few messages.
 
 mod collector;
 mod endorser;
@@ -27,7 +28,10 @@ use std::{
     time::Duration,
 };
 
-use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture, fut};
+use actix::{
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture,
+    WrapFuture, fut,
+};
 use minidlt_config::Endorse;
 use minidlt_protocol::{
     endorsement::EndorsementContent,
@@ -73,8 +77,8 @@ pub struct Links {
 pub struct Limits {
     /// The time for a node to answer, before another node of its organisation is asked.
     pub answer: Duration,
-    /// The longest time for all endorsements of a transaction, or the request's `timeout` if that is less. Then it is
-    /// refused, with what each node said.
+    /// The longest time for all endorsements of a transaction, or the request's `timeout` if that
+    /// is less. Then it is refused, with what each node said.
     pub collect: Duration,
 }
 
@@ -105,7 +109,8 @@ pub struct Endorsement {
     outboxes: BTreeMap<Identity, Outbox>,
     collecting: Collections,
     taken_back: TakenBack,
-    /// Lets only one batch at a time go to the Signer, so that a vote waits behind one small batch at most.
+    /// Lets only one batch at a time go to the Signer, so that a vote waits behind one small batch
+    /// at most.
     signing: Arc<Semaphore>,
     refusals: LogLimit,
 }
@@ -117,7 +122,11 @@ impl Endorsement {
             me,
             network,
             endorse,
-            checking: CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Endorsing),
+            checking: CheckQueue::new(
+                links.verifiers.clone(),
+                links.near.clone(),
+                Rules::Endorsing,
+            ),
             links,
             limits,
             metrics,
@@ -135,26 +144,31 @@ impl Endorsement {
         self.connected.contains(peer).then(|| self.outboxes.entry(peer.clone()).or_default())
     }
 
-    /// Sends a node the next batch of what waits for it. The batch after that follows when this one is signed.
+    /// Sends a node the next batch of what waits for it. The batch after that follows when this one
+    /// is signed.
     fn flush(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let collecting = &self.collecting;
         let Some(outbox) = self.outboxes.get_mut(peer) else { return };
         let vault = &self.links.contents.vault;
-        let read = |ids: &[ContentId]| vault.get_all(ids).unwrap_or_else(|error| fatal::stop(error));
+        let read =
+            |ids: &[ContentId]| vault.get_all(ids).unwrap_or_else(|error| fatal::stop(error));
         let Some(content) = outbox.next(|id| collecting.expects(id, peer), read) else { return };
         if !matches!(content, EndorsementContent::Answers(_)) {
             self.await_answers(peer, ctx);
         }
         let content = Content::Endorsement(content);
-        let sign_message = SignMessage { recipient: To::One(peer.clone()), class: Class::Transactions, content };
+        let sign_message =
+            SignMessage { recipient: To::One(peer.clone()), class: Class::Transactions, content };
         let peer = peer.clone();
-        let stamped = self.links.sign_message.send(sign_message).into_actor(self).map(move |answer, actor, ctx| {
-            answer_of(answer, "signer");
-            if let Some(outbox) = actor.outboxes.get_mut(&peer) {
-                outbox.stamped();
-            }
-            actor.flush(&peer, ctx);
-        });
+        let stamped = self.links.sign_message.send(sign_message).into_actor(self).map(
+            move |answer, actor, ctx| {
+                answer_of(answer, "signer");
+                if let Some(outbox) = actor.outboxes.get_mut(&peer) {
+                    outbox.stamped();
+                }
+                actor.flush(&peer, ctx);
+            },
+        );
         ctx.spawn(stamped);
     }
 
@@ -167,7 +181,9 @@ impl Endorsement {
     fn await_answers(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let Some(outbox) = self.outboxes.get(peer) else { return };
         let (asked, peer): (Vec<Hash>, _) = (outbox.last_proposed().to_vec(), peer.clone());
-        ctx.run_later(self.limits.answer, move |actor, ctx| actor.answers_are_due(&peer, &asked, ctx));
+        ctx.run_later(self.limits.answer, move |actor, ctx| {
+            actor.answers_are_due(&peer, &asked, ctx)
+        });
     }
 }
 
@@ -178,13 +194,21 @@ impl Actor for Endorsement {
 impl Handler<FromPeer<EndorsementContent>> for Endorsement {
     type Result = ResponseActFuture<Self, ()>;
 
-    fn handle(&mut self, from: FromPeer<EndorsementContent>, ctx: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        from: FromPeer<EndorsementContent>,
+        ctx: &mut Self::Context,
+    ) -> Self::Result {
         let FromPeer { peer, content } = from;
         match content {
-            EndorsementContent::Propose(transactions) => self.proposed(peer, transactions, vec![], ctx),
+            EndorsementContent::Propose(transactions) => {
+                self.proposed(peer, transactions, vec![], ctx)
+            }
             EndorsementContent::ProposePrivate(private) => {
-                let (transactions, contents) =
-                    private.into_iter().map(|WithContent { transaction, content }| (transaction, content)).unzip();
+                let (transactions, contents) = private
+                    .into_iter()
+                    .map(|WithContent { transaction, content }| (transaction, content))
+                    .unzip();
                 self.proposed(peer, transactions, contents, ctx)
             }
             EndorsementContent::Answers(answers) => {

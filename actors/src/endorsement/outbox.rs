@@ -18,7 +18,8 @@ pub struct Outbox {
     proposals: Proposals<TransactionBytes, TransactionBytes>,
     /// Contents are read when they are sent, so that they take no memory while they wait.
     private: Proposals<(TransactionBytes, Vec<ContentId>), WithContent>,
-    /// Whether private records were in the last batch of proposals. The next one has the others, if there are any.
+    /// Whether private records were in the last batch of proposals. The next one has the others, if
+    /// there are any.
     was_private: bool,
     /// A batch is being signed.
     stamping: bool,
@@ -26,7 +27,8 @@ pub struct Outbox {
     proposed: Vec<Hash>,
 }
 
-/// Proposed transactions that wait as `T` and are sent as `S`, with a queue for each user who submitted them here.
+/// Proposed transactions that wait as `T` and are sent as `S`, with a queue for each user who
+/// submitted them here.
 struct Proposals<T, S> {
     waiting: FairQueue<Identity, (Hash, T)>,
     /// A transaction that did not fit into the last batch.
@@ -40,8 +42,8 @@ impl<T, S> Default for Proposals<T, S> {
 }
 
 impl<T, S> Proposals<T, S> {
-    /// The next batch, with the ids. Left out are transactions that are no longer `wanted`, and those that cannot be
-    /// made ready.
+    /// The next batch, with the ids. Left out are transactions that are no longer `wanted`, and
+    /// those that cannot be made ready.
     fn next(
         &mut self,
         ready: impl Fn(T) -> Option<S>,
@@ -62,7 +64,11 @@ impl<T, S> Proposals<T, S> {
         (ids, batch)
     }
 
-    fn pop(&mut self, ready: impl Fn(T) -> Option<S>, wanted: impl Fn(&Hash) -> bool) -> Option<(Hash, S)> {
+    fn pop(
+        &mut self,
+        ready: impl Fn(T) -> Option<S>,
+        wanted: impl Fn(&Hash) -> bool,
+    ) -> Option<(Hash, S)> {
         if let Some(left_over) = self.left_over.take().filter(|(id, _)| wanted(id)) {
             return Some(left_over);
         }
@@ -93,11 +99,16 @@ impl Outbox {
         transaction: TransactionBytes,
         contents: Vec<ContentId>,
     ) {
-        self.private.waiting.push(caller, transaction.as_slice().len(), (id, (transaction, contents)));
+        self.private.waiting.push(
+            caller,
+            transaction.as_slice().len(),
+            (id, (transaction, contents)),
+        );
     }
 
-    /// Returns the next batch, unless one is being signed or nothing waits. Answers go first, because another gateway
-    /// waits for them. Transactions that are no longer `wanted` are left out. `read` gives private contents.
+    /// Returns the next batch, unless one is being signed or nothing waits. Answers go first,
+    /// because another gateway waits for them. Transactions that are no longer `wanted` are left
+    /// out. `read` gives private contents.
     pub fn next(
         &mut self,
         wanted: impl Fn(&Hash) -> bool,
@@ -119,7 +130,8 @@ impl Outbox {
     }
 
     fn plain(&mut self, wanted: impl Fn(&Hash) -> bool) -> Option<EndorsementContent> {
-        let (ids, batch) = self.proposals.next(Some, |transaction| transaction.as_slice().len(), wanted);
+        let (ids, batch) =
+            self.proposals.next(Some, |transaction| transaction.as_slice().len(), wanted);
         (self.proposed, self.was_private) = (ids, false);
         (!batch.is_empty()).then_some(EndorsementContent::Propose(batch))
     }
@@ -129,8 +141,9 @@ impl Outbox {
         wanted: impl Fn(&Hash) -> bool,
         read: impl Fn(&[ContentId]) -> Option<PrivateContents>,
     ) -> Option<EndorsementContent> {
-        let ready =
-            |(transaction, ids): (_, Vec<ContentId>)| read(&ids).map(|content| WithContent { transaction, content });
+        let ready = |(transaction, ids): (_, Vec<ContentId>)| {
+            read(&ids).map(|content| WithContent { transaction, content })
+        };
         let (ids, batch) = self.private.next(ready, WithContent::size, wanted);
         (self.proposed, self.was_private) = (ids, true);
         (!batch.is_empty()).then_some(EndorsementContent::ProposePrivate(batch))
@@ -160,14 +173,17 @@ mod tests {
 
     fn proposed(content: Option<EndorsementContent>) -> Vec<u8> {
         match content {
-            Some(EndorsementContent::Propose(list)) => list.iter().map(|one| one.as_slice()[0]).collect(),
+            Some(EndorsementContent::Propose(list)) => {
+                list.iter().map(|one| one.as_slice()[0]).collect()
+            }
             other => panic!("{other:?}"),
         }
     }
 
     #[test]
     fn outbox_makes_one_bounded_batch_at_a_time() {
-        let (one, other): (Identity, Identity) = ("one@Org0".parse().unwrap(), "other@Org0".parse().unwrap());
+        let (one, other): (Identity, Identity) =
+            ("one@Org0".parse().unwrap(), "other@Org0".parse().unwrap());
         let mut outbox = Outbox::default();
         for n in 0..5 {
             let (id, bytes) = transaction(n, MAX_PROPOSED_BYTES / 2);

@@ -1,10 +1,11 @@
 //! The gateway's signature on a share of a private record.
 //!
-//! Who may share is a setting of the nodes of the author's organisation (`private.readers`), which validators do not
-//! know: the new holder could sign a barred user's share, and have it committed through its own node. Therefore the
-//! gateway, which is of the author's organisation and has checked the author, adds its signature. Holders give the content
-//! only for a share that has one (`custody`), and from version 5 of the rules on no block has any other.
-//! No other node can ask for it: a peer endorses only what a policy needs of it.
+//! Who may share is a setting of the nodes of the author's organisation (`private.readers`), which
+//! validators do not know: the new holder could sign a barred user's share, and have it committed
+//! through its own node. Therefore the gateway, which is of the author's organisation and has
+//! checked the author, adds its signature. Holders give the content only for a share that has one
+//! (`custody`), and from version 5 of the rules on no block has any other. No other node can ask
+//! for it: a peer endorses only what a policy needs of it.
 
 use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
 use minidlt_protocol::{
@@ -20,17 +21,22 @@ use crate::mailbox::answer_of;
 impl Endorsement {
     /// Signs a share that has all endorsements which its policies ask for, and hands it on.
     pub(super) fn countersign(&self, share: SharedTransaction, ctx: &mut Context<Self>) {
-        let (signing, signer, signed) = (self.signing.clone(), self.links.sign.clone(), vec![share.clone()]);
+        let (signing, signer, signed) =
+            (self.signing.clone(), self.links.sign.clone(), vec![share.clone()]);
         let signatures = async move {
             let _turn = signing.acquire().await;
             answer_of(signer.send(SignEndorsements(signed)).await, "signer")
         };
         ctx.spawn(signatures.into_actor(self).map(move |signatures, actor, ctx| {
             if signatures.is_empty() {
-                return actor.end(&share.id, Err(Refusal::from(NotSigned("this node's token fails".into())).into()));
+                return actor.end(
+                    &share.id,
+                    Err(Refusal::from(NotSigned("this node's token fails".into())).into()),
+                );
             }
             let others = share.endorsements.iter().filter(|one| one.endorser != actor.me).cloned();
-            let own = |signature| transaction::Endorsement { endorser: actor.me.clone(), signature };
+            let own =
+                |signature| transaction::Endorsement { endorser: actor.me.clone(), signature };
             let all: Vec<_> = others.chain(signatures.into_iter().map(own)).collect();
             match Transaction::endorsed(&share, &all, &actor.links.members.registry()) {
                 Ok(signed) => actor.hand_on(vec![signed.into()], ctx),

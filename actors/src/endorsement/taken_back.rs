@@ -1,11 +1,12 @@
-//! Questions whose answers are no longer needed. A node that still answers one of them has done nothing wrong.
+//! Questions whose answers are no longer needed. A node that still answers one of them has done
+//! nothing wrong.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::types::{Hash, Identity};
 
-/// Limit: most questions that are remembered when their answers are no longer needed. The answer to an older one counts
-/// as `unasked-endorsement`.
+/// Limit: most questions that are remembered when their answers are no longer needed. The answer to
+/// an older one counts as `unasked-endorsement`.
 const MAX_TAKEN_BACK: usize = 16_384;
 
 #[derive(Default)]

@@ -1,8 +1,9 @@
-//! Accepts connections. There are limits on unfinished handshakes, in total and for each source. At the address of an
-//! enrolled node, places are kept that nobody from elsewhere can take. So strangers cannot keep an enrolled node out.
+//! Accepts connections. There are limits on unfinished handshakes, in total and for each source. At
+//! the address of an enrolled node, places are kept that nobody from elsewhere can take. So
+//! strangers cannot keep an enrolled node out.
 //!
-//! A connection without a place is closed at once. If it could wait, later ones would have to wait behind it, and a
-//! single host could keep enrolled nodes out. An enrolled node dials again.
+//! A connection without a place is closed at once. If it could wait, later ones would have to wait
+//! behind it, and a single host could keep enrolled nodes out. An enrolled node dials again.
 
 use std::{io, net::SocketAddr, rc::Rc, sync::Arc, time::Duration};
 
@@ -18,7 +19,8 @@ use crate::session::{
     handshake::{Connection, Handshaker},
 };
 
-/// The pause after the system could not accept a connection, mostly because there were no more file descriptors.
+/// The pause after the system could not accept a connection, mostly because there were no more file
+/// descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// The result of the handshake of an incoming connection.
@@ -26,7 +28,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 #[rtype(result = "()")]
 pub struct AcceptResult {
     pub result: Result<Connection, (SocketAddr, DisconnectReason)>,
-    /// Given back when the Listener has taken the connection over. Until then, it counts as half open.
+    /// Given back when the Listener has taken the connection over. Until then, it counts as half
+    /// open.
     pub place: HandshakeSlot,
 }
 
@@ -51,7 +54,11 @@ impl Places {
         each: usize,
         known: watch::Receiver<AddressBook>,
     ) -> Self {
-        Self { enrolled: Budget::with_quota(enrolled, each), strangers: Budget::new(strangers), known }
+        Self {
+            enrolled: Budget::with_quota(enrolled, each),
+            strangers: Budget::new(strangers),
+            known,
+        }
     }
 
     fn take(&self, source: Source) -> Result<HandshakeSlot, DisconnectReason> {
@@ -62,7 +69,10 @@ impl Places {
         }
         let taken = self.strangers.take(&source, 1).map_err(|full| match full {
             Full::Whole => DisconnectReason::HandshakesFull(self.strangers.most),
-            Full::Quota => DisconnectReason::SourceShareFull { with: source, share: self.strangers.quotas.quota() },
+            Full::Quota => DisconnectReason::SourceShareFull {
+                with: source,
+                share: self.strangers.quotas.quota(),
+            },
         });
         taken.map(|_place| HandshakeSlot::Stranger { _place })
     }
@@ -99,7 +109,8 @@ pub async fn accept(
         let (handshaker, to) = (handshaker.clone(), to.clone());
         actix_rt::spawn(async move {
             let result = panics::contain_future(handshaker.accept(tcp, address)).await;
-            let result = result.unwrap_or(Err(DisconnectReason::Panic)).map_err(|why| (address, why));
+            let result =
+                result.unwrap_or(Err(DisconnectReason::Panic)).map_err(|why| (address, why));
             if to.send(AcceptResult { result, place }).await.is_err() {
                 log::debug!(address:%; "{address} connected after the listener's end");
             }
@@ -107,7 +118,8 @@ pub async fn accept(
     }
 }
 
-/// The pause before the next connection is accepted. If one was aborted before, this says nothing about the next.
+/// The pause before the next connection is accepted. If one was aborted before, this says nothing
+/// about the next.
 fn pause_after(error: &io::Error) -> Duration {
     match error.kind() {
         io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset => Duration::ZERO,

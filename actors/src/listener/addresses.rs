@@ -1,6 +1,6 @@
-//! The addresses of the other nodes. The registry has IP addresses or host names. Names are looked up again and again
-//! in the background. So neither accepting nor dialling waits for a name server that a failed network has made
-//! unreachable.
+//! The addresses of the other nodes. The registry has IP addresses or host names. Names are looked
+//! up again and again in the background. So neither accepting nor dialling waits for a name server
+//! that a failed network has made unreachable.
 
 use std::{collections::BTreeMap, io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -9,8 +9,8 @@ use minidlt_protocol::types::Identity;
 use minidlt_services::quota::Source;
 use tokio::{net::lookup_host, sync::watch, time::sleep};
 
-/// Limit: the time until the names of other nodes are looked up again. If one is not found any more, its address is
-/// kept.
+/// Limit: the time until the names of other nodes are looked up again. If one is not found any
+/// more, its address is kept.
 const LOOK_UP_EVERY: Duration = Duration::from_secs(10);
 /// Limit: most names that are looked up at a time. Each lookup holds a thread until it is answered.
 const LOOK_UPS: usize = 4;
@@ -18,7 +18,8 @@ const LOOK_UPS: usize = 4;
 /// The addresses that are known so far.
 #[derive(Default)]
 pub struct AddressBook {
-    /// A node whose name was not looked up yet has no entry. If its name was never found, the entry is the reason.
+    /// A node whose name was not looked up yet has no entry. If its name was never found, the entry
+    /// is the reason.
     nodes: BTreeMap<Identity, Result<Vec<SocketAddr>, String>>,
     /// The nodes at each source. There may be several.
     sources: BTreeMap<Source, Vec<Identity>>,
@@ -92,7 +93,10 @@ pub async fn look_up(names: Vec<(Identity, String)>, known: Arc<watch::Sender<Ad
 }
 
 /// Returns the addresses of a node. Waits until its name has been looked up.
-pub async fn of(node: &Identity, mut known: watch::Receiver<AddressBook>) -> io::Result<Vec<SocketAddr>> {
+pub async fn of(
+    node: &Identity,
+    mut known: watch::Receiver<AddressBook>,
+) -> io::Result<Vec<SocketAddr>> {
     // If the node is shutting down, nobody looks names up any more.
     let known = known.wait_for(|known| known.nodes.contains_key(node)).await;
     let known = known.map_err(|_| io::ErrorKind::AddrNotAvailable)?;
@@ -115,7 +119,8 @@ mod tests {
 
     #[actix_rt::test]
     async fn addresses_of_host_names_are_known_after_a_lookup() {
-        let (nodes, addresses) = ([0, 1, 2].map(node), ["127.0.0.2:7", "localhost:8", "no such name"]);
+        let (nodes, addresses) =
+            ([0, 1, 2].map(node), ["127.0.0.2:7", "localhost:8", "no such name"]);
         let known = Arc::new(watch::Sender::new(AddressBook::default()));
         let names = follow(&known, nodes.iter().zip(addresses));
         assert_eq!(names.len(), 2);
@@ -124,7 +129,10 @@ mod tests {
         let watching = known.subscribe();
         let looking = actix_rt::spawn(look_up(names, known));
         let found = of(&nodes[1], watching.clone()).await.unwrap();
-        assert!(found.iter().all(|address| address.ip().is_loopback() && address.port() == 8), "{found:?}");
+        assert!(
+            found.iter().all(|address| address.ip().is_loopback() && address.port() == 8),
+            "{found:?}"
+        );
         let error = of(&nodes[2], watching.clone()).await.unwrap_err();
         assert!(error.to_string().starts_with("its name: "), "{error}");
         let source = Source::from(found[0].ip());

@@ -7,7 +7,9 @@ use minidlt_protocol::{
     message::{Content, Message, Recipient},
     types::RulesVersion,
 };
-use minidlt_services::{clock, messages::network::Class, metrics::certificate_gauge, tls::LOOK_EVERY};
+use minidlt_services::{
+    clock, messages::network::Class, metrics::certificate_gauge, tls::LOOK_EVERY,
+};
 
 use super::{Listener, Settings, peer::PeerEntry};
 use crate::session::Session;
@@ -16,7 +18,9 @@ impl Listener {
     pub(super) fn watch_certificates(&self, ctx: &mut Context<Self>) {
         let first = self.settings.tls.certificates().own;
         ctx.run_interval(LOOK_EVERY, move |listener, _| {
-            if let Some(own) = listener.settings.tls.certificates().own.filter(|own| Some(*own) != first) {
+            if let Some(own) =
+                listener.settings.tls.certificates().own.filter(|own| Some(*own) != first)
+            {
                 listener.announce_renewal(own);
             }
             listener.measure();
@@ -43,10 +47,15 @@ impl Listener {
         certificate_gauge(
             metrics,
             "peer",
-            self.others.values().filter_map(PeerEntry::session).filter_map(Session::certificate).min(),
+            self.others
+                .values()
+                .filter_map(PeerEntry::session)
+                .filter_map(Session::certificate)
+                .min(),
         );
         let known = self.others.iter_mut().filter_map(|(peer, other)| {
-            other.certificate = other.session().and_then(Session::certificate).or(other.certificate);
+            other.certificate =
+                other.session().and_then(Session::certificate).or(other.certificate);
             Some((peer.clone(), other.certificate?))
         });
         tls.observe(members.peers(), known.collect());
@@ -55,9 +64,14 @@ impl Listener {
     fn announce_renewal(&mut self, own: Validity) {
         let Settings { me, members, .. } = &self.settings;
         let content = Content::Renewed { issued: own.issued, expires: own.timestamp() };
-        let frame = || codec::encode(&Message::unsigned(me.clone(), Recipient::All, clock::now(), &content)).into();
-        let able =
-            self.others.iter_mut().filter(|(peer, _)| members.programs().known_by(peer) >= Some(RulesVersion::FOURTH));
+        let frame = || {
+            codec::encode(&Message::unsigned(me.clone(), Recipient::All, clock::now(), &content))
+                .into()
+        };
+        let able = self
+            .others
+            .iter_mut()
+            .filter(|(peer, _)| members.programs().known_by(peer) >= Some(RulesVersion::FOURTH));
         for session in able.filter_map(|(_, other)| other.session_mut()) {
             if session.told != Some(own) && session.push(Class::Sync, frame(), None) {
                 session.told = Some(own);

@@ -1,4 +1,5 @@
-//! One attempt to reach a node: directly and, if that does not succeed soon, through the proxy in `HTTPS_PROXY`.
+//! One attempt to reach a node: directly and, if that does not succeed soon, through the proxy in
+//! `HTTPS_PROXY`.
 
 use std::{io, pin::pin, time::Duration};
 
@@ -14,32 +15,44 @@ use crate::session::{
     handshake::{Connection, Handshaker},
 };
 
-/// Limit: the time for a direct connection with another node, before the proxy is tried beside it. A node may have a proxy
-/// only for its sign-in provider.
+/// Limit: the time for a direct connection with another node, before the proxy is tried beside it.
+/// A node may have a proxy only for its sign-in provider.
 const PROXY_AFTER: Duration = Duration::from_secs(1);
 
 pub type Outcome = Result<(Connection, PeerRoute), DisconnectReason>;
 
 /// `failed` counts the attempts before this one.
-pub async fn dial(handshaker: &Handshaker, node: &Node, known: watch::Receiver<AddressBook>, failed: usize) -> Outcome {
+pub async fn dial(
+    handshaker: &Handshaker,
+    node: &Node,
+    known: watch::Receiver<AddressBook>,
+    failed: usize,
+) -> Outcome {
     let peer = &node.identity();
     let direct = pin!(async {
-        let mut addresses = addresses::of(peer, known).await.map_err(DisconnectReason::Unreachable)?;
+        let mut addresses =
+            addresses::of(peer, known).await.map_err(DisconnectReason::Unreachable)?;
         // Something else may answer at the first one.
         let first = failed.checked_rem(addresses.len()).unwrap_or_default();
         addresses.rotate_left(first);
         Ok((handshaker.dial(peer, &addresses).await?, PeerRoute::Direct))
     });
-    let proxy = node.address.rsplit_once(':').and_then(|(host, port)| Proxy::of(host, port.parse().ok()?).transpose());
+    let proxy = node
+        .address
+        .rsplit_once(':')
+        .and_then(|(host, port)| Proxy::of(host, port.parse().ok()?).transpose());
     let Some(proxy) = proxy else { return direct.await };
     let proxied = pin!(async {
         sleep(PROXY_AFTER).await;
-        let proxy = proxy.map_err(|error| DisconnectReason::Unreachable(io::Error::other(error)))?;
+        let proxy =
+            proxy.map_err(|error| DisconnectReason::Unreachable(io::Error::other(error)))?;
         Ok((handshaker.dial_through(peer, &proxy).await?, PeerRoute::Proxy))
     });
     // Any other error is the node's own answer, which the other route would get, too.
     let (first, second) = match select(direct, proxied).await {
-        Either::Left((Err(DisconnectReason::Unreachable(error)), proxied)) => (error, proxied.await),
+        Either::Left((Err(DisconnectReason::Unreachable(error)), proxied)) => {
+            (error, proxied.await)
+        }
         Either::Right((Err(DisconnectReason::Unreachable(error)), direct)) => (error, direct.await),
         Either::Left((outcome, _)) | Either::Right((outcome, _)) => return outcome,
     };

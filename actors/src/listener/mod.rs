@@ -1,7 +1,8 @@
 //! The Listener: keeps connections with all other enrolled nodes, accepted or dialled.
 //!
-//! It has at most one [`Session`] with each node. It passes outgoing frames to the sessions, and tells other actors
-//! when a node connects or disconnects. It runs on the network arbiter, as do the sessions.
+//! It has at most one [`Session`] with each node. It passes outgoing frames to the sessions, and
+//! tells other actors when a node connects or disconnects. It runs on the network arbiter, as do
+//! the sessions.
 //!
 //! ```text
 //!             Begin                    handshake done              replaced, or the end
@@ -26,7 +27,9 @@ use std::{
     time::Duration,
 };
 
-use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Message, MessageResult, WrapFuture};
+use actix::{
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Message, MessageResult, WrapFuture,
+};
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use minidlt_protocol::{
@@ -100,8 +103,8 @@ pub struct Listener {
     /// Changes that the other actors were not told yet. For each peer only the latest one counts.
     unannounced: VecDeque<PeerChanged>,
     announcing: bool,
-    /// A suspended or revoked node is connected only while it is still a validator. A new head can change that, so each
-    /// head is followed, too.
+    /// A suspended or revoked node is connected only while it is still a validator. A new head can
+    /// change that, so each head is followed, too.
     outgoing: bool,
     /// Why others do not connect with this node, as it was logged.
     exclusion: Option<String>,
@@ -109,8 +112,8 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// `socket` is already bound, so that a port that is in use is noticed before anything starts. Connections are
-    /// accepted from [`Begin`] on.
+    /// `socket` is already bound, so that a port that is in use is noticed before anything starts.
+    /// Connections are accepted from [`Begin`] on.
     pub fn new(settings: Settings, socket: std::net::TcpListener) -> Self {
         Self {
             others: BTreeMap::new(),
@@ -161,8 +164,13 @@ impl Listener {
         let learnt = Arc::new(watch::Sender::new(AddressBook::default()));
         let registry = members.peers();
         // Revoked nodes stay on the ledger for ever.
-        let others = registry.nodes.iter().filter(|(peer, node)| *peer != me && node.standing.is_active()).count();
-        let places = Places::new(limits.handshakes(others), limits.half_open_enrolled, learnt.subscribe());
+        let others = registry
+            .nodes
+            .iter()
+            .filter(|(peer, node)| *peer != me && node.standing.is_active())
+            .count();
+        let places =
+            Places::new(limits.handshakes(others), limits.half_open_enrolled, learnt.subscribe());
         let (refusals, to) = (Refusals::new(metrics.clone()), ctx.address().recipient());
         let accept = accept::accept(listening, handshaker.clone(), places, refusals, to);
         let accepting = actix_rt::spawn(accept);
@@ -187,23 +195,27 @@ impl Listener {
         ctx.spawn(followed);
     }
 
-    /// Trusts the CAs of the members as they are now, and keeps connections with exactly the nodes that are enrolled
-    /// now. If this node was revoked, it keeps none.
+    /// Trusts the CAs of the members as they are now, and keeps connections with exactly the nodes
+    /// that are enrolled now. If this node was revoked, it keeps none.
     fn follow(&mut self, ctx: &mut Context<Self>) {
         let Phase::Running { learnt, looking_up, names, .. } = &mut self.phase else { return };
         let Settings { me, members, tls, .. } = &self.settings;
         let (registry, height) = (members.peers(), members.head().height.next());
         let heard = |node: &Identity| registry.accepted_node(node, height).is_some();
-        // By its own ledger, this node may be suspended or not enrolled yet. The ledgers of the others may be newer and
-        // say otherwise. Only a revocation is final.
-        let counts = heard(me) || registry.nodes.get(me).is_none_or(|node| node.standing != MemberStatus::Revoked);
+        // By its own ledger, this node may be suspended or not enrolled yet. The ledgers of the
+        // others may be newer and say otherwise. Only a revocation is final.
+        let counts = heard(me)
+            || registry.nodes.get(me).is_none_or(|node| node.standing != MemberStatus::Revoked);
         let exclusion = members.exclusion(me);
         if let Some(why) = exclusion.as_ref().filter(|_| exclusion != self.exclusion) {
             log::error!(error:% = why; "{me} is no longer an active node: {why}");
         }
         self.exclusion = exclusion;
-        let nodes: BTreeMap<&Identity, &Node> =
-            registry.nodes.iter().filter(|(peer, _)| counts && *peer != me && heard(peer)).collect();
+        let nodes: BTreeMap<&Identity, &Node> = registry
+            .nodes
+            .iter()
+            .filter(|(peer, _)| counts && *peer != me && heard(peer))
+            .collect();
         let organisations = registry.organisations.values().filter(|one| {
             one.standing.is_active()
                 || one.name == me.organisation
@@ -212,17 +224,20 @@ impl Listener {
         if let Err(error) = tls.set_authority(organisations) {
             log::error!(error:%; "the organisations' CAs are not all believed yet: {error}");
         }
-        self.outgoing =
-            heard(me) && registry.active_node(me).is_none() || nodes.values().any(|node| !node.standing.is_active());
+        self.outgoing = heard(me) && registry.active_node(me).is_none()
+            || nodes.values().any(|node| !node.standing.is_active());
         let reachable = nodes.iter().filter(|(_, node)| !node.address.is_empty());
-        let now = addresses::follow(learnt, reachable.map(|(peer, node)| (*peer, node.address.as_str())));
-        // If the names are the same, the lookups go on. If each change began them anew, they might never end.
+        let now =
+            addresses::follow(learnt, reachable.map(|(peer, node)| (*peer, node.address.as_str())));
+        // If the names are the same, the lookups go on. If each change began them anew, they might
+        // never end.
         if now != *names {
             looking_up.abort();
             *looking_up = actix_rt::spawn(addresses::look_up(now.clone(), learnt.clone()));
             *names = now;
         }
-        let gone: Vec<Identity> = self.others.keys().filter(|peer| !nodes.contains_key(peer)).cloned().collect();
+        let gone: Vec<Identity> =
+            self.others.keys().filter(|peer| !nodes.contains_key(peer)).cloned().collect();
         gone.iter().for_each(|peer| self.forget(peer, ctx));
         for (peer, node) in nodes {
             match self.others.get_mut(peer) {
@@ -243,13 +258,19 @@ impl Listener {
         }
     }
 
-    /// Ends the connections with peers whose programs cannot read blocks by the rules that are in force now. They may
-    /// come back with a newer program.
+    /// Ends the connections with peers whose programs cannot read blocks by the rules that are in
+    /// force now. They may come back with a newer program.
     fn part_from_old_programs(&mut self, in_force: RulesVersion, ctx: &mut Context<Self>) {
         let programs = self.settings.members.programs().clone();
-        let connected = self.others.iter().filter(|(_, other)| other.session().is_some()).map(|(peer, _)| peer.clone());
-        let known = connected.filter_map(|peer| programs.known_by(&peer).map(|knows| (peer, knows)));
-        let old: Vec<(Identity, RulesVersion)> = known.filter(|(_, knows)| *knows < in_force).collect();
+        let connected = self
+            .others
+            .iter()
+            .filter(|(_, other)| other.session().is_some())
+            .map(|(peer, _)| peer.clone());
+        let known =
+            connected.filter_map(|peer| programs.known_by(&peer).map(|knows| (peer, knows)));
+        let old: Vec<(Identity, RulesVersion)> =
+            known.filter(|(_, knows)| *knows < in_force).collect();
         for (peer, knows) in old {
             if let Some(session) = self.others.get_mut(&peer).and_then(PeerEntry::take) {
                 self.close(&peer, session, DisconnectReason::OldProgram { knows, in_force }, ctx);
@@ -258,7 +279,13 @@ impl Listener {
         }
     }
 
-    fn close(&mut self, peer: &Identity, session: Session, why: DisconnectReason, ctx: &mut Context<Self>) {
+    fn close(
+        &mut self,
+        peer: &Identity,
+        session: Session,
+        why: DisconnectReason,
+        ctx: &mut Context<Self>,
+    ) {
         log::info!(peer:%, reason = why.kind(); "the connection with {peer} is closed: {why}");
         session.close(why);
         self.settings.members.programs().forget(peer);
@@ -277,11 +304,14 @@ impl Listener {
         !self.only_dials_out(peer) && (me < peer || self.only_dials_out(me))
     }
 
-    /// Dials a peer after `wait`, unless an attempt is under way or scheduled. If it is the peer's part to dial, the
-    /// peer has time to do so first.
+    /// Dials a peer after `wait`, unless an attempt is under way or scheduled. If it is the peer's
+    /// part to dial, the peer has time to do so first.
     fn dial(&mut self, peer: &Identity, wait: Duration, ctx: &mut Context<Self>) {
-        let wait = if self.dials(peer) { wait } else { wait.max(self.settings.limits.found_within) };
-        let Some(other) = self.others.get_mut(peer).filter(|other| !other.dialling && other.needs_dialling()) else {
+        let wait =
+            if self.dials(peer) { wait } else { wait.max(self.settings.limits.found_within) };
+        let Some(other) =
+            self.others.get_mut(peer).filter(|other| !other.dialling && other.needs_dialling())
+        else {
             return;
         };
         other.dialling = true;
@@ -299,7 +329,8 @@ impl Listener {
         let (known, handshaker, listener) = (learnt.subscribe(), handshaker.clone(), ctx.address());
         let (node, failed) = (other.node.clone(), other.attempts_failed);
         actix_rt::spawn(async move {
-            let dialled = panics::contain_future(dial::dial(&handshaker, &node, known, failed)).await;
+            let dialled =
+                panics::contain_future(dial::dial(&handshaker, &node, known, failed)).await;
             let result = dialled.unwrap_or(Err(DisconnectReason::Panic));
             if listener.send(DialResult { peer, result }).await.is_err() {
                 log::debug!("a dialled connection came after the listener's end");
@@ -329,7 +360,9 @@ impl Listener {
         if other.session().is_some_and(|standing| standing.outranks(rank)) {
             return match (is_regular, is_ours) {
                 (true, _) => self.refusals.tell(Some(address), &DisconnectReason::Replaced),
-                (false, false) => self.refusals.tell(Some(address), &DisconnectReason::WrongSide(peer)),
+                (false, false) => {
+                    self.refusals.tell(Some(address), &DisconnectReason::WrongSide(peer))
+                }
                 // The peer has connected meanwhile.
                 (false, true) => {}
             };
@@ -342,12 +375,14 @@ impl Listener {
             bounds: limits.queues,
             most_refused: limits.most_refused,
         };
-        // It was known since the handshake, but a connection that has ended since then made this node forget it.
+        // It was known since the handshake, but a connection that has ended since then made this
+        // node forget it.
         self.settings.members.programs().heard(peer.clone(), established.program.clone());
         self.settings.tls.set_turned_away(false);
         self.sessions_started += 1;
         let session = Session::start(self.sessions_started, rank, established, surroundings);
-        // The older connection may be dead without anybody having noticed. The new one has just worked.
+        // The older connection may be dead without anybody having noticed. The new one has just
+        // worked.
         match other.connected(session, route) {
             Some(older) => older.close(DisconnectReason::Replaced),
             None => {
@@ -358,7 +393,8 @@ impl Listener {
             log::info!(peer:%, address:%; "connected with {peer} at {address}");
             if is_ours && !is_regular {
                 // Its own attempt may be under way, for example if this node has just started.
-                let (id, peer, wait) = (self.sessions_started, peer.clone(), limits.handshake + limits.found_within);
+                let (id, peer, wait) =
+                    (self.sessions_started, peer.clone(), limits.handshake + limits.found_within);
                 ctx.run_later(wait, move |listener, _| listener.tell_to_move(&peer, id));
             }
         }
@@ -367,28 +403,37 @@ impl Listener {
         self.close_revoked(ctx);
     }
 
-    /// Takes the part that a frame needs. Small ones need none, so that questions and endorsements always get through.
-    /// Validators need none, because the members agreed on them, and blocks wait for them.
+    /// Takes the part that a frame needs. Small ones need none, so that questions and endorsements
+    /// always get through. Validators need none, because the members agreed on them, and blocks
+    /// wait for them.
     fn part_for(&self, peer: &Identity, frame: &Bytes) -> Result<Part, Full> {
-        if frame.len() <= SMALL_FRAME_BYTES || self.settings.members.validators().get(peer).is_some() {
+        if frame.len() <= SMALL_FRAME_BYTES
+            || self.settings.members.validators().get(peer).is_some()
+        {
             return Ok(None);
         }
         self.waiting.take(&peer.organisation, frame.len()).map(Some)
     }
 
-    /// Asks the operator to correct this node's address on the ledger, unless the peer has found this node meanwhile. Only the
-    /// operator knows the new one.
+    /// Asks the operator to correct this node's address on the ledger, unless the peer has found
+    /// this node meanwhile. Only the operator knows the new one.
     fn tell_to_move(&self, peer: &Identity, id: u64) {
-        if self.others.get(peer).and_then(PeerEntry::session).is_none_or(|session| session.id != id) {
+        if self.others.get(peer).and_then(PeerEntry::session).is_none_or(|session| session.id != id)
+        {
             return;
         }
         let Settings { me, members, .. } = &self.settings;
         let peers = members.peers();
-        let Some(Node { address, .. }) = peers.nodes.get(me).filter(|node| !node.address.is_empty()) else { return };
+        let Some(Node { address, .. }) =
+            peers.nodes.get(me).filter(|node| !node.address.is_empty())
+        else {
+            return;
+        };
         log::warn!(
             peer:%, address:%;
-            "{peer} did not find this node at {address}, its address on the ledger; if it has another by now, an admin \
-             of {} runs: minidlt node change {me} --address HOST:PORT (with the port of peers_listen)",
+            "{peer} did not find this node at {address}, its address on the ledger; if it has \
+             another by now, an admin of {} runs: minidlt node change {me} --address HOST:PORT \
+             (with the port of peers_listen)",
             me.organisation
         );
     }
@@ -401,7 +446,10 @@ impl Listener {
 
     /// Tells one change at a time, so that they arrive in order.
     fn announce_next(&mut self, ctx: &mut Context<Self>) {
-        let Some(changed) = self.handshaker().map(|handshaker| handshaker.routes.changed.clone()) else { return };
+        let Some(changed) = self.handshaker().map(|handshaker| handshaker.routes.changed.clone())
+        else {
+            return;
+        };
         if self.announcing {
             return;
         }
@@ -462,7 +510,8 @@ impl Handler<DialResult> for Listener {
                 let (reason, hint) = match why.is_silent() {
                     true => (
                         "turned-away",
-                        "; its log says why, for example that this node is suspended, removed or not yet admitted",
+                        "; its log says why, for example that this node is suspended, removed or \
+                         not yet admitted",
                     ),
                     false => (why.kind(), ""),
                 };
@@ -476,7 +525,8 @@ impl Handler<DialResult> for Listener {
                 if self.dials(&peer) {
                     count(&self.settings.metrics.connections_refused, why.kind());
                 }
-                // The attempt has already taken all its time. A pause would only delay the next one.
+                // The attempt has already taken all its time. A pause would only delay the next
+                // one.
                 match why.is_unanswered() {
                     true => self.dial(&peer, Duration::ZERO, ctx),
                     false => self.dial_again(&peer, ctx),
@@ -525,7 +575,11 @@ impl Handler<SessionEnded> for Listener {
 impl Handler<OutgoingFrame> for Listener {
     type Result = ();
 
-    fn handle(&mut self, OutgoingFrame { recipient, class, frame }: OutgoingFrame, _: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        OutgoingFrame { recipient, class, frame }: OutgoingFrame,
+        _: &mut Self::Context,
+    ) {
         let dropped = &self.settings.metrics.frames_dropped;
         match recipient {
             Recipient::All => {
@@ -535,7 +589,10 @@ impl Handler<OutgoingFrame> for Listener {
             }
             Recipient::One(peer) => match self.others.get(&peer).and_then(PeerEntry::session) {
                 Some(session) => {
-                    if !self.part_for(&peer, &frame).is_ok_and(|part| session.push(class, frame, part)) {
+                    if !self
+                        .part_for(&peer, &frame)
+                        .is_ok_and(|part| session.push(class, frame, part))
+                    {
                         count(dropped, class.name());
                     }
                 }
@@ -559,7 +616,9 @@ impl Handler<CloseAll> for Listener {
     type Result = ();
 
     fn handle(&mut self, _: CloseAll, _: &mut Self::Context) {
-        if let Phase::Running { accepting, looking_up, .. } = std::mem::replace(&mut self.phase, Phase::Closed) {
+        if let Phase::Running { accepting, looking_up, .. } =
+            std::mem::replace(&mut self.phase, Phase::Closed)
+        {
             accepting.abort();
             looking_up.abort();
         }

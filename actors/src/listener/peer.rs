@@ -1,4 +1,5 @@
-//! Another enrolled node, as the Listener sees it: its session, if there is one, and how the last one ended.
+//! Another enrolled node, as the Listener sees it: its session, if there is one, and how the last
+//! one ended.
 
 use std::time::{Duration, Instant};
 
@@ -70,8 +71,8 @@ impl PeerEntry {
         self.session.replace(session)
     }
 
-    /// Ends this session. Returns `false` if it is not the current one. If it lasted for `good`, earlier failures no
-    /// longer count. If not, the next one may end as soon, so they still count.
+    /// Ends this session. Returns `false` if it is not the current one. If it lasted for `good`,
+    /// earlier failures no longer count. If not, the next one may end as soon, so they still count.
     pub fn ended(&mut self, id: u64, why: &DisconnectReason, good: Duration) -> bool {
         if self.session.as_ref().is_none_or(|session| session.id != id) {
             return false;
@@ -106,8 +107,8 @@ impl PeerEntry {
         self.session.take()
     }
 
-    /// Whether to log now that a connection has begun. Of a node that connects and disconnects all the time, beginnings are
-    /// logged as rarely as ends.
+    /// Whether to log now that a connection has begun. Of a node that connects and disconnects all
+    /// the time, beginnings are logged as rarely as ends.
     pub fn may_log_connected(&mut self) -> bool {
         self.may_log_trouble("connected").is_some()
     }
@@ -124,13 +125,21 @@ impl PeerEntry {
     pub fn view(&self, identity: &Identity, is_reachable: bool) -> Peer {
         let undialled = match is_reachable {
             true => "it only dials out, and has not reached this node; its status says why",
-            false => "both nodes only dial out; to exchange private records or votes, one needs an address",
+            false => {
+                "both nodes only dial out; to exchange private records or votes, one needs an \
+                 address"
+            }
         };
-        let undialled = (self.session.is_none() && self.node.address.is_empty()).then(|| undialled.to_owned());
+        let undialled =
+            (self.session.is_none() && self.node.address.is_empty()).then(|| undialled.to_owned());
         Peer {
             identity: identity.clone(),
             address: self.node.address.clone(),
-            state: if self.session.is_some() { PeerState::Connected } else { PeerState::Disconnected },
+            state: if self.session.is_some() {
+                PeerState::Connected
+            } else {
+                PeerState::Disconnected
+            },
             height: self.session.as_ref().map(Session::height),
             route: self.session.as_ref().map(|_| self.route),
             last_error: undialled.or_else(|| self.last_error.clone()),

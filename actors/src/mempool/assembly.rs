@@ -1,8 +1,8 @@
-//! Gathers the transactions of a block that another node proposed: those that are here, and those that other nodes
-//! send.
+//! Gathers the transactions of a block that another node proposed: those that are here, and those
+//! that other nodes send.
 //!
-//! One block is gathered at a time: the one that was wanted last. Each node gets one answer at a time, of at most the
-//! size of a block, and asks again for the rest.
+//! One block is gathered at a time: the one that was wanted last. Each node gets one answer at a
+//! time, of at most the size of a block, and asks again for the rest.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
@@ -10,7 +10,8 @@ use std::{
 };
 
 use actix::{
-    ActorFutureExt, AsyncContext, Context, Handler, ResponseActFuture, ResponseFuture, SpawnHandle, WrapFuture, fut,
+    ActorFutureExt, AsyncContext, Context, Handler, ResponseActFuture, ResponseFuture, SpawnHandle,
+    WrapFuture, fut,
 };
 use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
@@ -42,15 +43,17 @@ use crate::{
     verifier::refuse_on_panic,
 };
 
-/// Limit: how long a proposed block waits for gossip to bring its transactions, before they are asked for.
+/// Limit: how long a proposed block waits for gossip to bring its transactions, before they are
+/// asked for.
 const GRACE: Duration = Duration::from_millis(15);
-/// Limit: how much longer it waits for those that gossip has brought, and that are being checked. Then they are asked for,
-/// too, because a flood may be ahead of them.
+/// Limit: how much longer it waits for those that gossip has brought, and that are being checked.
+/// Then they are asked for, too, because a flood may be ahead of them.
 const CHECKING_GRACE: Duration = Duration::from_millis(50);
 /// Limit: the time until they are asked for again, then from all nodes. It doubles each time, up to
 /// [`ASK_AGAIN_AT_LATEST`], because they may be on a slow way.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
-/// It grows no longer than this: the nodes may have been out of reach, and the network may wait for this block.
+/// It grows no longer than this: the nodes may have been out of reach, and the network may wait for
+/// this block.
 const ASK_AGAIN_AT_LATEST: Duration = Duration::from_secs(8);
 
 /// A proposed block whose transactions are being gathered.
@@ -64,11 +67,11 @@ pub(super) struct PartialBlock {
     missing: BTreeMap<Hash, usize>,
     /// The missing transactions that other nodes have sent. They are checked, or being checked.
     got: BTreeSet<Hash>,
-    /// The missing transactions that are left to gossip, so that they are not checked twice. `None` after the
-    /// [`CHECKING_GRACE`].
+    /// The missing transactions that are left to gossip, so that they are not checked twice. `None`
+    /// after the [`CHECKING_GRACE`].
     deferred: Option<BTreeSet<Hash>>,
-    /// The load of what is here. Beyond the limits of a block, nothing more is checked or compiled, and the block never
-    /// becomes complete.
+    /// The load of what is here. Beyond the limits of a block, nothing more is checked or compiled,
+    /// and the block never becomes complete.
     load: BlockUsage,
     /// The modules of this block that are being compiled.
     pub(super) compiling: Vec<SpawnHandle>,
@@ -86,7 +89,11 @@ impl PartialBlock {
         if !self.missing.contains_key(leaf) || self.got.contains(leaf) {
             return false;
         }
-        self.deferred.as_mut().filter(|_| arriving.contains(leaf)).map(|deferred| deferred.insert(*leaf)).is_none()
+        self.deferred
+            .as_mut()
+            .filter(|_| arriving.contains(leaf))
+            .map(|deferred| deferred.insert(*leaf))
+            .is_none()
     }
 
     /// Whether to compile this module: the block lacks it, and stays within its limits.
@@ -128,7 +135,10 @@ impl Mempool {
     }
 
     fn ask_for_missing(&mut self, wait: Duration, ctx: &mut Context<Self>) {
-        let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits()) else { return };
+        let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits())
+        else {
+            return;
+        };
         // The proposer may be gone. Nodes that accepted the block have its transactions, too.
         let whom = if assembling.asked { To::All } else { To::One(assembling.from.clone()) };
         assembling.asked = true;
@@ -153,35 +163,48 @@ impl Mempool {
     }
 
     fn ask(&mut self, recipient: To, mut leaves: Vec<Hash>) {
-        let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits()) else { return };
+        let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits())
+        else {
+            return;
+        };
         leaves.retain(|leaf| assembling.lacks(leaf, &self.arriving));
         if leaves.is_empty() {
             return;
         }
         let content = Content::Pool(PoolContent::Get { block: assembling.hash, leaves });
-        if self.links.signer.try_send(SignMessage { recipient, class: Class::Proposal, content }).is_err() {
+        if self
+            .links
+            .signer
+            .try_send(SignMessage { recipient, class: Class::Proposal, content })
+            .is_err()
+        {
             count(&self.metrics.frames_dropped, SIGNER_FULL);
         }
     }
 
-    /// Takes transactions that a proposed block lacks. They are checked out of turn, because consensus waits for them.
-    /// They are never more than that block, and each is checked only once, whoever sends it.
+    /// Takes transactions that a proposed block lacks. They are checked out of turn, because
+    /// consensus waits for them. They are never more than that block, and each is checked only
+    /// once, whoever sends it.
     pub(super) fn take_got(
         &mut self,
         block: &Hash,
         transactions: Vec<TransactionBytes>,
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
-        if let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.hash == *block) {
+        if let Some(assembling) =
+            self.assembling.as_mut().filter(|assembling| assembling.hash == *block)
+        {
             let (mut wanted, network) = (transactions, self.links.reader.lineage().network());
             wanted.retain(|bytes| {
                 let leaf = merkle::leaf_hash(bytes.as_slice());
-                let is_wanted = assembling.lacks(&leaf, &self.arriving) && assembling.got.insert(leaf);
+                let is_wanted =
+                    assembling.lacks(&leaf, &self.arriving) && assembling.got.insert(leaf);
                 let load = &mut assembling.load;
                 load.bytes += if is_wanted { bytes.as_slice().len() as u64 } else { 0 };
                 if is_wanted && load.fits() {
                     let parsed = refuse_on_panic(|| Transaction::parse(bytes.clone(), &network));
-                    load.validation_cost += parsed.map_or(0, |parsed| parsed.validation_cost(&self.registry));
+                    load.validation_cost +=
+                        parsed.map_or(0, |parsed| parsed.validation_cost(&self.registry));
                 }
                 is_wanted && load.fits()
             });
@@ -209,10 +232,15 @@ impl Mempool {
         self.held.get(leaf).or_else(|| self.pool.by_leaf(leaf))
     }
 
-    /// Answers with the transactions that are here, each once. The session of the asking node reads on only when the
-    /// answer is signed. So a node cannot ask faster than this one answers, unless it connects anew: then it must ask
-    /// again later.
-    pub(super) fn answer_get(&mut self, peer: Identity, block: Hash, leaves: Vec<Hash>) -> ResponseActFuture<Self, ()> {
+    /// Answers with the transactions that are here, each once. The session of the asking node reads
+    /// on only when the answer is signed. So a node cannot ask faster than this one answers, unless
+    /// it connects anew: then it must ask again later.
+    pub(super) fn answer_get(
+        &mut self,
+        peer: Identity,
+        block: Hash,
+        leaves: Vec<Hash>,
+    ) -> ResponseActFuture<Self, ()> {
         if self.answering.contains(&peer) {
             count(&self.metrics.messages_refused, ASKED_TOO_SOON);
             return Box::pin(fut::ready(()));
@@ -230,7 +258,8 @@ impl Mempool {
             return Box::pin(fut::ready(()));
         }
         self.answering.insert(peer.clone());
-        let (network, me, to) = (self.links.reader.network(), self.me.clone(), To::One(peer.clone()));
+        let (network, me, to) =
+            (self.links.reader.network(), self.me.clone(), To::One(peer.clone()));
         // Votes would wait if the Signer encoded and hashed it.
         let prepared = spawn_blocking(move || {
             let content = Content::Pool(PoolContent::Got { block, transactions });
@@ -239,7 +268,8 @@ impl Mempool {
         let signer = self.links.sign_draft.clone();
         let answered = async move {
             let draft = prepared.await.unwrap_or_else(|error| fatal::stop(error));
-            let _ended_at_shutdown = signer.send(SignPrepared { class: Class::Proposal, draft }).await;
+            let _ended_at_shutdown =
+                signer.send(SignPrepared { class: Class::Proposal, draft }).await;
         };
         Box::pin(answered.into_actor(self).map(move |(), actor, _| {
             actor.answering.remove(&peer);
@@ -257,7 +287,9 @@ impl Handler<ReassembleBlock> for Mempool {
     ) -> Self::Result {
         let CompactBlock { header, leaves } = block;
         let (reply, answer) = oneshot::channel();
-        if let Some(same) = self.assembling.as_mut().filter(|one| one.hash == hash && one.leaves == leaves) {
+        if let Some(same) =
+            self.assembling.as_mut().filter(|one| one.hash == hash && one.leaves == leaves)
+        {
             same.asked &= same.from == from;
             same.from = from;
             same.replies.retain(|reply| !reply.is_closed());
@@ -266,8 +298,12 @@ impl Handler<ReassembleBlock> for Mempool {
         }
         self.drop_assembly(ctx);
         let found: Vec<_> = leaves.iter().map(|leaf| self.find(leaf).cloned()).collect();
-        let missing: BTreeMap<Hash, usize> =
-            leaves.iter().enumerate().filter(|(at, _)| found[*at].is_none()).map(|(at, leaf)| (*leaf, at)).collect();
+        let missing: BTreeMap<Hash, usize> = leaves
+            .iter()
+            .enumerate()
+            .filter(|(at, _)| found[*at].is_none())
+            .map(|(at, leaf)| (*leaf, at))
+            .collect();
         if missing.is_empty() {
             return Box::pin(std::future::ready(Some(found.into_iter().flatten().collect())));
         }

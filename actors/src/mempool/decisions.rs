@@ -21,7 +21,8 @@ impl Mempool {
 
     /// Tells the pool what the next decision of a keeper must follow.
     pub(super) fn follow_keeper(&mut self, keeper: &Name) {
-        let basis = Basis::read(&*self.links.reader.state(), keeper).unwrap_or_else(|error| fatal::stop(error));
+        let basis = Basis::read(&*self.links.reader.state(), keeper)
+            .unwrap_or_else(|error| fatal::stop(error));
         self.pool.set_basis(keeper.clone(), basis);
     }
 
@@ -38,20 +39,26 @@ impl Mempool {
 impl Handler<ListUndecided> for Mempool {
     type Result = MessageResult<ListUndecided>;
 
-    fn handle(&mut self, ListUndecided { holder }: ListUndecided, _: &mut Self::Context) -> Self::Result {
-        let held = self
-            .pool
-            .undecided()
-            .filter(|one| one.holders().is_some_and(|holders| self.registry.tenants(&holder).contains_any(holders)));
+    fn handle(
+        &mut self,
+        ListUndecided { holder }: ListUndecided,
+        _: &mut Self::Context,
+    ) -> Self::Result {
+        let held = self.pool.undecided().filter(|one| {
+            one.holders()
+                .is_some_and(|holders| self.registry.tenants(&holder).contains_any(holders))
+        });
         // What waits for an absent keeper must not hide the rest.
-        let (own, others): (Vec<_>, Vec<_>) = held.partition(|one| one.keeper(&self.registry) == Some(&holder));
-        let own = fair_share(own, MAX_LISTED_UNDECIDED, |transaction| &transaction.author.organisation);
+        let (own, others): (Vec<_>, Vec<_>) =
+            held.partition(|one| one.keeper(&self.registry) == Some(&holder));
+        let own =
+            fair_share(own, MAX_LISTED_UNDECIDED, |transaction| &transaction.author.organisation);
         MessageResult(own.into_iter().chain(others).take(MAX_LISTED_UNDECIDED).cloned().collect())
     }
 }
 
-/// At most `limit` items, in their order. Those left out are the last of the authors with the most, so that one member's
-/// transactions that cannot be decided do not hide the others'.
+/// At most `limit` items, in their order. Those left out are the last of the authors with the most,
+/// so that one member's transactions that cannot be decided do not hide the others'.
 fn fair_share<T, A: Ord>(items: Vec<T>, limit: usize, author: impl Fn(&T) -> A) -> Vec<T> {
     if items.len() <= limit {
         return items;

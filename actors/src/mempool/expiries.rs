@@ -1,21 +1,22 @@
 //! The transactions that expired before they were committed, and what kept each of them waiting.
 //!
-//! A transaction is removed by the first block that was created after its `expires`. The block before that one was
-//! created earlier. Between the two lies the agreement on the earlier block, for which all other transactions had to
-//! wait, and then the time until the later one was built. So only the stalls of these two heights are kept, however
-//! many transactions wait. The cause names the validators that were missing when the transaction expired.
+//! A transaction is removed by the first block that was created after its `expires`. The block
+//! before that one was created earlier. Between the two lies the agreement on the earlier block,
+//! for which all other transactions had to wait, and then the time until the later one was built.
+//! So only the stalls of these two heights are kept, however many transactions wait. The cause
+//! names the validators that were missing when the transaction expired.
 //!
-//! A block has the time of its proposer, but never an earlier time than the block before it. So a proposer that is
-//! ahead moves the time of the ledger forward, by some seconds at most (`ledger_clock`). Transactions then expire too
-//! early, and the cause names that proposer.
+//! A block has the time of its proposer, but never an earlier time than the block before it. So a
+//! proposer that is ahead moves the time of the ledger forward, by some seconds at most
+//! (`ledger_clock`). Transactions then expire too early, and the cause names that proposer.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use minidlt_protocol::types::{Hash, Identity, Timestamp};
 use minidlt_services::messages::mempool::{Cause, PoolStatus, Stall};
 
-/// Limit: most expired transactions that are remembered, to answer those who submitted them. The oldest becomes
-/// unknown.
+/// Limit: most expired transactions that are remembered, to answer those who submitted them. The
+/// oldest becomes unknown.
 const MAX_EXPIRED: usize = 10_000;
 
 /// If the last block is ahead of the time of most validators by less, this counts as no cause.
@@ -37,7 +38,8 @@ pub struct Height {
 pub struct Expiries {
     causes: BTreeMap<Hash, (Timestamp, Cause)>,
     order: VecDeque<Hash>,
-    /// The stalls of the last two heights, in order, that may have ended after the last block was created.
+    /// The stalls of the last two heights, in order, that may have ended after the last block was
+    /// created.
     stalls: Vec<Stall>,
     /// Whether the previous height was fetched.
     fetched: bool,
@@ -52,7 +54,8 @@ impl Expiries {
         Self { created, ..Self::default() }
     }
 
-    /// Takes a height that has ended, and the transactions that expired before its block was created.
+    /// Takes a height that has ended, and the transactions that expired before its block was
+    /// created.
     pub fn add(&mut self, height: Height, expired: impl Iterator<Item = (Hash, Timestamp)>) {
         let Height { created, proposer, now, stalls, fetched } = height;
         self.stalls.extend(stalls);
@@ -89,7 +92,9 @@ impl Expiries {
     }
 
     pub fn get(&self, id: &Hash) -> Option<PoolStatus> {
-        self.causes.get(id).map(|(expires, cause)| PoolStatus::Expired { expires: *expires, cause: cause.clone() })
+        self.causes
+            .get(id)
+            .map(|(expires, cause)| PoolStatus::Expired { expires: *expires, cause: cause.clone() })
     }
 }
 
@@ -135,16 +140,33 @@ mod tests {
             dumped.add(height, [(id(expired), T(expired))].into_iter());
             cause_of(&dumped, expired)
         };
-        let clock = |ahead_millis, who: &str| Cause::Clock { ahead_millis, proposer: Some(who.parse().unwrap()) };
+        let clock = |ahead_millis, who: &str| Cause::Clock {
+            ahead_millis,
+            proposer: Some(who.parse().unwrap()),
+        };
         assert_eq!(end(27_000, 2_000, "b@Org", 9_000), clock(25_000, "b@Org"));
-        assert_eq!(end(27_000, 3_000, "c@Org", 9_001), clock(24_000, "b@Org"), "who follows has not moved it");
+        assert_eq!(
+            end(27_000, 3_000, "c@Org", 9_001),
+            clock(24_000, "b@Org"),
+            "who follows has not moved it"
+        );
         assert_eq!(end(27_000, 3_000, "c@Org", 2_999), Cause::NobodyMissing, "its time was over");
-        assert_eq!(end(28_500, 28_000, "c@Org", 28_100), Cause::NobodyMissing, "clocks are never quite the same");
+        assert_eq!(
+            end(28_500, 28_000, "c@Org", 28_100),
+            Cause::NobodyMissing,
+            "clocks are never quite the same"
+        );
     }
 
     /// The id of each transaction is the time at which it expired.
     fn dump(dumped: &mut Expiries, created: u64, stalls: Vec<Stall>, expired: &[u64]) {
-        let height = Height { created: T(created), now: T(created), proposer: proposer(), stalls, fetched: false };
+        let height = Height {
+            created: T(created),
+            now: T(created),
+            proposer: proposer(),
+            stalls,
+            fetched: false,
+        };
         dumped.add(height, expired.iter().map(|at| (id(*at), T(*at))));
     }
 
@@ -187,7 +209,11 @@ mod tests {
         dumped.add(fetched(10), [(id(5), T(5))].into_iter());
         assert_eq!(cause_of(&dumped, 5), Cause::NotSeen);
         dump(&mut dumped, 20, vec![], &[15]);
-        assert_eq!(cause_of(&dumped, 15), Cause::NotSeen, "it waited for a block that others decided");
+        assert_eq!(
+            cause_of(&dumped, 15),
+            Cause::NotSeen,
+            "it waited for a block that others decided"
+        );
         dump(&mut dumped, 30, vec![], &[25]);
         assert_eq!(cause_of(&dumped, 25), Cause::NobodyMissing);
     }

@@ -18,8 +18,8 @@ use crate::check_queue::Owner;
 
 /// Limit: bytes of transactions after which a gossip message is full.
 pub(super) const GOSSIP_BYTES: usize = 512 << 10;
-/// Limit: most bytes that wait to be gossiped. Beyond this, transactions are gossiped later, if they still wait for a
-/// block.
+/// Limit: most bytes that wait to be gossiped. Beyond this, transactions are gossiped later, if
+/// they still wait for a block.
 const MAX_OUTBOX_BYTES: usize = 64 << 20;
 
 /// Counted in `frames_dropped`: this node is at its limit. Use a faster machine, or submit less.
@@ -55,13 +55,14 @@ impl Mempool {
             class: Class::Transactions,
             content: Content::Pool(PoolContent::Gossip(batch)),
         };
-        let stamped = self.links.signer.send(sign_message).into_actor(self).map(|answer, actor, ctx| {
-            if let Err(error) = answer {
-                fatal::stop(format!("the signer is gone: {error}"));
-            }
-            actor.stamping = false;
-            actor.flush_gossip(ctx);
-        });
+        let stamped =
+            self.links.signer.send(sign_message).into_actor(self).map(|answer, actor, ctx| {
+                if let Err(error) = answer {
+                    fatal::stop(format!("the signer is gone: {error}"));
+                }
+                actor.stamping = false;
+                actor.flush_gossip(ctx);
+            });
         ctx.spawn(stamped);
     }
 
@@ -71,15 +72,19 @@ impl Mempool {
         transactions: Vec<TransactionBytes>,
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
-        let hashed = transactions.into_iter().map(|bytes| (merkle::leaf_hash(bytes.as_slice()), bytes));
-        let is_fetched = |leaf: &Hash| self.assembling.as_ref().is_some_and(|block| block.has_got(leaf));
-        let (leaves, new): (Vec<_>, Vec<_>) =
-            hashed.filter(|(leaf, _)| self.pool.by_leaf(leaf).is_none() && !is_fetched(leaf)).unzip();
+        let hashed =
+            transactions.into_iter().map(|bytes| (merkle::leaf_hash(bytes.as_slice()), bytes));
+        let is_fetched =
+            |leaf: &Hash| self.assembling.as_ref().is_some_and(|block| block.has_got(leaf));
+        let (leaves, new): (Vec<_>, Vec<_>) = hashed
+            .filter(|(leaf, _)| self.pool.by_leaf(leaf).is_none() && !is_fetched(leaf))
+            .unzip();
         self.arriving.extend(&leaves);
-        let checked = self.check(Owner::Peer(peer.clone()), &new).map(move |checked, actor, ctx| {
-            leaves.iter().for_each(|leaf| _ = actor.arriving.remove(leaf));
-            actor.take_checked(checked, ModuleOrigin::Submitted, ctx);
-        });
+        let checked =
+            self.check(Owner::Peer(peer.clone()), &new).map(move |checked, actor, ctx| {
+                leaves.iter().for_each(|leaf| _ = actor.arriving.remove(leaf));
+                actor.take_checked(checked, ModuleOrigin::Submitted, ctx);
+            });
         if self.checking.must_wait(&peer) {
             return Box::pin(checked);
         }

@@ -1,4 +1,5 @@
-//! The Mempool: the pool of transactions that wait for a block, and the gossip that brings them to other nodes.
+//! The Mempool: the pool of transactions that wait for a block, and the gossip that brings them to
+//! other nodes.
 //!
 //! | message | from | effect |
 //! |---|---|---|
@@ -11,8 +12,9 @@
 //! | `ListUndecided` | the Bookkeeper | Answered with the transactions that wait for a keeper. |
 //! | `PeerChanged` | Listener | The first validator to connect gets again what was submitted here. |
 //!
-//! While one batch of gossip is being signed, the next one gathers. So a single transaction leaves at once, and a
-//! thousand leave in one message. Checks and gossip are served in turns, so no user and no node delays the others.
+//! While one batch of gossip is being signed, the next one gathers. So a single transaction leaves
+//! at once, and a thousand leave in one message. Checks and gossip are served in turns, so no user
+//! and no node delays the others.
 
 mod assembly;
 mod decisions;
@@ -29,8 +31,8 @@ use std::{
 };
 
 use actix::{
-    Actor, ActorFuture, ActorFutureExt, AsyncContext, Context, Handler, Message, MessageResult, Recipient,
-    ResponseActFuture, WrapFuture, fut,
+    Actor, ActorFuture, ActorFutureExt, AsyncContext, Context, Handler, Message, MessageResult,
+    Recipient, ResponseActFuture, WrapFuture, fut,
 };
 use minidlt_protocol::{
     block::SharedTransaction,
@@ -47,8 +49,8 @@ use minidlt_services::{
     messages::{
         consensus::Work,
         mempool::{
-            Admission, Cause, FindPending, GetMempoolStatus, HeightEnded, MempoolStatus, PinTransactions, PoolStatus,
-            SelectTransactions, Submit, SubmitEndorsed,
+            Admission, Cause, FindPending, GetMempoolStatus, HeightEnded, MempoolStatus,
+            PinTransactions, PoolStatus, SelectTransactions, Submit, SubmitEndorsed,
         },
         network::FromPeer,
         signer::{SignMessage, SignPrepared},
@@ -131,7 +133,11 @@ impl Mempool {
         Self {
             pool,
             organisations: Quotas::leaving_room(MAX_CHECKING, me.organisation.clone()),
-            checking: CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Submitted),
+            checking: CheckQueue::new(
+                links.verifiers.clone(),
+                links.near.clone(),
+                Rules::Submitted,
+            ),
             compiling: ModuleCheck::new(links.compiler.clone()),
             registry: links.reader.registry(),
             dumped: Expiries::new(links.reader.head().created),
@@ -153,10 +159,14 @@ impl Mempool {
         }
     }
 
-    /// Has transactions checked, in turns with those of others. The results are in the order given. What was committed
-    /// during the check is refused, too. Otherwise it would wait in the pool, and Consensus would agree on empty
-    /// blocks.
-    fn check(&mut self, owner: Owner, transactions: &[TransactionBytes]) -> ResponseActFuture<Self, CheckResults> {
+    /// Has transactions checked, in turns with those of others. The results are in the order given.
+    /// What was committed during the check is refused, too. Otherwise it would wait in the pool,
+    /// and Consensus would agree on empty blocks.
+    fn check(
+        &mut self,
+        owner: Owner,
+        transactions: &[TransactionBytes],
+    ) -> ResponseActFuture<Self, CheckResults> {
         let gateway = matches!(owner, Owner::User(_)).then(|| self.me.clone());
         let (amount, began) = (Amount::of(transactions), self.links.reader.head().height);
         let checked = self.checking.check(&owner, transactions, gateway.as_ref());
@@ -164,7 +174,9 @@ impl Mempool {
             actor.checking.ended(&owner, amount);
             actor.refuse_committed_since(began, &mut checked);
             let (shares, payer) = (actor.links.members.cpu_shares(), owner.payer());
-            let prepaid = |one: SharedTransaction| match one.module_bytes() > 0 && actor.pool.get(&one.id).is_none() {
+            let prepaid = |one: SharedTransaction| match one.module_bytes() > 0
+                && actor.pool.get(&one.id).is_none()
+            {
                 true => shares.prepay_module(&payer, &one).map(|()| one),
                 false => Ok(one),
             };
@@ -180,22 +192,32 @@ impl Mempool {
 
     fn refuse_committed_since(&self, began: types::Height, checked: &mut CheckResults) {
         if self.links.reader.head().height > began {
-            let ids: Vec<Hash> = checked.iter().flatten().map(|transaction| transaction.id).collect();
-            let committed = self.links.reader.contain_after(began, &ids).unwrap_or_else(|error| fatal::stop(error));
-            for (one, _) in checked.iter_mut().filter(|one| one.is_ok()).zip(committed).filter(|(_, is)| *is) {
+            let ids: Vec<Hash> =
+                checked.iter().flatten().map(|transaction| transaction.id).collect();
+            let committed = self
+                .links
+                .reader
+                .contain_after(began, &ids)
+                .unwrap_or_else(|error| fatal::stop(error));
+            for (one, _) in
+                checked.iter_mut().filter(|one| one.is_ok()).zip(committed).filter(|(_, is)| *is)
+            {
                 *one = Err(Refusal::AlreadyCommitted);
             }
         }
     }
 
-    /// A pending transaction may yet be funded. Told of a shortfall, its author would sign the payment a second time.
+    /// A pending transaction may yet be funded. Told of a shortfall, its author would sign the
+    /// payment a second time.
     fn recognise_resubmitted(&self, transactions: &[TransactionBytes], checked: &mut CheckResults) {
         for (bytes, one) in transactions.iter().zip(checked) {
             if one.as_ref().is_err_and(|refusal| refusal.kind() == "shortfall")
                 && let Ok((signed, body)) = open(bytes.as_slice())
             {
                 let id = id_of(&body.network, &signed.body);
-                if self.links.reader.contain(&[id]).unwrap_or_else(|error| fatal::stop(error)) == [true] {
+                if self.links.reader.contain(&[id]).unwrap_or_else(|error| fatal::stop(error))
+                    == [true]
+                {
                     *one = Err(Refusal::AlreadyCommitted);
                 } else if self.pool.get(&id).is_some() {
                     *one = Err(Refusal::AlreadyPending);
@@ -213,7 +235,8 @@ impl Mempool {
         self.compiling.clone().check(checked, brought).into_actor(self)
     }
 
-    /// Puts a checked transaction into the pool, and into the block that is being assembled, if that lacks it.
+    /// Puts a checked transaction into the pool, and into the block that is being assembled, if
+    /// that lacks it.
     fn admit(
         &mut self,
         transaction: SharedTransaction,
@@ -223,7 +246,8 @@ impl Mempool {
     ) -> Result<Hash, Refusal> {
         self.offer_to_assembly(&transaction);
         let id = transaction.id;
-        // A waiting transaction may come again without its endorsements. They are not collected a second time.
+        // A waiting transaction may come again without its endorsements. They are not collected a
+        // second time.
         if self.pool.get(&id).is_some() {
             return Err(Refusal::AlreadyPending);
         }
@@ -251,12 +275,16 @@ impl Mempool {
         }
         let Some(consensus) = &self.consensus else { return };
         self.waking = true;
-        let notified = consensus.send(Work).into_actor(self).map(|_ended_at_shutdown, actor, _| actor.waking = false);
+        let notified = consensus
+            .send(Work)
+            .into_actor(self)
+            .map(|_ended_at_shutdown, actor, _| actor.waking = false);
         ctx.spawn(notified);
     }
 
     fn show(&self) {
-        // Those that wait for a keeper need no block yet, and must not raise the alert that blocks have stopped.
+        // Those that wait for a keeper need no block yet, and must not raise the alert that blocks
+        // have stopped.
         let (undecided, _) = self.pool.undecided().size_hint();
         self.metrics.mempool_transactions.set((self.pool.len() - undecided) as i64);
         self.metrics.mempool_bytes.set(self.pool.bytes() as i64);
@@ -289,18 +317,25 @@ impl Handler<Wake> for Mempool {
 impl Handler<Submit> for Mempool {
     type Result = ResponseActFuture<Self, Vec<Result<Admission, Refusal>>>;
 
-    fn handle(&mut self, Submit { caller, transactions }: Submit, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        Submit { caller, transactions }: Submit,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let place = match self.checking.room_for(&caller, transactions.len()) {
             Ok(place) => place,
             Err(full) => return Box::pin(fut::ready(vec![Err(full); transactions.len()])),
         };
         let amount = transactions.len().min(quota_of(MAX_CHECKING));
         let Some(room) = self.organisations.take(&caller.organisation, amount) else {
-            let full = Refusal::MempoolFull("too many transactions of this organisation are being checked");
+            let full = Refusal::MempoolFull(
+                "too many transactions of this organisation are being checked",
+            );
             return Box::pin(fut::ready(vec![Err(full); transactions.len()]));
         };
         let checked = self.check(Owner::User(caller), &transactions);
-        let checked = checked.then(|checked, actor, _| actor.compile(checked, ModuleOrigin::Submitted));
+        let checked =
+            checked.then(|checked, actor, _| actor.compile(checked, ModuleOrigin::Submitted));
         let checked = checked.map(move |mut checked: CheckResults, actor, ctx| {
             drop((place, room));
             actor.recognise_resubmitted(&transactions, &mut checked);
@@ -313,7 +348,11 @@ impl Handler<Submit> for Mempool {
 impl Handler<SubmitEndorsed> for Mempool {
     type Result = ResponseActFuture<Self, Vec<Result<Hash, Refusal>>>;
 
-    fn handle(&mut self, SubmitEndorsed(transactions): SubmitEndorsed, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        SubmitEndorsed(transactions): SubmitEndorsed,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let now = self.links.members.ledger_clock().now;
         let committed = self.are_committed(&transactions);
         let possible = |(transaction, is_committed): (SharedTransaction, bool)| {
@@ -334,7 +373,11 @@ impl Handler<SubmitEndorsed> for Mempool {
 
 impl Mempool {
     /// Admits what users submitted to this node, and gossips it to all other nodes.
-    fn admit_submitted(&mut self, checked: CheckResults, ctx: &mut Context<Self>) -> Vec<Result<Admission, Refusal>> {
+    fn admit_submitted(
+        &mut self,
+        checked: CheckResults,
+        ctx: &mut Context<Self>,
+    ) -> Vec<Result<Admission, Refusal>> {
         let now = self.links.members.ledger_clock().now;
         let state = self.links.reader.state();
         let state = withdrawals::prefetch(&*state, checked.len());
@@ -352,7 +395,9 @@ impl Mempool {
                         .for_each(|id| self.repeating.add(*id));
                     Ok(Admission::Admitted(id))
                 }
-                Err(lack) if lack.is_lack_of_endorsements() => Ok(Admission::LacksEndorsements { transaction, lack }),
+                Err(lack) if lack.is_lack_of_endorsements() => {
+                    Ok(Admission::LacksEndorsements { transaction, lack })
+                }
                 Err(refusal) => Err(refusal),
             }
         };
@@ -367,7 +412,11 @@ impl Mempool {
 impl Handler<FromPeer<PoolContent>> for Mempool {
     type Result = ResponseActFuture<Self, ()>;
 
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<PoolContent>, ctx: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<PoolContent>,
+        ctx: &mut Self::Context,
+    ) -> Self::Result {
         match content {
             PoolContent::Get { block, leaves } => self.answer_get(peer, block, leaves),
             PoolContent::Gossip(transactions) if transactions.len() > MAX_BLOCK_TRANSACTIONS => {
@@ -381,14 +430,25 @@ impl Handler<FromPeer<PoolContent>> for Mempool {
 }
 
 impl Mempool {
-    /// Admits transactions. Those with a module must be compiled first, and the others do not wait for them.
-    fn take_checked(&mut self, checked: CheckResults, brought: ModuleOrigin, ctx: &mut Context<Self>) {
-        let brings = |one: &Result<SharedTransaction, _>| one.as_ref().is_ok_and(|one| one.module_bytes() > 0);
-        let (mut modules, others): (CheckResults, CheckResults) = checked.into_iter().partition(brings);
+    /// Admits transactions. Those with a module must be compiled first, and the others do not wait
+    /// for them.
+    fn take_checked(
+        &mut self,
+        checked: CheckResults,
+        brought: ModuleOrigin,
+        ctx: &mut Context<Self>,
+    ) {
+        let brings = |one: &Result<SharedTransaction, _>| {
+            one.as_ref().is_ok_and(|one| one.module_bytes() > 0)
+        };
+        let (mut modules, others): (CheckResults, CheckResults) =
+            checked.into_iter().partition(brings);
         Self::admit_all(others, self, ctx);
         if brought == ModuleOrigin::InBlock {
             let Some(assembling) = &mut self.assembling else { return };
-            modules.retain(|module| module.as_ref().is_ok_and(|module| assembling.wants(module, &self.registry)));
+            modules.retain(|module| {
+                module.as_ref().is_ok_and(|module| assembling.wants(module, &self.registry))
+            });
         }
         if modules.is_empty() {
             return;
@@ -399,14 +459,16 @@ impl Mempool {
         }
     }
 
-    /// Admits transactions that other nodes sent, and counts the refused ones. These do not end the session of their
-    /// sender: it would connect again at once, and its vote may be needed.
+    /// Admits transactions that other nodes sent, and counts the refused ones. These do not end the
+    /// session of their sender: it would connect again at once, and its vote may be needed.
     fn admit_all(checked: CheckResults, actor: &mut Self, ctx: &mut Context<Self>) {
         let now = actor.links.members.ledger_clock().now;
         let state = actor.links.reader.state();
         let state = withdrawals::prefetch(&*state, checked.len());
         for checked in checked {
-            if let Err(refusal) = checked.and_then(|transaction| actor.admit(transaction, true, now, &state)) {
+            if let Err(refusal) =
+                checked.and_then(|transaction| actor.admit(transaction, true, now, &state))
+            {
                 count(&actor.metrics.submissions_refused, &format!("gossip-{}", refusal.kind()));
             }
         }
@@ -419,7 +481,8 @@ impl Handler<PinTransactions> for Mempool {
     type Result = ();
 
     fn handle(&mut self, PinTransactions(transactions): PinTransactions, _: &mut Self::Context) {
-        self.held.extend(transactions.into_iter().map(|transaction| (transaction.leaf, transaction)));
+        self.held
+            .extend(transactions.into_iter().map(|transaction| (transaction.leaf, transaction)));
     }
 }
 
@@ -434,9 +497,13 @@ impl Handler<SelectTransactions> for Mempool {
         let fuel = self.links.members.cpu_shares().fuel_budget.get();
         loop {
             let picked = self.pool.pick(BlockBudget { fuel, edits }, created, &self.registry);
-            // A transaction may have been committed while its module was being compiled. It then entered the pool too
-            // late, and leaves it here. A decision that names it must not stay in the block, so all is picked again.
-            let late = picked.iter().zip(self.are_committed(&picked)).filter(|(_, is_committed)| *is_committed);
+            // A transaction may have been committed while its module was being compiled. It then
+            // entered the pool too late, and leaves it here. A decision that names it must not stay
+            // in the block, so all is picked again.
+            let late = picked
+                .iter()
+                .zip(self.are_committed(&picked))
+                .filter(|(_, is_committed)| *is_committed);
             if late.filter_map(|(transaction, _)| self.pool.remove(&transaction.id)).count() == 0 {
                 return MessageResult(picked);
             }
@@ -447,8 +514,13 @@ impl Handler<SelectTransactions> for Mempool {
 impl Handler<HeightEnded> for Mempool {
     type Result = ();
 
-    fn handle(&mut self, HeightEnded { committed, stalls, fetched }: HeightEnded, ctx: &mut Self::Context) {
-        // Consensus ignores `Work` while it commits a block, and its answer to that may come only after this message.
+    fn handle(
+        &mut self,
+        HeightEnded { committed, stalls, fetched }: HeightEnded,
+        ctx: &mut Self::Context,
+    ) {
+        // Consensus ignores `Work` while it commits a block, and its answer to that may come only
+        // after this message.
         self.waking = false;
         let CommittedBlock { head, block, registry } = committed;
         block.transactions.iter().for_each(|transaction| self.pool.commit(transaction));
@@ -460,9 +532,13 @@ impl Handler<HeightEnded> for Mempool {
         self.metrics.transactions_dumped.inc_by(expired.len() as u64);
         let proposer = block.header.proposer.clone();
         let height = Height { created: head.created, proposer, now, stalls, fetched };
-        let (undecided, others): (Vec<_>, Vec<_>) = expired.iter().partition(|one| one.needs_decision());
-        self.dumped.add(height, others.iter().map(|transaction| (transaction.id, transaction.expires)));
-        for (transaction, keeper) in undecided.iter().filter_map(|one| Some((one, one.keeper(&registry)?))) {
+        let (undecided, others): (Vec<_>, Vec<_>) =
+            expired.iter().partition(|one| one.needs_decision());
+        self.dumped
+            .add(height, others.iter().map(|transaction| (transaction.id, transaction.expires)));
+        for (transaction, keeper) in
+            undecided.iter().filter_map(|one| Some((one, one.keeper(&registry)?)))
+        {
             self.dumped.insert(transaction.id, transaction.expires, Cause::Keeper(keeper.clone()));
         }
         self.follow(registry);
@@ -473,8 +549,8 @@ impl Handler<HeightEnded> for Mempool {
 }
 
 impl Mempool {
-    /// Takes a new registry. Waiting transactions that could no longer be submitted leave the pool, because no block
-    /// may contain them.
+    /// Takes a new registry. Waiting transactions that could no longer be submitted leave the pool,
+    /// because no block may contain them.
     fn follow(&mut self, registry: Arc<Registry>) {
         if Arc::ptr_eq(&self.registry, &registry) {
             return;
@@ -483,7 +559,8 @@ impl Mempool {
         for (id, reason) in self.pool.refused_by(&before, &self.registry) {
             count(&self.metrics.submissions_refused, &format!("waiting-{}", reason.kind()));
             let gone = self.pool.remove(&id);
-            // Its author can do nothing about a node's key. The same bytes, sent again, get another endorsement.
+            // Its author can do nothing about a node's key. The same bytes, sent again, get another
+            // endorsement.
             if !gone.is_some_and(|gone| lacks_only_a_node(&gone, &reason, &self.registry)) {
                 self.rejected.add(id, reason);
             }
@@ -492,11 +569,17 @@ impl Mempool {
 }
 
 /// Whether a transaction was refused because the endorsement of a node does not hold any more.
-fn lacks_only_a_node(transaction: &SharedTransaction, refusal: &Refusal, registry: &Registry) -> bool {
-    let (Refusal::KeyReplaced(signer) | Refusal::BadEndorsement { endorser: signer, .. }) = refusal else {
+fn lacks_only_a_node(
+    transaction: &SharedTransaction,
+    refusal: &Refusal,
+    registry: &Registry,
+) -> bool {
+    let (Refusal::KeyReplaced(signer) | Refusal::BadEndorsement { endorser: signer, .. }) = refusal
+    else {
         return false;
     };
-    registry.nodes.contains_key(signer) && transaction.endorsements.iter().any(|one| one.endorser == *signer)
+    registry.nodes.contains_key(signer)
+        && transaction.endorsements.iter().any(|one| one.endorser == *signer)
 }
 
 impl Handler<FindPending> for Mempool {
@@ -504,7 +587,8 @@ impl Handler<FindPending> for Mempool {
 
     fn handle(&mut self, FindPending(id): FindPending, _: &mut Self::Context) -> Self::Result {
         let dumped = || self.dumped.get(&id);
-        let pending = self.pool.get(&id).map(|transaction| PoolStatus::Pending(transaction.clone()));
+        let pending =
+            self.pool.get(&id).map(|transaction| PoolStatus::Pending(transaction.clone()));
         let rejected = || self.rejected.get(&id).cloned().map(PoolStatus::Rejected);
         MessageResult(pending.or_else(dumped).or_else(rejected).unwrap_or(PoolStatus::Unknown))
     }
@@ -518,6 +602,10 @@ impl Handler<GetMempoolStatus> for Mempool {
         for keeper in self.pool.undecided().filter_map(|one| one.keeper(&self.registry)) {
             *undecided.entry(keeper.clone()).or_default() += 1;
         }
-        MessageResult(MempoolStatus { transactions: self.pool.len(), bytes: self.pool.bytes(), undecided })
+        MessageResult(MempoolStatus {
+            transactions: self.pool.len(),
+            bytes: self.pool.bytes(),
+            undecided,
+        })
     }
 }

@@ -1,5 +1,5 @@
-//! Refuses transactions with a module that does not compile, before they get into the pool or into a block that this
-//! node votes for.
+//! Refuses transactions with a module that does not compile, before they get into the pool or into
+//! a block that this node votes for.
 
 use std::sync::Arc;
 
@@ -9,7 +9,8 @@ use minidlt_storage::contracts::{Compiler, Guard, ModuleOrigin};
 
 use crate::check_queue::CheckResults;
 
-/// Limit: submitted modules that may wait to be compiled, a quarter of them from one organisation. Beyond it: 429.
+/// Limit: submitted modules that may wait to be compiled, a quarter of them from one organisation.
+/// Beyond it: 429.
 const MAX_WAITING: usize = 16;
 
 /// The compiler, with a limit on what submitters can make it do. Cheap to clone.
@@ -33,7 +34,9 @@ impl ModuleCheck {
                 continue;
             }
             match self.place(&transaction.author.organisation, brought) {
-                Ok(place) => answers.push((at, self.compiler.ask(transaction.clone(), brought, place))),
+                Ok(place) => {
+                    answers.push((at, self.compiler.ask(transaction.clone(), brought, place)))
+                }
                 Err(refusal) => *one = Err(refusal),
             }
         }

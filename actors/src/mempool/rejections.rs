@@ -1,5 +1,5 @@
-//! The transactions that left the pool because they can no longer be committed: a signer lost the right to submit them,
-//! or has another key. Those who submitted them may ask why.
+//! The transactions that left the pool because they can no longer be committed: a signer lost the
+//! right to submit them, or has another key. Those who submitted them may ask why.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,6 +1,6 @@
-//! Gossips again what was submitted to this node and still waits for a block. Gossip can get lost: no validator is
-//! connected, a queue is full, or a validator's pool is. If this node does not propose blocks, nobody else would then
-//! ever commit the transaction.
+//! Gossips again what was submitted to this node and still waits for a block. Gossip can get lost:
+//! no validator is connected, a queue is full, or a validator's pool is. If this node does not
+//! propose blocks, nobody else would then ever commit the transaction.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,9 +13,9 @@ use minidlt_services::messages::network::PeerChanged;
 
 use super::{Mempool, gossip::GOSSIP_BYTES};
 
-/// Limit: how long a transaction waits for a block until it is gossiped again. The time doubles with each repetition,
-/// up to [`REPEAT_LATEST`]: if blocks are slow, gossip must not slow them down more. It begins anew when the first
-/// validator connects.
+/// Limit: how long a transaction waits for a block until it is gossiped again. The time doubles
+/// with each repetition, up to [`REPEAT_LATEST`]: if blocks are slow, gossip must not slow them
+/// down more. It begins anew when the first validator connects.
 const REPEAT_AFTER: Duration = Duration::from_secs(3);
 const REPEAT_LATEST: Duration = Duration::from_secs(60);
 /// Limit: the time between two messages with repeated transactions.
@@ -48,8 +48,8 @@ impl Repeater {
 }
 
 impl Mempool {
-    /// Gossips one message of transactions that have waited for long. What waits to be gossiped for the first time goes
-    /// before them.
+    /// Gossips one message of transactions that have waited for long. What waits to be gossiped for
+    /// the first time goes before them.
     pub(super) fn repeat_gossip(&mut self, ctx: &mut Context<Self>) {
         if self.stamping {
             return;
@@ -85,11 +85,13 @@ impl Handler<PeerChanged> for Mempool {
             return;
         }
         let validators = self.links.members.validators();
-        let is_first = !self.repeating.connected.iter().any(|other| validators.get(other).is_some());
+        let is_first =
+            !self.repeating.connected.iter().any(|other| validators.get(other).is_some());
         self.repeating.connected.insert(peer.clone());
         if is_first && validators.get(&peer).is_some() {
             let (now, waiting) = (Instant::now(), std::mem::take(&mut self.repeating.due));
-            self.repeating.due = waiting.into_keys().map(|(_, id)| ((now, id), REPEAT_AFTER)).collect();
+            self.repeating.due =
+                waiting.into_keys().map(|(_, id)| ((now, id), REPEAT_AFTER)).collect();
             self.repeat_gossip(ctx);
         }
     }

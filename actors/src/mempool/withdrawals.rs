@@ -1,5 +1,5 @@
-//! Keeps withdrawn signatures out of the pool. A transaction that does not need a withdrawn endorsement goes on without
-//! it: anybody can add one to the transaction of another.
+//! Keeps withdrawn signatures out of the pool. A transaction that does not need a withdrawn
+//! endorsement goes on without it: anybody can add one to the transaction of another.
 
 use minidlt_protocol::{
     block::{DecidedBlock, SharedTransaction},
@@ -14,8 +14,8 @@ use minidlt_storage::fatal;
 
 use super::Mempool;
 
-/// Reads the withdrawals once for this many admissions. One that is committed meanwhile is not missed: its block reaches
-/// [`Mempool::follow_withdrawals`] afterwards.
+/// Reads the withdrawals once for this many admissions. One that is committed meanwhile is not
+/// missed: its block reaches [`Mempool::follow_withdrawals`] afterwards.
 pub(super) fn prefetch(state: &dyn StateReader, admissions: usize) -> impl StateReader {
     withdrawal::prefetch(state, admissions).unwrap_or_else(|error| fatal::stop(error))
 }
@@ -35,7 +35,8 @@ impl Mempool {
         transaction: SharedTransaction,
         state: &dyn StateReader,
     ) -> SharedTransaction {
-        without_withdrawn(transaction, state, &self.registry).unwrap_or_else(|error| fatal::stop(error))
+        without_withdrawn(transaction, state, &self.registry)
+            .unwrap_or_else(|error| fatal::stop(error))
     }
 
     /// Checks again the waiting transactions that the withdrawals of this block name.
@@ -48,7 +49,8 @@ impl Mempool {
                     .get(&withdrawal.proposal)
                     .is_some_and(|named| self.check_not_withdrawn(named, state).is_err())
                 && let Some(named) = self.pool.remove(&withdrawal.proposal)
-                && let Err(reason) = self.admit(self.without_withdrawn(named, state), true, now, state)
+                && let Err(reason) =
+                    self.admit(self.without_withdrawn(named, state), true, now, state)
             {
                 count(&self.metrics.submissions_refused, &format!("waiting-{}", reason.kind()));
                 // Otherwise the same bytes may be taken again, so they must not count as rejected.

@@ -1,8 +1,9 @@
 //! The exchange of proposals with other nodes.
 //!
-//! Each node tells another all that it has when they connect, then each change, and each minute a further part of all: a
-//! message may be lost. It asks each for what it lacks, one message at a time. A proposal with attachments is asked for
-//! twice: first for the content that names them, and again when they are here.
+//! Each node tells another all that it has when they connect, then each change, and each minute a
+//! further part of all: a message may be lost. It asks each for what it lacks, one message at a
+//! time. A proposal with attachments is asked for twice: first for the content that names them, and
+//! again when they are here.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,8 +18,8 @@ use minidlt_protocol::{
     message::{Content, Recipient as To},
     private::{ContentId, PrivateRefused},
     proposals::{
-        MAX_COPIES_BYTES, MAX_DIGESTS, MAX_NOTES, MAX_PROPOSALS, NotKept, Proposal, ProposalCopy, ProposalDigest,
-        ProposalMessage, SINCE, divide,
+        MAX_COPIES_BYTES, MAX_DIGESTS, MAX_NOTES, MAX_PROPOSALS, NotKept, Proposal, ProposalCopy,
+        ProposalDigest, ProposalMessage, SINCE, divide,
     },
     transaction::{Endorsement, Refusal, TransactionBytes, id_of, open},
     types::{Hash, Identity, Name, RulesVersion},
@@ -44,8 +45,8 @@ use crate::{
 
 /// Limit: of so many proposals, other nodes are reminded each minute.
 const REMINDED: usize = 4 * MAX_DIGESTS;
-/// Limit: so often in a minute, a node is asked again for proposals that were refused: after 1 s, then 2 s, and so on. This
-/// node may have lacked a block, or a private record.
+/// Limit: so often in a minute, a node is asked again for proposals that were refused: after 1 s,
+/// then 2 s, and so on. This node may have lacked a block, or a private record.
 const RETRIES: u32 = 5;
 
 /// Counted in `messages_refused`: a proposal came that this node did not ask for, or not any more.
@@ -122,7 +123,8 @@ impl Proposals {
         let signer = self.links.signer.clone();
         async move {
             if understands {
-                let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
+                let _ended =
+                    signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
             }
         }
     }
@@ -140,14 +142,19 @@ impl Proposals {
             exchange.wanted.append(&mut exchange.asked);
             exchange.retries = 0;
         }
-        let some: Vec<_> = self.links.inbox.store.now().after(self.reminded).take(REMINDED).cloned().collect();
+        let some: Vec<_> =
+            self.links.inbox.store.now().after(self.reminded).take(REMINDED).cloned().collect();
         self.reminded = some.last().filter(|_| some.len() == REMINDED).map(|last| last.id());
         self.tell_all(&some, ctx);
         self.ask_all(ctx);
     }
 
     /// A node that is behind asks for nothing: it would refuse it.
-    pub(super) fn follow_progress(&self, mut progress: watch::Receiver<Progress>, ctx: &mut Context<Self>) {
+    pub(super) fn follow_progress(
+        &self,
+        mut progress: watch::Receiver<Progress>,
+        ctx: &mut Context<Self>,
+    ) {
         let changed = async move {
             progress.wait_for(is_behind).await.map(drop).ok()?;
             progress.wait_for(|now| !is_behind(now)).await.map(drop).ok()?;
@@ -170,16 +177,25 @@ impl Proposals {
         };
         self.want(peer, lacking, ctx);
         if !withdrawn.is_empty() {
-            let heed = move |inbox: &Inbox| warn_of(withdrawn.iter().try_for_each(|id| inbox.withdraw(id)));
+            let heed = move |inbox: &Inbox| {
+                warn_of(withdrawn.iter().try_for_each(|id| inbox.withdraw(id)))
+            };
             ctx.spawn(blocking(&self.links.inbox, heed).into_actor(self));
         }
     }
 
-    fn want(&mut self, peer: &Identity, ids: impl IntoIterator<Item = Hash>, ctx: &mut Context<Self>) {
+    fn want(
+        &mut self,
+        peer: &Identity,
+        ids: impl IntoIterator<Item = Hash>,
+        ctx: &mut Context<Self>,
+    ) {
         if let Some(exchange) = self.connected.get_mut(peer) {
             // What does not fit, it will remind of.
             let room = MAX_PROPOSALS.saturating_sub(exchange.wanted.len());
-            exchange.wanted.extend(ids.into_iter().filter(|id| !exchange.over.contains(id)).take(room));
+            exchange
+                .wanted
+                .extend(ids.into_iter().filter(|id| !exchange.over.contains(id)).take(room));
         }
         self.ask(peer, ctx);
     }
@@ -191,19 +207,23 @@ impl Proposals {
 
     /// Asks a node for what it has and this one lacks, unless it owes an answer.
     fn ask(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
-        let Some(exchange) = self.connected.get_mut(peer).filter(|_| !is_behind(&self.links.progress.borrow())) else {
+        let Some(exchange) =
+            self.connected.get_mut(peer).filter(|_| !is_behind(&self.links.progress.borrow()))
+        else {
             return;
         };
         if exchange.is_taking || !exchange.asked.is_empty() || exchange.wanted.is_empty() {
             return;
         }
-        exchange.asked = std::iter::from_fn(|| exchange.wanted.pop_first()).take(MAX_PROPOSED).collect();
+        exchange.asked =
+            std::iter::from_fn(|| exchange.wanted.pop_first()).take(MAX_PROPOSED).collect();
         let ids = exchange.asked.iter().copied().collect();
         self.send(peer, ProposalMessage::Get(ids), ctx);
     }
 
     fn give(&mut self, peer: Identity, ids: BTreeSet<Hash>, ctx: &mut Context<Self>) {
-        let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.is_giving) else {
+        let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.is_giving)
+        else {
             return self.refuse(ASKED_TOO_SOON);
         };
         exchange.is_giving = true;
@@ -215,13 +235,18 @@ impl Proposals {
                 bytes += copy.size();
                 is_first || bytes <= MAX_PROPOSED_BYTES
             };
-            ids.iter().filter_map(|id| inbox.copy_for(id, &organisation)).take_while(fits).collect::<Vec<_>>()
+            ids.iter()
+                .filter_map(|id| inbox.copy_for(id, &organisation))
+                .take_while(fits)
+                .collect::<Vec<_>>()
         });
         // Also if nothing is left of what was asked for: the other node waits.
         let sent = found.into_actor(self).then(move |copies, actor, _| {
             let message = match actor.knows(&peer, SINCE) {
                 true => ProposalMessage::Copies(copies),
-                false => ProposalMessage::Got(copies.into_iter().map(|copy| copy.transaction).collect()),
+                false => {
+                    ProposalMessage::Got(copies.into_iter().map(|copy| copy.transaction).collect())
+                }
             };
             actor.sent(&peer, message).into_actor(actor).map(move |(), actor, _| {
                 actor.connected.entry(peer).and_modify(|exchange| exchange.is_giving = false);
@@ -233,14 +258,20 @@ impl Proposals {
     /// Keeps what a node sent, and asks for the rest of what it has.
     fn got(&mut self, peer: Identity, copies: Vec<ProposalCopy>, ctx: &mut Context<Self>) {
         let is_too_much = copies.iter().map(ProposalCopy::size).sum::<usize>() > MAX_COPIES_BYTES;
-        if is_too_much || copies.len() > MAX_PROPOSED || copies.iter().any(|copy| copy.notes.len() > MAX_NOTES) {
+        if is_too_much
+            || copies.len() > MAX_PROPOSED
+            || copies.iter().any(|copy| copy.notes.len() > MAX_NOTES)
+        {
             return self.refuse(TOO_MANY_TRANSACTIONS);
         }
-        let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.asked.is_empty()) else {
+        let Some(exchange) =
+            self.connected.get_mut(&peer).filter(|exchange| !exchange.asked.is_empty())
+        else {
             return self.refuse(UNASKED_PROPOSAL);
         };
         let (inbox, mut asked) = (&self.links.inbox, mem::take(&mut exchange.asked));
-        let arrivals = copies.into_iter().filter_map(|copy| refuse_on_panic(|| Arrival::of(copy, inbox)).ok());
+        let arrivals =
+            copies.into_iter().filter_map(|copy| refuse_on_panic(|| Arrival::of(copy, inbox)).ok());
         let arrivals: Vec<Arrival> = arrivals.filter(|arrival| asked.remove(&arrival.id)).collect();
         if arrivals.is_empty() {
             // It has them no more, or lies. What is new in its next message is asked for again.
@@ -248,15 +279,19 @@ impl Proposals {
         }
         exchange.wanted.extend(asked);
         exchange.is_taking = true;
-        let new: Vec<TransactionBytes> = arrivals.iter().filter_map(|arrival| arrival.bare.clone()).collect();
+        let new: Vec<TransactionBytes> =
+            arrivals.iter().filter_map(|arrival| arrival.bare.clone()).collect();
         let from = peer.organisation.clone();
-        let taken = self
-            .verify(Owner::Peer(peer.clone()), &new, move |inbox, verified| merge(inbox, &from, arrivals, verified));
+        let taken = self.verify(Owner::Peer(peer.clone()), &new, move |inbox, verified| {
+            merge(inbox, &from, arrivals, verified)
+        });
         ctx.spawn(taken.map(move |Remainder { refused, over, incomplete }, actor, ctx| {
             let Some(exchange) = actor.connected.get_mut(&peer) else { return };
             exchange.is_taking = false;
             exchange.incomplete.extend(incomplete);
-            exchange.over.extend(over.into_iter().take(MAX_PROPOSALS.saturating_sub(exchange.over.len())));
+            exchange
+                .over
+                .extend(over.into_iter().take(MAX_PROPOSALS.saturating_sub(exchange.over.len())));
             actor.retry(&peer, refused, ctx);
             actor.fetch(&peer, ctx);
             actor.ask(&peer, ctx);
@@ -264,14 +299,17 @@ impl Proposals {
     }
 
     fn retry(&mut self, peer: &Identity, refused: Vec<Hash>, ctx: &mut Context<Self>) {
-        let Some(exchange) = self.connected.get_mut(peer).filter(|_| !refused.is_empty()) else { return };
+        let Some(exchange) = self.connected.get_mut(peer).filter(|_| !refused.is_empty()) else {
+            return;
+        };
         if exchange.refused.is_empty() {
             if exchange.retries == RETRIES {
                 return;
             }
             let peer = peer.clone();
             ctx.run_later(Duration::from_secs(1 << exchange.retries), move |actor, ctx| {
-                let again = actor.connected.get_mut(&peer).map(|exchange| mem::take(&mut exchange.refused));
+                let again =
+                    actor.connected.get_mut(&peer).map(|exchange| mem::take(&mut exchange.refused));
                 actor.want(&peer, again.unwrap_or_default(), ctx);
             });
             exchange.retries += 1;
@@ -282,15 +320,23 @@ impl Proposals {
 
     /// Fetches the attachments of one proposal after the other. Meanwhile, others go on coming.
     fn fetch(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
-        let Some(exchange) = self.connected.get_mut(peer).filter(|exchange| !exchange.is_fetching) else { return };
+        let Some(exchange) = self.connected.get_mut(peer).filter(|exchange| !exchange.is_fetching)
+        else {
+            return;
+        };
         let Some((id, contents)) = exchange.incomplete.pop_first() else { return };
         exchange.is_fetching = true;
         let (inbox, peer) = (self.links.inbox.clone(), peer.clone());
-        let fetched =
-            fetch_attachments(self.links.custody.clone(), inbox.vault.clone(), contents.clone(), peer.clone());
+        let fetched = fetch_attachments(
+            self.links.custody.clone(),
+            inbox.vault.clone(),
+            contents.clone(),
+            peer.clone(),
+        );
         let is_whole = async move {
             fetched.await;
-            let attached = blocking(&inbox, move |inbox| inbox.vault.check_attached(&contents)).await;
+            let attached =
+                blocking(&inbox, move |inbox| inbox.vault.check_attached(&contents)).await;
             attached.unwrap_or_else(|error| fatal::stop(error)).is_ok()
         };
         ctx.spawn(is_whole.into_actor(self).map(move |is_whole, actor, ctx| {
@@ -328,7 +374,9 @@ fn merge(inbox: &Inbox, from: &Name, arrivals: Vec<Arrival>, verified: CheckResu
         let content = bare.iter().flatten().next().map(|bare| (id, inbox.contents_of(bare)));
         match refuse_on_panic(|| inbox.merge((&id, from), (bare?, &endorsements), copy)) {
             Ok(()) => {}
-            Err(NotKept::Refused(Refusal::AlreadyCommitted | Refusal::Expired { .. })) => remainder.over.push(id),
+            Err(NotKept::Refused(Refusal::AlreadyCommitted | Refusal::Expired { .. })) => {
+                remainder.over.push(id)
+            }
             Err(NotKept::Refused(Refusal::Private(PrivateRefused::Attachments(_)))) => {
                 remainder.incomplete.extend(content);
             }
@@ -359,11 +407,21 @@ impl Handler<PeerChanged> for Proposals {
 impl Handler<FromPeer<ProposalMessage>> for Proposals {
     type Result = ();
 
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<ProposalMessage>, ctx: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<ProposalMessage>,
+        ctx: &mut Self::Context,
+    ) {
         match content {
-            ProposalMessage::Have(known) if known.len() <= MAX_DIGESTS => self.heard(&peer, known, ctx),
-            ProposalMessage::Get(ids) if ids.len() <= MAX_PROPOSED => self.give(peer, ids.into_iter().collect(), ctx),
-            ProposalMessage::Got(all) => self.got(peer, all.into_iter().map(ProposalCopy::from).collect(), ctx),
+            ProposalMessage::Have(known) if known.len() <= MAX_DIGESTS => {
+                self.heard(&peer, known, ctx)
+            }
+            ProposalMessage::Get(ids) if ids.len() <= MAX_PROPOSED => {
+                self.give(peer, ids.into_iter().collect(), ctx)
+            }
+            ProposalMessage::Got(all) => {
+                self.got(peer, all.into_iter().map(ProposalCopy::from).collect(), ctx)
+            }
             ProposalMessage::Copies(copies) => self.got(peer, copies, ctx),
             _ => self.refuse(TOO_MANY_TRANSACTIONS),
         }

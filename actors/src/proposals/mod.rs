@@ -1,5 +1,6 @@
-//! Proposals: transactions that wait for the endorsements of people ([`minidlt_protocol::proposals`]). This actor has them
-//! verified, passes them on (`exchange`), has them reviewed, and submits them when everybody has signed who was asked.
+//! Proposals: transactions that wait for the endorsements of people
+//! ([`minidlt_protocol::proposals`]). This actor has them verified, passes them on (`exchange`),
+//! has them reviewed, and submits them when everybody has signed who was asked.
 //!
 //! ```text
 //! API ──── Propose ──▶ verified ──▶ Inbox: kept, on disk ──▶ told to the other nodes that may know
@@ -15,7 +16,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture, fut};
+use actix::{
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture,
+    WrapFuture, fut,
+};
 use actix_rt::time::sleep;
 use minidlt_protocol::{
     block::{Head, SharedTransaction},
@@ -47,9 +51,11 @@ use crate::{
     verifier::refuse_on_panic,
 };
 
-/// How often other nodes are reminded, complete proposals are submitted again, and the time is looked at.
+/// How often other nodes are reminded, complete proposals are submitted again, and the time is
+/// looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
-/// Limit: after a review of all proposals, the next waits 20 times as long as that took, within these bounds.
+/// Limit: after a review of all proposals, the next waits 20 times as long as that took, within
+/// these bounds.
 const REST: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(10)];
 
 pub struct Links {
@@ -80,7 +86,8 @@ pub struct Proposals {
 
 impl Proposals {
     pub fn new(links: Links, metrics: Arc<Metrics>) -> Self {
-        let checking = CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Proposed);
+        let checking =
+            CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Proposed);
         let (connected, complete) = (BTreeMap::new(), BTreeSet::new());
         Self { links, metrics, checking, connected, told: 0, reminded: None, complete }
     }
@@ -92,7 +99,8 @@ impl Proposals {
         transactions: &[TransactionBytes],
         keep: impl FnOnce(&Inbox, CheckResults) -> T + Send + 'static,
     ) -> ResponseActFuture<Self, T> {
-        let (checked, amount) = (self.checking.check(&owner, transactions, None), Amount::of(transactions));
+        let (checked, amount) =
+            (self.checking.check(&owner, transactions, None), Amount::of(transactions));
         let inbox = self.links.inbox.clone();
         let kept = async move {
             let checked = checked.await;
@@ -110,7 +118,8 @@ impl Proposals {
         (mut changes, mut heads): (watch::Receiver<Changes>, watch::Receiver<Head>),
         ctx: &mut Context<Self>,
     ) {
-        let (inbox, complete) = (self.links.inbox.clone(), Vec::from_iter(self.complete.iter().copied()));
+        let (inbox, complete) =
+            (self.links.inbox.clone(), Vec::from_iter(self.complete.iter().copied()));
         let news = async move {
             let changed = tokio::select! {
                 changed = changes.changed() => changed,
@@ -154,12 +163,14 @@ impl Proposals {
         let (mempool, endorsement) = (self.links.mempool.clone(), self.links.endorsement.clone());
         let inbox = self.links.inbox.clone();
         let submitted = async move {
-            let submit = Submit { caller: caller.clone(), transactions: vec![proposal.bytes.clone()] };
+            let submit =
+                Submit { caller: caller.clone(), transactions: vec![proposal.bytes.clone()] };
             let refusal = match answer_of(mempool.send(submit).await, "mempool").pop() {
                 Some(Ok(Admission::Admitted(_))) | None => return,
                 Some(Err(refusal)) => refusal,
                 Some(Ok(Admission::LacksEndorsements { transaction, .. })) => {
-                    let collect = Collect { caller, transactions: vec![transaction], within: Duration::MAX };
+                    let collect =
+                        Collect { caller, transactions: vec![transaction], within: Duration::MAX };
                     match answer_of(endorsement.send(collect).await, "endorsement").pop() {
                         Some(Err(not_taken)) => not_taken.refusal,
                         _ => return,
@@ -169,10 +180,15 @@ impl Proposals {
             match refusal {
                 Refusal::AlreadyPending => {}
                 // The block came before the last signature did.
-                Refusal::AlreadyCommitted => warn_of(blocking(&inbox, move |inbox| inbox.end_committed(&[id])).await),
+                Refusal::AlreadyCommitted => {
+                    warn_of(blocking(&inbox, move |inbox| inbox.end_committed(&[id])).await)
+                }
                 _ => {
                     let kind = refusal.kind();
-                    log::debug!(transaction:% = id, kind; "proposal {id} is not submitted by this node: {kind}");
+                    log::debug!(
+                        transaction:% = id, kind;
+                        "proposal {id} is not submitted by this node: {kind}"
+                    );
                 }
             }
         };
@@ -182,7 +198,8 @@ impl Proposals {
     /// A peer that was missing may be back, or the mempool may have room again.
     fn submit_again(&mut self, ctx: &mut Context<Self>) {
         for id in std::mem::take(&mut self.complete) {
-            let complete = self.links.inbox.store.get(&id).filter(|proposal| proposal.is_complete());
+            let complete =
+                self.links.inbox.store.get(&id).filter(|proposal| proposal.is_complete());
             if let Some(transaction) = complete.as_ref().and_then(|proposal| proposal.waiting()) {
                 self.submit(transaction.clone(), ctx);
             }
@@ -190,7 +207,8 @@ impl Proposals {
     }
 }
 
-/// Reviews all proposals after blocks and changes, in a small part of the time. Ends when there are no more blocks.
+/// Reviews all proposals after blocks and changes, in a small part of the time. Ends when there are
+/// no more blocks.
 async fn review(inbox: Arc<Inbox>, mut progress: watch::Receiver<Progress>) -> Option<()> {
     let (mut changes, mut heads) = (inbox.store.changes(), inbox.members.heads());
     let (mut depth, mut looked) = (Depth::Vault, Instant::now());
@@ -236,7 +254,9 @@ impl Actor for Proposals {
         self.tell_news(ctx);
         self.follow(news, ctx);
         self.follow_progress(self.links.progress.clone(), ctx);
-        ctx.spawn(review(inbox, self.links.progress.clone()).into_actor(self).map(|_ended, _, _| ()));
+        ctx.spawn(
+            review(inbox, self.links.progress.clone()).into_actor(self).map(|_ended, _, _| ()),
+        );
         ctx.run_interval(LOOK_EVERY, |actor, ctx| {
             actor.remind(ctx);
             actor.submit_again(ctx);
@@ -247,7 +267,11 @@ impl Actor for Proposals {
 impl Handler<Propose> for Proposals {
     type Result = ResponseActFuture<Self, Result<Arc<Proposal>, NotKept>>;
 
-    fn handle(&mut self, Propose { by, submission }: Propose, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        Propose { by, submission }: Propose,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let Submission { transaction, content } = submission;
         let ready = self.checking.room_for(&by.identity, 1);
         let (place, (bare, endorsements)) =
@@ -257,7 +281,9 @@ impl Handler<Propose> for Proposals {
             };
         self.verify(Owner::User(by.identity.clone()), &[bare], move |inbox, mut verified| {
             let _place = place;
-            let bare = verified.pop().unwrap_or_else(|| fatal::stop("there is no answer about a proposal"))?;
+            let bare = verified
+                .pop()
+                .unwrap_or_else(|| fatal::stop("there is no answer about a proposal"))?;
             refuse_on_panic(|| inbox.propose(&by, (bare, &endorsements), content))
         })
     }

@@ -1,8 +1,8 @@
 //! Connects to a node that may just have become reachable.
 //!
-//! The system repeats a lost SYN after 1 s, and later in ever longer pauses. An attempt that began before the network
-//! healed can be late by as much. So another attempt begins beside it every [`CONNECT_EVERY`], and the first that
-//! connects wins.
+//! The system repeats a lost SYN after 1 s, and later in ever longer pauses. An attempt that began
+//! before the network healed can be late by as much. So another attempt begins beside it every
+//! [`CONNECT_EVERY`], and the first that connects wins.
 
 use std::{io, net::SocketAddr, time::Duration};
 
@@ -12,14 +12,15 @@ use tokio::{
     time::{MissedTickBehavior, interval, timeout},
 };
 
-/// Limit: the time between two attempts to connect. This is the longest delay after a network has healed.
+/// Limit: the time between two attempts to connect. This is the longest delay after a network has
+/// healed.
 const CONNECT_EVERY: Duration = Duration::from_millis(400);
-/// Limit: the time limit of an attempt. The first one may take as long as the whole handshake, for links that are
-/// slower. So at most three attempts run at a time.
+/// Limit: the time limit of an attempt. The first one may take as long as the whole handshake, for
+/// links that are slower. So at most three attempts run at a time.
 const ATTEMPT: Duration = Duration::from_millis(800);
 
-/// Connects to one of these addresses, which are tried in turn. It fails only if all refuse. The caller limits the
-/// time.
+/// Connects to one of these addresses, which are tried in turn. It fails only if all refuse. The
+/// caller limits the time.
 pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
     let mut attempts = FuturesUnordered::new();
     let mut begin = interval(CONNECT_EVERY);
@@ -91,7 +92,8 @@ mod tests {
     async fn connecting_after_a_lost_syn_waits_for_one_more_attempt() {
         let (socket, _waiting, address) = deaf();
         let connecting = actix_rt::spawn(async move { connect(&[address]).await });
-        // The system has just repeated the SYN of the first attempt. It does so again in almost a second.
+        // The system has just repeated the SYN of the first attempt. It does so again in almost a
+        // second.
         tokio::time::sleep(Duration::from_millis(3_150)).await;
         assert!(!connecting.is_finished(), "nobody took it");
         let earlier = attempts_to(address.port());
@@ -103,7 +105,10 @@ mod tests {
         timeout(Duration::from_secs(60), another).await.expect("another attempt begins");
         let _accepted = socket.accept().unwrap();
         connecting.await.unwrap().expect("it connects");
-        assert!(CONNECT_EVERY < Duration::from_millis(700), "an attempt begins before the system repeats a SYN");
+        assert!(
+            CONNECT_EVERY < Duration::from_millis(700),
+            "an attempt begins before the system repeats a SYN"
+        );
     }
 
     #[actix_rt::test]

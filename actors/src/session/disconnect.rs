@@ -21,21 +21,24 @@ pub enum DisconnectReason {
     /// The system gave no connection. Raise the limit of open files.
     #[error("the system gives none: {0}")]
     NotAccepted(io::Error),
-    /// Many hosts flood the port: close it to strangers. Enrolled nodes have places of their own, if they connect from
-    /// their address.
+    /// Many hosts flood the port: close it to strangers. Enrolled nodes have places of their own,
+    /// if they connect from their address.
     #[error("{0} handshakes are under way, the most this node takes at once")]
     HandshakesFull(usize),
-    /// One host floods the port, or many nodes are behind one address. Those get in one after another.
+    /// One host floods the port, or many nodes are behind one address. Those get in one after
+    /// another.
     #[error("{share} handshakes with {with} are under way, the most that one source may have")]
     SourceShareFull { with: Source, share: usize },
-    /// See whether the other node runs, and whether its address on the ledger is right (`minidlt node list`).
+    /// See whether the other node runs, and whether its address on the ledger is right
+    /// (`minidlt node list`).
     #[error("it cannot be reached: {0}")]
     Unreachable(io::Error),
-    /// No trusted CA issued the certificate, or it is not valid now. If the log names a node of yours, renew its
-    /// certificate, and check the clocks of both.
+    /// No trusted CA issued the certificate, or it is not valid now. If the log names a node of
+    /// yours, renew its certificate, and check the clocks of both.
     #[error("the certificate for {subject} that it shows was refused: {reason}")]
     UntrustedCertificate { subject: String, reason: String },
-    /// The other side does not speak TLS 1.3, or ended the handshake. If it repeats, find out who connects there.
+    /// The other side does not speak TLS 1.3, or ended the handshake. If it repeats, find out who
+    /// connects there.
     #[error("TLS failed: {0}")]
     Tls(String),
     #[error(transparent)]
@@ -43,10 +46,13 @@ pub enum DisconnectReason {
     /// This node's token fails. See `minidlt status`.
     #[error("this node cannot sign: {0}")]
     NotSigned(#[from] NotSigned),
-    /// The other node's program does not know the rules that are in force. Ask its operator to upgrade.
-    #[error("its program knows version {knows} of the rules, and version {in_force} is in force: it takes minidlt {} or later", .in_force.release())]
+    /// The other node's program does not know the rules that are in force. Ask its operator to
+    /// upgrade.
+    #[error("its program knows version {knows} of the rules, and version {in_force} is in force: \
+             it takes minidlt {} or later", .in_force.release())]
     OldProgram { knows: RulesVersion, in_force: RulesVersion },
-    /// Rules are in force on the other node's ledger that this program does not know. Upgrade this node.
+    /// Rules are in force on the other node's ledger that this program does not know. Upgrade this
+    /// node.
     #[error("{0}")]
     UnknownRules(UnfitRules),
     /// The other node was suspended or revoked. See `minidlt node history NAME@ORG`.
@@ -55,8 +61,11 @@ pub enum DisconnectReason {
     /// Another node answers at its address. Correct the address, or what listens there.
     #[error("{found} answers where {expected} should")]
     OtherNode { expected: Identity, found: Identity },
-    /// The node is connected already, or is this one. Make sure that no two nodes run under one name.
-    #[error("{0} dialled, to which this node has a connection already, or which is this node itself")]
+    /// The node is connected already, or is this one. Make sure that no two nodes run under one
+    /// name.
+    #[error(
+        "{0} dialled, to which this node has a connection already, or which is this node itself"
+    )]
     WrongSide(Identity),
     /// The handshake took too long. If it repeats, find out who connects there.
     #[error("the handshake was not done in time")]
@@ -64,15 +73,20 @@ pub enum DisconnectReason {
     /// The other node has another genesis. Give both the same file.
     #[error("it is of network {theirs}, this is {ours}")]
     OtherNetwork { theirs: Hash, ours: Hash },
-    /// The first message is of the wrong kind. Its sender runs another version, or lies: ask its operator.
+    /// The first message is of the wrong kind. Its sender runs another version, or lies: ask its
+    /// operator.
     #[error("its first message is not an Alive")]
     NotAlive,
     /// The first message belongs to another connection. Find out who relays between the two nodes.
     #[error("its Alive is bound to another connection: somebody relays it")]
     OtherBinding,
-    /// The other node signs with an unknown key, and says that it is ahead. Its membership proof is about others, or
-    /// comes after too many other messages: ask its operator. If none comes, `bad-signature` is counted.
-    #[error("asked to introduce itself, it sends other things, or proves who others are and not who it is")]
+    /// The other node signs with an unknown key, and says that it is ahead. Its membership proof is
+    /// about others, or comes after too many other messages: ask its operator. If none comes,
+    /// `bad-signature` is counted.
+    #[error(
+        "asked to introduce itself, it sends other things, or proves who others are and not who it \
+         is"
+    )]
     NotIntroduced,
     /// Its membership proof does not hold. Ask its operator. This node catches up from the others.
     #[error("its membership proof is invalid: {0}")]

@@ -8,19 +8,21 @@
 //!   network, binding
 //! ```
 //!
-//! TLS proves who has the certificate's key, and the signature of the `Alive` proves who has the node's signing key.
-//! The binding proves that both are at the two ends of this connection. So an attacker in the middle cannot forward an
-//! `Alive`, even with a stolen or wrongly issued certificate.
+//! TLS proves who has the certificate's key, and the signature of the `Alive` proves who has the
+//! node's signing key. The binding proves that both are at the two ends of this connection. So an
+//! attacker in the middle cannot forward an `Alive`, even with a stolen or wrongly issued
+//! certificate.
 //!
-//! A node that is behind may not know the current signing key of the other node. That node then proves it
-//! ([`super::introduction`]).
+//! A node that is behind may not know the current signing key of the other node. That node then
+//! proves it ([`super::introduction`]).
 //!
-//! Of two nodes, the one with the smaller identity dials. If both did, they might keep different connections, because a
-//! newer one replaces the older. If an attempt is silent, the dialling node begins another one beside it. The silent
-//! one may still succeed later, but replaces nothing: the time of connecting decides which is newer.
+//! Of two nodes, the one with the smaller identity dials. If both did, they might keep different
+//! connections, because a newer one replaces the older. If an attempt is silent, the dialling node
+//! begins another one beside it. The silent one may still succeed later, but replaces nothing: the
+//! time of connecting decides which is newer.
 //!
-//! The other node dials only if it is not found. It may have moved, and then only it knows its address. Its connection
-//! is replaced by one that the node with the smaller identity has dialled.
+//! The other node dials only if it is not found. It may have moved, and then only it knows its
+//! address. Its connection is replaced by one that the node with the smaller identity has dialled.
 
 use std::{io, net::SocketAddr, pin::Pin, sync::Arc, time::Duration};
 
@@ -66,8 +68,9 @@ use crate::{
     progress::{Progress, ProgressStream, Way},
 };
 
-/// Limit: most bytes that wait in the system to be sent, besides those that are on their way. Urgent frames cannot
-/// overtake them. And with many of them, this node would not notice whether the other side takes any.
+/// Limit: most bytes that wait in the system to be sent, besides those that are on their way.
+/// Urgent frames cannot overtake them. And with many of them, this node would not notice whether
+/// the other side takes any.
 const UNSENT_BYTES: u32 = 64 << 10;
 
 type Stream = SslStream<ProgressStream<TcpStream>>;
@@ -95,9 +98,11 @@ pub struct Handshaker {
     pub routes: Routes,
     /// The time limit of a handshake, from connecting to the other's `Alive`.
     pub limit: Duration,
-    /// The longest time without any byte, in a session and in a handshake that this node has dialled.
+    /// The longest time without any byte, in a session and in a handshake that this node has
+    /// dialled.
     pub idle: Duration,
-    /// The longest time without any byte in a dialled handshake, before another one begins beside it.
+    /// The longest time without any byte in a dialled handshake, before another one begins beside
+    /// it.
     pub beside: Duration,
     /// The longest time in which the other side takes no byte.
     pub stall: Duration,
@@ -105,7 +110,11 @@ pub struct Handshaker {
 
 impl Handshaker {
     /// Does the handshake with a node that has connected.
-    pub async fn accept(&self, tcp: TcpStream, address: SocketAddr) -> Result<Connection, DisconnectReason> {
+    pub async fn accept(
+        &self,
+        tcp: TcpStream,
+        address: SocketAddr,
+    ) -> Result<Connection, DisconnectReason> {
         let began = Instant::now();
         let shaking = async {
             let progress = Progress::new();
@@ -122,10 +131,14 @@ impl Handshaker {
         timeout(self.limit, shaking).await.map_err(|_| DisconnectReason::HandshakeTimeout)?
     }
 
-    /// Connects to a node at one of its addresses, and does the handshake. If the handshake is silent, another attempt
-    /// begins beside it, and the first to succeed wins. TCP repeats what a failed network lost, but if it lost a SYN,
-    /// too, this can take 3 s (RFC 6298, 5.7).
-    pub async fn dial(&self, node: &Identity, addresses: &[SocketAddr]) -> Result<Connection, DisconnectReason> {
+    /// Connects to a node at one of its addresses, and does the handshake. If the handshake is
+    /// silent, another attempt begins beside it, and the first to succeed wins. TCP repeats what a
+    /// failed network lost, but if it lost a SYN, too, this can take 3 s (RFC 6298, 5.7).
+    pub async fn dial(
+        &self,
+        node: &Identity,
+        addresses: &[SocketAddr],
+    ) -> Result<Connection, DisconnectReason> {
         let deadline = Instant::now() + self.limit;
         let mut shaking = FuturesUnordered::new();
         let mut newest: Option<Arc<Progress>> = None;
@@ -146,13 +159,15 @@ impl Handshaker {
                         });
                     }
                     Err(error) if shaking.is_empty() => return Err(DisconnectReason::Unreachable(error)),
-                    // The handshakes under way may still succeed. The next attempt begins after a pause.
+                    // The handshakes under way may still succeed. The next attempt begins after a
+                    // pause.
                     Err(_) => newest = Some(Progress::new()),
                 },
                 Some(shaken) = shaking.next(), if !shaking.is_empty() => match shaken {
                     Some(Err(_)) if !shaking.is_empty() => {}
                     Some(result) => return result,
-                    // This handshake was silent for too long. Another one is under way, or begins now.
+                    // This handshake was silent for too long. Another one is under way, or begins
+                    // now.
                     None => {}
                 },
                 () = sleep_until(deadline) => return Err(match shaking.is_empty() {
@@ -164,7 +179,11 @@ impl Handshaker {
     }
 
     /// The same through an HTTP proxy, which resolves the node's name itself.
-    pub async fn dial_through(&self, node: &Identity, proxy: &Proxy) -> Result<Connection, DisconnectReason> {
+    pub async fn dial_through(
+        &self,
+        node: &Identity,
+        proxy: &Proxy,
+    ) -> Result<Connection, DisconnectReason> {
         let tcp = proxy.tunnel().await.map_err(DisconnectReason::Unreachable)?;
         timeout(self.limit, self.shake(node, tcp, Progress::new()))
             .await
@@ -177,7 +196,8 @@ impl Handshaker {
         tcp: TcpStream,
         progress: Arc<Progress>,
     ) -> Result<Connection, DisconnectReason> {
-        let (address, began) = (tcp.peer_addr().map_err(DisconnectReason::Unreachable)?, Instant::now());
+        let (address, began) =
+            (tcp.peer_addr().map_err(DisconnectReason::Unreachable)?, Instant::now());
         let tls = self.tls.now();
         let mut stream = stream(&tls, tcp, &progress)?;
         let connected = Pin::new(&mut stream).connect().await;
@@ -207,25 +227,32 @@ impl Handshaker {
         let binding = tls::binding(stream.ssl(), &self.network)?;
         let knows = tls::known_to_both(stream.ssl());
         if knows.is_first() && knows < self.members.registry().rules {
-            // Release 0.1.0 may close the connection without a word, so its `Alive` is not waited for.
+            // Release 0.1.0 may close the connection without a word, so its `Alive` is not waited
+            // for.
             self.check_rules(&peer, Program { knows, in_force: knows, version: None })?;
         }
         let certificate = Chain::of_peer(stream.ssl()).ok_or(TlsRefusal::NoCertificate)?;
         check_revocation(&certificate, &peer, &self.members.peers())?;
         let (from, to) = tokio::io::split(stream);
-        // Well beyond the handshake's own limit, so that silence is reported as its timeout on a busy node, too.
+        // Well beyond the handshake's own limit, so that silence is reported as its timeout on a
+        // busy node, too.
         let silence = 2 * self.limit;
-        let mut reader = FrameReader::new(from, MAX_HANDSHAKE_FRAME_BYTES, silence).measured_by(progress.clone());
+        let mut reader = FrameReader::new(from, MAX_HANDSHAKE_FRAME_BYTES, silence)
+            .measured_by(progress.clone());
         let mut writer = FrameWriter::new(to, self.stall).measured_by(progress);
         writer.write(&self.alive(&peer, binding, knows).await?).await?;
         writer.flush().await?;
         let frame = reader.next().await?;
         let alive = match self.check(&frame, &peer, binding).await {
-            Err(refused @ DisconnectReason::Message(MessageError::Signature { .. })) if self.is_behind(&frame) => {
+            Err(refused @ DisconnectReason::Message(MessageError::Signature { .. }))
+                if self.is_behind(&frame) =>
+            {
                 reader.set_limits(MAX_MEMBERSHIP_PROOF_BYTES, silence);
                 let Self { network, asking, members, routes, .. } = self;
-                let introducing = ProofRequest { network: *network, asking, members, routes, peer: &peer };
-                // If the peer does not answer, it is refused for its signature, as if it had not been asked.
+                let introducing =
+                    ProofRequest { network: *network, asking, members, routes, peer: &peer };
+                // If the peer does not answer, it is refused for its signature, as if it had not
+                // been asked.
                 match timeout(self.limit / 2, introducing.ask(&mut reader, &mut writer)).await {
                     Ok(Ok(true)) => self.check(&frame, &peer, binding).await?,
                     Ok(Err(ended)) => return Err(ended),
@@ -241,24 +268,49 @@ impl Handshaker {
     }
 
     /// Makes this node's `Alive` for this connection with a peer that knows these rules.
-    async fn alive(&self, peer: &Identity, binding: Hash, knows: RulesVersion) -> Result<Bytes, DisconnectReason> {
+    async fn alive(
+        &self,
+        peer: &Identity,
+        binding: Hash,
+        knows: RulesVersion,
+    ) -> Result<Bytes, DisconnectReason> {
         let (network, head) = (self.network, self.members.head());
         let rules = if knows.is_first() { knows } else { self.members.registry().rules };
         let program = if knows.is_first() { None } else { env!("CARGO_PKG_VERSION").parse().ok() };
-        let alive = Alive { network, height: head.height, head: head.hash, binding: Some(binding), rules, program };
+        let alive = Alive {
+            network,
+            height: head.height,
+            head: head.hash,
+            binding: Some(binding),
+            rules,
+            program,
+        };
         let content = Content::Sync(SyncContent::Alive(alive));
-        Ok(self.routes.sign_message.send(SignFrame { recipient: Recipient::One(peer.clone()), content }).await??)
+        Ok(self
+            .routes
+            .sign_message
+            .send(SignFrame { recipient: Recipient::One(peer.clone()), content })
+            .await??)
     }
 
-    async fn check(&self, frame: &Bytes, peer: &Identity, binding: Hash) -> Result<Alive, DisconnectReason> {
-        let opened = self.routes.urgent.send(Open { frame: frame.clone(), connected: peer.clone() }).await?;
+    async fn check(
+        &self,
+        frame: &Bytes,
+        peer: &Identity,
+        binding: Hash,
+    ) -> Result<Alive, DisconnectReason> {
+        let opened =
+            self.routes.urgent.send(Open { frame: frame.clone(), connected: peer.clone() }).await?;
         let alive = match opened {
             Ok(CheckedContent::Sync(SyncContent::Alive(alive))) => alive,
             Ok(_) => return Err(DisconnectReason::NotAlive),
             Err(error) => return Err(self.explain(error, frame)),
         };
         if alive.network != self.network {
-            return Err(DisconnectReason::OtherNetwork { theirs: alive.network, ours: self.network });
+            return Err(DisconnectReason::OtherNetwork {
+                theirs: alive.network,
+                ours: self.network,
+            });
         }
         if alive.binding != Some(binding) {
             return Err(DisconnectReason::OtherBinding);
@@ -266,31 +318,38 @@ impl Handshaker {
         Ok(alive)
     }
 
-    /// Refuses a peer if one of the two programs does not know the rules of the other's ledger. If it is this program,
-    /// and enough validators say so, the node stops.
+    /// Refuses a peer if one of the two programs does not know the rules of the other's ledger. If
+    /// it is this program, and enough validators say so, the node stops.
     fn check_rules(&self, peer: &Identity, program: Program) -> Result<(), DisconnectReason> {
         let (programs, in_force) = (self.members.programs(), self.members.registry().rules);
         let (knows, theirs) = (program.knows, program.in_force);
         programs.heard(peer.clone(), program);
         let validators = self.members.validators();
-        if let Some(version) = programs.missing_here(validators.as_slice().iter().map(|one| &one.identity)) {
+        if let Some(version) =
+            programs.missing_here(validators.as_slice().iter().map(|one| &one.identity))
+        {
             fatal::stop_until_mended(UnfitRules::Unknown(version));
         }
         if theirs > RulesVersion::LATEST {
             return Err(DisconnectReason::UnknownRules(UnfitRules::Unknown(theirs)));
         }
-        if knows < in_force { Err(DisconnectReason::OldProgram { knows, in_force }) } else { Ok(()) }
+        if knows < in_force {
+            Err(DisconnectReason::OldProgram { knows, in_force })
+        } else {
+            Ok(())
+        }
     }
 
-    /// Whether the other node says that its chain is longer. It may then have a signing key that this node does not
-    /// know yet. This claim is not verified. It only makes this node ask for a proof.
+    /// Whether the other node says that its chain is longer. It may then have a signing key that
+    /// this node does not know yet. This claim is not verified. It only makes this node ask for a
+    /// proof.
     fn is_behind(&self, frame: &[u8]) -> bool {
         said(frame).is_some_and(|alive| alive.height > self.members.head().height)
     }
 
-    /// Finds the best reason for a refused message. The network is part of what is signed, so a message of another
-    /// network seems to have an invalid signature. If the message itself names another network, that is the better
-    /// reason. What it says is used for nothing else.
+    /// Finds the best reason for a refused message. The network is part of what is signed, so a
+    /// message of another network seems to have an invalid signature. If the message itself names
+    /// another network, that is the better reason. What it says is used for nothing else.
     fn explain(&self, error: MessageError, frame: &[u8]) -> DisconnectReason {
         match (&error, said(frame)) {
             (MessageError::Signature { .. }, Some(alive)) if alive.network != self.network => {
@@ -310,7 +369,11 @@ fn said(frame: &[u8]) -> Option<Alive> {
 }
 
 /// Makes a TLS stream that records when its bytes move.
-fn stream(tls: &Current, tcp: TcpStream, progress: &Arc<Progress>) -> Result<Stream, DisconnectReason> {
+fn stream(
+    tls: &Current,
+    tcp: TcpStream,
+    progress: &Arc<Progress>,
+) -> Result<Stream, DisconnectReason> {
     let unsent = SockRef::from(&tcp).set_tcp_notsent_lowat(UNSENT_BYTES);
     tcp.set_nodelay(true).and(unsent).map_err(FrameError::Io)?;
     Ok(SslStream::new(tls::connection(&tls.peer)?, ProgressStream::new(tcp, progress.clone()))?)
@@ -321,7 +384,10 @@ fn tls_failed(error: openssl::ssl::Error, ssl: &SslRef) -> DisconnectReason {
         X509VerifyResult::OK => DisconnectReason::Tls(error.to_string()),
         refused => {
             let subject = tls::refused_subject(ssl).unwrap_or_else(|| "nobody".into());
-            DisconnectReason::UntrustedCertificate { subject, reason: refused.error_string().to_owned() }
+            DisconnectReason::UntrustedCertificate {
+                subject,
+                reason: refused.error_string().to_owned(),
+            }
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Asks a peer for a membership proof (`MembershipProof`). This happens if the peer signs its `Alive` with a key that
-//! this node does not know, and says that its chain is longer.
+//! Asks a peer for a membership proof (`MembershipProof`). This happens if the peer signs its
+//! `Alive` with a key that this node does not know, and says that its chain is longer.
 //!
 //! ```text
 //! this node, behind             its peer
@@ -9,7 +9,8 @@
 //!   with the proven key
 //! ```
 //!
-//! So far, the peer has only shown a certificate. So there are limits on what it can make this node read and check.
+//! So far, the peer has only shown a certificate. So there are limits on what it can make this node
+//! read and check.
 
 use std::{
     collections::BTreeSet,
@@ -34,12 +35,14 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use super::disconnect::DisconnectReason;
 use crate::frame::{FrameReader, FrameWriter};
 
-/// Limit: most peers that are asked at a time, each for one membership proof. Others are refused for their signature,
-/// and connect again.
+/// Limit: most peers that are asked at a time, each for one membership proof. Others are refused
+/// for their signature, and connect again.
 const MOST_ASKED: usize = 4;
-/// Limit: most bytes of other messages before the proof. Beyond it, the connection is closed, and tried again.
+/// Limit: most bytes of other messages before the proof. Beyond it, the connection is closed, and
+/// tried again.
 ///
-/// The peer sends them because its session has begun. They are ignored, and what is still needed is sent again.
+/// The peer sends them because its session has begun. They are ignored, and what is still needed is
+/// sent again.
 const PASSED_OVER_BYTES: usize = 8 << 20;
 
 /// The peers that this node is asking.
@@ -76,8 +79,8 @@ pub struct ProofRequest<'a> {
 }
 
 impl ProofRequest<'_> {
-    /// Asks the peer, and uses what it proves. Returns `false` if too many peers are being asked. The caller limits the
-    /// time.
+    /// Asks the peer, and uses what it proves. Returns `false` if too many peers are being asked.
+    /// The caller limits the time.
     pub async fn ask<R, W>(
         &self,
         reader: &mut FrameReader<R>,
@@ -91,7 +94,9 @@ impl ProofRequest<'_> {
         let from = self.members.newest().1.validator_epochs.last().from;
         let content = Content::Sync(SyncContent::GetMembershipProof { from });
         let recipient = Recipient::One(self.peer.clone());
-        writer.write(&self.routes.sign_message.send(SignFrame { recipient, content }).await??).await?;
+        writer
+            .write(&self.routes.sign_message.send(SignFrame { recipient, content }).await??)
+            .await?;
         writer.flush().await?;
         let mut room = PASSED_OVER_BYTES;
         loop {
@@ -101,17 +106,27 @@ impl ProofRequest<'_> {
                     self.take(self.check(content, place).await?)?;
                     return Ok(true);
                 }
-                None => room = room.checked_sub(frame.len().max(1)).ok_or(DisconnectReason::NotIntroduced)?,
+                None => {
+                    room = room
+                        .checked_sub(frame.len().max(1))
+                        .ok_or(DisconnectReason::NotIntroduced)?
+                }
             }
         }
     }
 
-    /// The proof has many signatures. They are verified on another thread, because all sessions share this one. The
-    /// peer keeps its place until this is done, even if nobody waits for the result any more.
-    async fn check(&self, content: Vec<u8>, place: Arc<Place>) -> Result<ProvenMembers, DisconnectReason> {
+    /// The proof has many signatures. They are verified on another thread, because all sessions
+    /// share this one. The peer keeps its place until this is done, even if nobody waits for the
+    /// result any more.
+    async fn check(
+        &self,
+        content: Vec<u8>,
+        place: Arc<Place>,
+    ) -> Result<ProvenMembers, DisconnectReason> {
         let (network, known) = (self.network, self.members.newest().1);
         let checked = spawn_blocking(move || {
-            let proven_members = panics::contain(|| decode_membership_proof(&content)?.verify(&network, &known));
+            let proven_members =
+                panics::contain(|| decode_membership_proof(&content)?.verify(&network, &known));
             drop(place);
             proven_members
         });
@@ -129,8 +144,8 @@ impl ProofRequest<'_> {
         {
             info!(
                 peer:% = self.peer, height = proven_members.height().get(), held_back = more;
-                "{} proves who is enrolled as of height {}: this node, at height {}, believes them by their new keys \
-                 while it catches up{more}",
+                "{} proves who is enrolled as of height {}: this node, at height {}, believes them \
+                 by their new keys while it catches up{more}",
                 self.peer,
                 proven_members.height(),
                 self.members.head().height

@@ -1,10 +1,11 @@
-//! The connection with a peer after the handshake: a task on the network arbiter, with a loop that reads and one that
-//! writes.
+//! The connection with a peer after the handshake: a task on the network arbiter, with a loop that
+//! reads and one that writes.
 //!
-//! The reading loop takes one frame at a time. A Verifier opens the frame, and the actor that it is for must accept it.
-//! Only then the next frame is read, so TCP slows down a node that sends too fast. The writing loop sends the most
-//! urgent frame that waits. If nothing waits, it sends an empty frame now and then, which shows that this side is
-//! alive. The session ends when one of the loops ends.
+//! The reading loop takes one frame at a time. A Verifier opens the frame, and the actor that it is
+//! for must accept it. Only then the next frame is read, so TCP slows down a node that sends too
+//! fast. The writing loop sends the most urgent frame that waits. If nothing waits, it sends an
+//! empty frame now and then, which shows that this side is alive. The session ends when one of the
+//! loops ends.
 
 mod connect;
 pub mod disconnect;
@@ -50,18 +51,19 @@ use disconnect::DisconnectReason;
 use handshake::Connection;
 use queue::{Capacities, Part, Queue};
 
-/// Frames up to this size are opened on this thread: votes, proposals of up to some 1,900 transactions, and small
-/// gossip messages. Larger ones would delay all sessions, and take some time to arrive anyway. The size decides,
-/// because the class of a frame is known only when it is open. In bytes.
+/// Frames up to this size are opened on this thread: votes, proposals of up to some 1,900
+/// transactions, and small gossip messages. Larger ones would delay all sessions, and take some
+/// time to arrive anyway. The size decides, because the class of a frame is known only when it is
+/// open. In bytes.
 const URGENT_FRAME_BYTES: usize = 64 << 10;
-/// The time between empty frames, if there is nothing else to send. The session sends them itself, without the Signer:
-/// a busy disk must not end connections.
+/// The time between empty frames, if there is nothing else to send. The session sends them itself,
+/// without the Signer: a busy disk must not end connections.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 /// Limit: most characters that are logged of another node's text.
 const MAX_LOGGED_CHARS: usize = 1_000;
 
-/// Counted in `messages_refused`: administrators' messages to all nodes came faster than one a second, and are not in
-/// the log. Ask who sends them.
+/// Counted in `messages_refused`: administrators' messages to all nodes came faster than one a
+/// second, and are not in the log. Ask who sends them.
 const TEXT_TOO_SOON: &str = "text-too-soon";
 
 /// To the Listener: a session has ended.
@@ -88,7 +90,8 @@ pub struct Session {
     close: oneshot::Sender<DisconnectReason>,
 }
 
-/// Decides which of two connections with a peer stays: the greater one. Both nodes must choose the same.
+/// Decides which of two connections with a peer stays: the greater one. Both nodes must choose the
+/// same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Rank {
     /// The node whose part it is to dial has dialled.
@@ -110,7 +113,12 @@ pub struct SessionContext {
 
 impl Session {
     /// Starts the task of the session on this thread.
-    pub fn start(id: u64, rank: Rank, established: Connection, surroundings: SessionContext) -> Self {
+    pub fn start(
+        id: u64,
+        rank: Rank,
+        established: Connection,
+        surroundings: SessionContext,
+    ) -> Self {
         let Connection { peer, certificate, alive, reader, writer, .. } = established;
         let queue = Arc::new(Queue::new(surroundings.bounds));
         let height = Arc::new(AtomicU64::new(alive.height.get()));
@@ -169,9 +177,14 @@ impl Session {
     }
 }
 
-async fn write<W: AsyncWrite + Unpin>(queue: &Queue, metrics: &Metrics, mut writer: FrameWriter<W>) -> FrameError {
+async fn write<W: AsyncWrite + Unpin>(
+    queue: &Queue,
+    metrics: &Metrics,
+    mut writer: FrameWriter<W>,
+) -> FrameError {
     loop {
-        while let Some(frame) = queue.try_pop(|class| count(&metrics.frames_dropped, class.name())) {
+        while let Some(frame) = queue.try_pop(|class| count(&metrics.frames_dropped, class.name()))
+        {
             if let Err(error) = writer.write(&frame).await {
                 return error;
             }
@@ -199,7 +212,11 @@ struct ReadLoop {
 
 impl ReadLoop {
     /// Reads until the session ends. The first message is the `Alive` of the handshake.
-    async fn run<R: AsyncRead + Unpin>(mut self, alive: Alive, mut reader: FrameReader<R>) -> DisconnectReason {
+    async fn run<R: AsyncRead + Unpin>(
+        mut self,
+        alive: Alive,
+        mut reader: FrameReader<R>,
+    ) -> DisconnectReason {
         let first = self.deliver(CheckedContent::Sync(SyncContent::Alive(alive))).await;
         if let Err(ended) = first {
             return ended;
@@ -208,16 +225,21 @@ impl ReadLoop {
             if let Err(ended) = self.next(&mut reader).await {
                 return ended;
             }
-            // Sessions take turns after each frame. Otherwise the runtime would let a flooded session go on for about a
-            // hundred frames, whose signatures are verified on this thread.
+            // Sessions take turns after each frame. Otherwise the runtime would let a flooded
+            // session go on for about a hundred frames, whose signatures are verified on this
+            // thread.
             tokio::task::yield_now().await;
         }
     }
 
-    async fn next<R: AsyncRead + Unpin>(&mut self, reader: &mut FrameReader<R>) -> Result<(), DisconnectReason> {
+    async fn next<R: AsyncRead + Unpin>(
+        &mut self,
+        reader: &mut FrameReader<R>,
+    ) -> Result<(), DisconnectReason> {
         let frame = reader.next().await?;
         let routes = &self.surroundings.routes;
-        let verifier = if frame.len() <= URGENT_FRAME_BYTES { &routes.urgent } else { &routes.bulk };
+        let verifier =
+            if frame.len() <= URGENT_FRAME_BYTES { &routes.urgent } else { &routes.bulk };
         match verifier.send(Open { frame, connected: self.peer.clone() }).await? {
             Ok(opened) => self.deliver(opened).await,
             Err(error) => self.refuse(error),
@@ -230,8 +252,12 @@ impl ReadLoop {
             CheckedContent::Ahead => {}
             CheckedContent::Renewed(validity) => drop(self.renewed.send_replace(Some(validity))),
             CheckedContent::Panic => return Err(DisconnectReason::Panic),
-            CheckedContent::Consensus(content) => send_oneway(&routes.consensus, FromPeer { peer, content }).await?,
-            CheckedContent::Endorsement(content) => routes.endorsement.send(FromPeer { peer, content }).await?,
+            CheckedContent::Consensus(content) => {
+                send_oneway(&routes.consensus, FromPeer { peer, content }).await?
+            }
+            CheckedContent::Endorsement(content) => {
+                routes.endorsement.send(FromPeer { peer, content }).await?
+            }
             CheckedContent::Pool(content) => routes.pool.send(FromPeer { peer, content }).await?,
             CheckedContent::Sync(content) => {
                 if let SyncContent::Alive(alive) = &content {
@@ -239,10 +265,18 @@ impl ReadLoop {
                 }
                 routes.sync.send(FromPeer { peer, content }).await?;
             }
-            CheckedContent::Private(content) => routes.private.send(FromPeer { peer, content }).await?,
-            CheckedContent::Proposals(content) => routes.proposals.send(FromPeer { peer, content }).await?,
-            CheckedContent::Logins(content) => routes.logins.send(FromPeer { peer, content }).await?,
-            CheckedContent::DisplayNames(content) => routes.display_names.send(FromPeer { peer, content }).await?,
+            CheckedContent::Private(content) => {
+                routes.private.send(FromPeer { peer, content }).await?
+            }
+            CheckedContent::Proposals(content) => {
+                routes.proposals.send(FromPeer { peer, content }).await?
+            }
+            CheckedContent::Logins(content) => {
+                routes.logins.send(FromPeer { peer, content }).await?
+            }
+            CheckedContent::DisplayNames(content) => {
+                routes.display_names.send(FromPeer { peer, content }).await?
+            }
             CheckedContent::Text(text) => match self.texts.allow() {
                 Some(more) => {
                     let shown: String = text.chars().take(MAX_LOGGED_CHARS).collect();

@@ -1,4 +1,5 @@
-//! What waits to be sent to one peer: a bounded queue for each class. The most urgent class goes first.
+//! What waits to be sent to one peer: a bounded queue for each class. The most urgent class goes
+//! first.
 
 use std::{
     collections::VecDeque,
@@ -24,8 +25,8 @@ pub struct Capacity {
 /// The bounds of all classes, in their order: votes, proposals, transactions, sync.
 pub type Capacities = [Capacity; Class::ALL.len()];
 
-/// Votes are small, so the votes of many rounds fit. The other classes have room for two of the largest frames each, so
-/// that one can wait while another is being sent.
+/// Votes are small, so the votes of many rounds fit. The other classes have room for two of the
+/// largest frames each, so that one can wait while another is being sent.
 pub const BOUNDS: Capacities = [
     Capacity { frames: 4_096, bytes: 4 << 20 },
     Capacity { frames: 64, bytes: 2 * MAX_FRAME_BYTES },
@@ -33,17 +34,17 @@ pub const BOUNDS: Capacities = [
     Capacity { frames: 256, bytes: 2 * MAX_FRAME_BYTES },
 ];
 
-/// The part that a frame has of what may wait for all peers together ([`crate::listener::Limits`]). Frames for all
-/// peers have none, because they are in memory only once.
+/// The part that a frame has of what may wait for all peers together ([`crate::listener::Limits`]).
+/// Frames for all peers have none, because they are in memory only once.
 pub type Part = Option<Reservation<Name>>;
 
 /// Limit: how long a frame may wait to be sent. Then it is dropped.
 ///
-/// Peers refuse older messages than [`CLOCK_WINDOW_MILLIS`]. The rest of that time is for the way, and for clocks that
-/// differ.
+/// Peers refuse older messages than [`CLOCK_WINDOW_MILLIS`]. The rest of that time is for the way,
+/// and for clocks that differ.
 const GOOD_FOR: Duration = Duration::from_millis(CLOCK_WINDOW_MILLIS * 2 / 3);
-/// Limit: how long transactions may hold up sync. There can be more of them than the link takes, and the other node
-/// would never get the blocks that it lacks.
+/// Limit: how long transactions may hold up sync. There can be more of them than the link takes,
+/// and the other node would never get the blocks that it lacks.
 const MAX_SYNC_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
@@ -66,8 +67,9 @@ impl Line {
     }
 }
 
-/// Shared by the Listener, which adds frames, and the session's writer. Both run on one thread. But the Listener is
-/// made on another thread and moves, so there must be a lock, for which nobody ever waits.
+/// Shared by the Listener, which adds frames, and the session's writer. Both run on one thread. But
+/// the Listener is made on another thread and moves, so there must be a lock, for which nobody ever
+/// waits.
 pub struct Queue {
     lines: Mutex<[Line; Class::ALL.len()]>,
     bounds: Capacities,
@@ -93,7 +95,8 @@ impl Queue {
         true
     }
 
-    /// Takes the most urgent frame, if any waits. `dropped` is told the class of each one that has waited for too long.
+    /// Takes the most urgent frame, if any waits. `dropped` is told the class of each one that has
+    /// waited for too long.
     pub fn try_pop(&self, dropped: impl Fn(Class)) -> Option<Bytes> {
         self.pop_at(Instant::now(), dropped)
     }
@@ -147,12 +150,19 @@ mod tests {
     #[test]
     fn session_queue_serves_late_sync_and_drops_what_is_too_old() {
         let queue = Queue::new(BOUNDS);
-        let push = |class, name: &'static str| assert!(queue.push(class, Bytes::from_static(name.as_bytes()), None));
-        for (class, name) in [(Class::Transactions, "t1"), (Class::Transactions, "t2"), (Class::Sync, "s")] {
+        let push = |class, name: &'static str| {
+            assert!(queue.push(class, Bytes::from_static(name.as_bytes()), None))
+        };
+        for (class, name) in
+            [(Class::Transactions, "t1"), (Class::Transactions, "t2"), (Class::Sync, "s")]
+        {
             push(class, name);
         }
         let (soon, late) = (Instant::now(), Instant::now() + 2 * MAX_SYNC_DELAY);
-        assert_eq!([soon, late, late].map(|now| queue.pop_at(now, |_| {}).unwrap()), ["t1", "s", "t2"]);
+        assert_eq!(
+            [soon, late, late].map(|now| queue.pop_at(now, |_| {}).unwrap()),
+            ["t1", "s", "t2"]
+        );
         push(Class::Transactions, "t3");
         assert_eq!(queue.pop_at(Instant::now() + 2 * GOOD_FOR, |_| {}), None);
     }

@@ -1,11 +1,11 @@
 //! The node's signing keys. There are two while one replaces the other.
 //!
-//! The ledger decides which key signs. For votes, it is the key that this node has in the validator set of the height.
-//! For transactions, it is the key in the node's entry. For messages to peers, it is the former key as long as that is
-//! valid, because a peer that is behind knows no other.
+//! The ledger decides which key signs. For votes, it is the key that this node has in the validator
+//! set of the height. For transactions, it is the key in the node's entry. For messages to peers,
+//! it is the former key as long as that is valid, because a peer that is behind knows no other.
 //!
-//! The operator puts the new key beside the one in use (`node.key.next`), and then has it enrolled. As soon as it is on
-//! the ledger, it replaces the other one here and on disk, without a restart.
+//! The operator puts the new key beside the one in use (`node.key.next`), and then has it enrolled.
+//! As soon as it is on the ledger, it replaces the other one here and on disk, without a restart.
 
 use std::{
     cell::RefCell,
@@ -32,7 +32,8 @@ pub struct Keys {
     me: Identity,
     /// Never empty.
     held: Vec<SecretKey>,
-    /// The public key of the key in the file for the current key. The ledger had this key when it was put there.
+    /// The public key of the key in the file for the current key. The ledger had this key when it
+    /// was put there.
     current: PublicKey,
     /// The public key that was found in the file of the former key.
     replaced: Option<PublicKey>,
@@ -73,7 +74,8 @@ impl Keys {
         self.members.clone()
     }
 
-    /// Whether all nodes that get messages know these rules. Where they are in force, older programs are not connected.
+    /// Whether all nodes that get messages know these rules. Where they are in force, older
+    /// programs are not connected.
     pub fn peers_know(&self, rules: RulesVersion) -> bool {
         self.members.registry().rules >= rules || self.members.programs().all_know(rules)
     }
@@ -95,7 +97,9 @@ impl Keys {
         };
         match signed.as_ref().err() {
             now if now == before.as_ref() => return signed,
-            Some(error) => error!(error:%; "this node cannot sign, and resumes when it can: {error}"),
+            Some(error) => {
+                error!(error:%; "this node cannot sign, and resumes when it can: {error}")
+            }
             None => info!("the token signs again"),
         }
         self.show();
@@ -104,36 +108,46 @@ impl Keys {
 
     /// Finds out whether a token is back. Nobody else asks for a vote while its key is missing.
     pub fn try_failing(&self) {
-        for key in self.held.iter().filter(|key| self.failing.borrow().contains_key(&key.public_key())) {
+        for key in
+            self.held.iter().filter(|key| self.failing.borrow().contains_key(&key.public_key()))
+        {
             let _reported = self.using(key, |key| key.try_sign(&probe(0)));
         }
     }
 
-    /// The key for votes of a height. `None` if this node is no validator there, or does not have that key.
+    /// The key for votes of a height. `None` if this node is no validator there, or does not have
+    /// that key.
     pub fn of_votes(&self, height: Height) -> Option<&SecretKey> {
         let registry = self.members.registry();
         self.find(&registry.validators_at(height).get(&self.me)?.key)
     }
 
-    /// Whether this node has signed a vote or a proposal for a height: with the key that the ledger has for it there, or
-    /// with any other key that it has.
-    pub fn have_signed(&self, height: Height, statement: &Statement<'_>, signature: &Signature) -> bool {
+    /// Whether this node has signed a vote or a proposal for a height: with the key that the ledger
+    /// has for it there, or with any other key that it has.
+    pub fn have_signed(
+        &self,
+        height: Height,
+        statement: &Statement<'_>,
+        signature: &Signature,
+    ) -> bool {
         let registry = self.members.registry();
         let listed = registry.validators_at(height).get(&self.me).map(|voter| voter.key);
         let files = [self.files.next(), self.files.current().to_owned(), self.files.former()];
         let read = files.iter().filter_map(|file| KeyFiles::read(file).ok().flatten());
-        let held = self.held.iter().map(SecretKey::public_key).chain(read.map(|key| key.public_key()));
+        let held =
+            self.held.iter().map(SecretKey::public_key).chain(read.map(|key| key.public_key()));
         listed.into_iter().chain(held).any(|key| key.verify(statement, signature).is_ok())
     }
 
-    /// The key for messages to peers. The former key is given up some time before it expires, since a peer's clock may
-    /// be ahead.
+    /// The key for messages to peers. The former key is given up some time before it expires, since
+    /// a peer's clock may be ahead.
     pub fn of_messages(&self, now: Timestamp) -> &SecretKey {
         let registry = self.members.peers();
         let node = registry.nodes.get(&self.me);
         let good = |former: &FormerKey| now.plus_millis(CLOCK_WINDOW_MILLIS) <= former.until;
         let former = node.and_then(|node| node.former_key).filter(good);
-        let former = former.filter(|former| !self.failing.borrow().contains_key(&former.public_key));
+        let former =
+            former.filter(|former| !self.failing.borrow().contains_key(&former.public_key));
         let former = former.and_then(|former| self.find(&former.public_key));
         former.unwrap_or_else(|| self.of_entry(node))
     }
@@ -143,12 +157,16 @@ impl Keys {
         self.of_entry(self.members.registry().nodes.get(&self.me))
     }
 
-    /// The key that the ledger has for this node. If that was already replaced by the current one, this node's ledger
-    /// is behind: the others know only the newer key, so that one is returned. If the node does not have the key at
-    /// all, its signatures are refused, whichever key makes them.
+    /// The key that the ledger has for this node. If that was already replaced by the current one,
+    /// this node's ledger is behind: the others know only the newer key, so that one is returned.
+    /// If the node does not have the key at all, its signatures are refused, whichever key makes
+    /// them.
     fn of_entry(&self, node: Option<&Node>) -> &SecretKey {
         let entry = node.map(|node| node.public_key).filter(|entry| !self.is_replaced(entry));
-        entry.and_then(|entry| self.find(&entry)).or_else(|| self.find(&self.current)).unwrap_or(&self.held[0])
+        entry
+            .and_then(|entry| self.find(&entry))
+            .or_else(|| self.find(&self.current))
+            .unwrap_or(&self.held[0])
     }
 
     fn is_replaced(&self, key: &PublicKey) -> bool {
@@ -162,16 +180,20 @@ impl Keys {
     /// The keys with which this node may have to sign now or soon, according to the ledger.
     fn wanted(&self, registry: &Registry) -> BTreeSet<PublicKey> {
         let head = self.members.head().height;
-        let coming = (1..=VALIDATOR_UPDATE_DELAY).map(|ahead| Height::new(head.get().saturating_add(ahead)));
-        let votes = coming.filter_map(|height| registry.validators_at(height).get(&self.me).map(|voter| voter.key));
+        let coming =
+            (1..=VALIDATOR_UPDATE_DELAY).map(|ahead| Height::new(head.get().saturating_add(ahead)));
+        let votes = coming.filter_map(|height| {
+            registry.validators_at(height).get(&self.me).map(|voter| voter.key)
+        });
         let node = registry.nodes.get(&self.me);
-        let former = node.and_then(|node| node.former_key).filter(|former| clock::now() <= former.until);
+        let former =
+            node.and_then(|node| node.former_key).filter(|former| clock::now() <= former.until);
         let entry = node.map(|node| node.public_key);
         entry.into_iter().chain(former.map(|former| former.public_key)).chain(votes).collect()
     }
 
-    /// Reads the keys that the ledger has for this node from the files. Returns `false` if the one in its entry is in
-    /// no file.
+    /// Reads the keys that the ledger has for this node from the files. Returns `false` if the one
+    /// in its entry is in no file.
     pub fn look(&mut self) -> bool {
         let registry = self.members.peers();
         let (wanted, mut faults) = (self.wanted(&registry), String::new());
@@ -180,21 +202,26 @@ impl Keys {
                 self.look_for(key).unwrap_or_else(|error| faults = format!(". {error}"));
             }
         }
-        let Some(own) = registry.nodes.get(&self.me).map(|node| node.public_key) else { return true };
+        let Some(own) = registry.nodes.get(&self.me).map(|node| node.public_key) else {
+            return true;
+        };
         if self.find(&own).is_some() {
             self.said = None;
             self.settle(&own);
-            self.held.retain(|key| key.public_key() == self.current || wanted.contains(&key.public_key()));
+            self.held.retain(|key| {
+                key.public_key() == self.current || wanted.contains(&key.public_key())
+            });
             self.show();
             return true;
         }
         if self.said.replace(own) != Some(own) {
-            let [current, next] =
-                [self.files.current().to_owned(), self.files.next()].map(|path| path.display().to_string());
+            let [current, next] = [self.files.current().to_owned(), self.files.next()]
+                .map(|path| path.display().to_string());
             error!(
                 path = next;
-                "the ledger has the key {own} for {}, which is neither in {current} nor in {next}: what this node signs is \
-                 refused, and it does not vote. Put the key in {next}, mode 0600{faults}",
+                "the ledger has the key {own} for {}, which is neither in {current} nor in {next}: \
+                 what this node signs is refused, and it does not vote. Put the key in {next}, \
+                 mode 0600{faults}",
                 self.me
             );
         }
@@ -230,17 +257,27 @@ impl Keys {
         let mut failing = self.failing.borrow_mut();
         failing.retain(|key, _| self.find(key).is_some());
         self.members.set_token_failure(
-            failing.get(&self.of_transactions().public_key()).map(|error| format!("this node cannot sign: {error}")),
+            failing
+                .get(&self.of_transactions().public_key())
+                .map(|error| format!("this node cannot sign: {error}")),
         );
         self.shown.send_replace(
-            self.held.iter().map(SecretKey::public_key).filter(|key| !failing.contains_key(key)).collect(),
+            self.held
+                .iter()
+                .map(SecretKey::public_key)
+                .filter(|key| !failing.contains_key(key))
+                .collect(),
         );
     }
 
     /// Moves the new key to the file for the current key, once the ledger has it.
     fn settle(&mut self, own: &PublicKey) {
-        // If the file cannot be read, this was already reported, or the ledger does not have the new key yet.
-        if !matches!(KeyFiles::read(&self.files.next()), Ok(Some(next)) if next.public_key() == *own) {
+        // If the file cannot be read, this was already reported, or the ledger does not have the
+        // new key yet.
+        if !matches!(
+            KeyFiles::read(&self.files.next()),
+            Ok(Some(next)) if next.public_key() == *own
+        ) {
             return;
         }
         let [next, current] = [self.files.next(), self.files.current().to_owned()];
@@ -249,8 +286,8 @@ impl Keys {
                 self.current = *own;
                 info!(
                     path:% = current.display();
-                    "the ledger has a new key for this node, {own}: it is in {} now; the one before is in {}, to be \
-                     destroyed once it is no longer needed",
+                    "the ledger has a new key for this node, {own}: it is in {} now; the one \
+                     before is in {}, to be destroyed once it is no longer needed",
                     current.display(),
                     self.files.former().display()
                 );

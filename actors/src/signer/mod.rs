@@ -1,15 +1,17 @@
 //! The Signer: the only actor that has the node's signing keys. It runs on a thread of its own.
 //!
-//! Each vote and proposal is written to the [`VoteLog`] when it is signed, and the log is synced before any message
-//! about consensus is sent. For a height, round and phase, the Signer signs only the same vote again. This also holds
-//! after a restart, since the guard is filled from the log. A message for a later height than that of the log ends the
-//! earlier height.
+//! Each vote and proposal is written to the [`VoteLog`] when it is signed, and the log is synced
+//! before any message about consensus is sent. For a height, round and phase, the Signer signs only
+//! the same vote again. This also holds after a restart, since the guard is filled from the log. A
+//! message for a later height than that of the log ends the earlier height.
 //!
-//! A node without a vote log does not know what it signed. So it signs nothing about consensus until it is told from
-//! which height on this is safe ([`VoteFrom`]). That height is on disk before anything is signed.
+//! A node without a vote log does not know what it signed. So it signs nothing about consensus
+//! until it is told from which height on this is safe ([`VoteFrom`]). That height is on disk before
+//! anything is signed.
 //!
-//! If the disk fails, the process ends: a vote that the node could forget must not be sent. If a token fails,
-//! messages are dropped as on a broken link. The guard still knows every vote that has left this node.
+//! If the disk fails, the process ends: a vote that the node could forget must not be sent. If a
+//! token fails, messages are dropped as on a broken link. The guard still knows every vote that has
+//! left this node.
 
 mod keys;
 
@@ -36,8 +38,8 @@ use minidlt_services::{
     messages::{
         network::OutgoingFrame,
         signer::{
-            Entries, Publish, ReadLog, SignEndorsements, SignEvidence, SignFrame, SignMessage, SignNaming,
-            SignOperation, SignPrepared, SignProposal, SignVote, VoteFrom,
+            Entries, Publish, ReadLog, SignEndorsements, SignEvidence, SignFrame, SignMessage,
+            SignNaming, SignOperation, SignPrepared, SignProposal, SignVote, VoteFrom,
         },
     },
 };
@@ -51,8 +53,8 @@ pub use self::keys::Keys;
 use self::keys::LOOK_EVERY;
 use crate::mailbox::send_oneway_blocking;
 
-/// Limit: messages that may wait for the Signer. Beyond this, senders wait. Those of Sync, and the Mempool's requests
-/// for transactions, are dropped and counted.
+/// Limit: messages that may wait for the Signer. Beyond this, senders wait. Those of Sync, and the
+/// Mempool's requests for transactions, are dropped and counted.
 const MAILBOX_MESSAGES: usize = 1_024;
 
 /// What was signed at the height of the vote log. It prevents equivocation.
@@ -71,7 +73,8 @@ pub struct Signer {
     /// `None` if the log was lost.
     journal: Option<VoteLog>,
     guard: Guard,
-    /// The entries of Consensus that were in the log when it was opened, until Consensus reads them.
+    /// The entries of Consensus that were in the log when it was opened, until Consensus reads
+    /// them.
     found: Vec<Vec<u8>>,
     outgoing: actix::Recipient<OutgoingFrame>,
 }
@@ -98,28 +101,42 @@ impl Signer {
                 Record::Entry(entry) => found.push(entry),
             }
         }
-        let signer = Self { me, network, keys, directory: directory.to_owned(), journal, guard, found, outgoing };
+        let signer = Self {
+            me,
+            network,
+            keys,
+            directory: directory.to_owned(),
+            journal,
+            guard,
+            found,
+            outgoing,
+        };
         if signer.is_of_another_network() {
             return Err(VoteLogError::OtherNetwork);
         }
         Ok(signer)
     }
 
-    /// Whether the votes in the log were signed in another network. With such a log, the node would not vote below its
-    /// height. At heights that are decided here the log does not matter, and the key of its votes may be destroyed.
+    /// Whether the votes in the log were signed in another network. With such a log, the node would
+    /// not vote below its height. At heights that are decided here the log does not matter, and the
+    /// key of its votes may be destroyed.
     fn is_of_another_network(&self) -> bool {
         let head = self.keys.members().head().height;
         if self.journal.as_ref().is_none_or(|journal| journal.height() <= head) {
             return false;
         }
         let votes = self.guard.votes.values();
-        let votes =
-            votes.map(|SignedVote { vote, signature, .. }| (vote.height, vote.statement(&self.network), signature));
-        let proposals = self.guard.proposals.values().map(|SignedProposal { proposal, signature, .. }| {
-            (proposal.height, proposal.statement(&self.network), signature)
+        let votes = votes.map(|SignedVote { vote, signature, .. }| {
+            (vote.height, vote.statement(&self.network), signature)
         });
+        let proposals =
+            self.guard.proposals.values().map(|SignedProposal { proposal, signature, .. }| {
+                (proposal.height, proposal.statement(&self.network), signature)
+            });
         let first = votes.chain(proposals).next();
-        first.is_some_and(|(height, statement, signature)| !self.keys.have_signed(height, &statement, signature))
+        first.is_some_and(|(height, statement, signature)| {
+            !self.keys.have_signed(height, &statement, signature)
+        })
     }
 
     /// What this node knows about its own votes.
@@ -129,18 +146,22 @@ impl Signer {
 
     /// Whether the vote log was lost and nothing was signed since.
     pub fn has_signed_nothing(&self) -> bool {
-        let begun_anew = self.journal.as_ref().is_none_or(|journal| journal.height() > Height::GENESIS);
-        begun_anew && self.guard.votes.is_empty() && self.guard.proposals.is_empty() && self.found.is_empty()
+        let begun_anew =
+            self.journal.as_ref().is_none_or(|journal| journal.height() > Height::GENESIS);
+        begun_anew
+            && self.guard.votes.is_empty()
+            && self.guard.proposals.is_empty()
+            && self.found.is_empty()
     }
 
-    /// Leaves a vote log in which nothing was signed: [`VoteFrom`] will begin another one. Until then, nothing about
-    /// consensus is signed.
+    /// Leaves a vote log in which nothing was signed: [`VoteFrom`] will begin another one. Until
+    /// then, nothing about consensus is signed.
     pub fn leave_log(&mut self) {
         self.journal = None;
     }
 
-    /// Begins a height, if it is later than that of the log. Returns `false` if nothing may be signed for it: it is
-    /// already done, or there is no log.
+    /// Begins a height, if it is later than that of the log. Returns `false` if nothing may be
+    /// signed for it: it is already done, or there is no log.
     fn enter(&mut self, height: Height) -> bool {
         let Some(journal) = &mut self.journal else { return false };
         if height > journal.height() {
@@ -151,11 +172,14 @@ impl Signer {
         height == journal.height()
     }
 
-    /// Appends entries to the log. Returns `false` if their height is done: then nothing that depends on them may be
-    /// sent.
+    /// Appends entries to the log. Returns `false` if their height is done: then nothing that
+    /// depends on them may be sent.
     fn keep(&mut self, Entries { height, entries }: Entries) -> bool {
         if !entries.is_empty() && !self.enter(height) {
-            log::warn!(height = height.get(); "entries for the log of height {height}, which is done, were dropped");
+            log::warn!(
+                height = height.get();
+                "entries for the log of height {height}, which is done, were dropped"
+            );
             return false;
         }
         entries.into_iter().for_each(|entry| self.append(&Record::Entry(entry)));
@@ -184,13 +208,18 @@ impl Signer {
             }
             log::error!(
                 height = vote.height.get(), round = vote.round.get();
-                "refused to sign a second {:?} at height {} round {}", vote.phase, vote.height, vote.round
+                "refused to sign a second {:?} at height {} round {}",
+                vote.phase,
+                vote.height,
+                vote.round
             );
             return None;
         }
         let signature = self
             .keys
-            .using(self.keys.of_votes(vote.height)?, |key| key.try_sign(&vote.statement(&self.network)))
+            .using(self.keys.of_votes(vote.height)?, |key| {
+                key.try_sign(&vote.statement(&self.network))
+            })
             .ok()?;
         let signed = SignedVote { voter: self.me.clone(), vote, signature };
         self.append(&Record::Vote(signed.clone()));
@@ -219,7 +248,9 @@ impl Signer {
         }
         let signature = self
             .keys
-            .using(self.keys.of_votes(proposal.height)?, |key| key.try_sign(&proposal.statement(&self.network)))
+            .using(self.keys.of_votes(proposal.height)?, |key| {
+                key.try_sign(&proposal.statement(&self.network))
+            })
             .ok()?;
         let signed = SignedProposal { proposer: self.me.clone(), proposal, signature };
         self.append(&Record::Proposal(signed.clone()));
@@ -227,7 +258,8 @@ impl Signer {
         Some(signature)
     }
 
-    /// Syncs everything that was signed or appended. This must come before any message about consensus.
+    /// Syncs everything that was signed or appended. This must come before any message about
+    /// consensus.
     fn sync(&mut self) {
         let synced = self.journal.as_mut().map_or(Ok(()), VoteLog::sync);
         synced.unwrap_or_else(|error| stop(&error));
@@ -238,7 +270,10 @@ impl Signer {
     }
 
     fn frame(&self, draft: UnsignedMessage) -> Result<Bytes, NotSigned> {
-        Ok(codec::encode(&self.keys.using(self.keys.of_messages(clock::now()), |key| draft.try_sign(key))?).into())
+        Ok(codec::encode(
+            &self.keys.using(self.keys.of_messages(clock::now()), |key| draft.try_sign(key))?,
+        )
+        .into())
     }
 
     fn sign_message(&mut self, SignMessage { recipient, class, content }: SignMessage) {
@@ -246,9 +281,13 @@ impl Signer {
             self.sync();
         }
         let frame = match content.is_signed() && self.keys.peers_know(RulesVersion::SECOND) {
-            true => {
-                Ok(codec::encode(&Message::unsigned(self.me.clone(), recipient.clone(), clock::now(), &content)).into())
-            }
+            true => Ok(codec::encode(&Message::unsigned(
+                self.me.clone(),
+                recipient.clone(),
+                clock::now(),
+                &content,
+            ))
+            .into()),
             false => self.frame(self.draft(recipient.clone(), &content)),
         };
         if let Ok(frame) = frame {
@@ -256,8 +295,9 @@ impl Signer {
         }
     }
 
-    /// Looks for the signing keys whenever the registry has changed, and repeatedly while one is missing. `members` is
-    /// passed on from call to call, because it remembers which change was seen last.
+    /// Looks for the signing keys whenever the registry has changed, and repeatedly while one is
+    /// missing. `members` is passed on from call to call, because it remembers which change was
+    /// seen last.
     fn follow_ledger(&mut self, mut members: Members, ctx: &mut Context<Self>) {
         let has = self.keys.look();
         let changed = async move {
@@ -276,8 +316,9 @@ impl Signer {
         ctx.spawn(changed);
     }
 
-    /// Sends a frame to the Listener, and waits while its mailbox is full. This is no deadlock, because the Listener
-    /// never waits for the Signer. If the Listener is gone, the node is shutting down.
+    /// Sends a frame to the Listener, and waits while its mailbox is full. This is no deadlock,
+    /// because the Listener never waits for the Signer. If the Listener is gone, the node is
+    /// shutting down.
     fn send(&self, outgoing: OutgoingFrame) {
         if send_oneway_blocking(&self.outgoing, outgoing).is_err() {
             log::debug!("a frame was not sent: the listener is gone");
@@ -302,7 +343,11 @@ impl Actor for Signer {
 impl Handler<SignVote> for Signer {
     type Result = Option<Signature>;
 
-    fn handle(&mut self, SignVote { before, vote }: SignVote, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        SignVote { before, vote }: SignVote,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         if self.keep(before) { self.sign_vote(vote) } else { None }
     }
 }
@@ -310,7 +355,11 @@ impl Handler<SignVote> for Signer {
 impl Handler<SignProposal> for Signer {
     type Result = Option<Signature>;
 
-    fn handle(&mut self, SignProposal { before, proposal }: SignProposal, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        SignProposal { before, proposal }: SignProposal,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         if self.keep(before) { self.sign_proposal(proposal) } else { None }
     }
 }
@@ -343,7 +392,14 @@ impl Signer {
         created: Timestamp,
         expires: Timestamp,
     ) -> Result<SignedTransaction, NotSigned> {
-        let body = Body { network: self.network, author: self.me.clone(), created, expires, nonce: 0, operation };
+        let body = Body {
+            network: self.network,
+            author: self.me.clone(),
+            created,
+            expires,
+            nonce: 0,
+            operation,
+        };
         self.keys.using(self.keys.of_transactions(), |key| SignedTransaction::try_sign(&body, key))
     }
 }
@@ -351,10 +407,17 @@ impl Signer {
 impl Handler<SignEndorsements> for Signer {
     type Result = MessageResult<SignEndorsements>;
 
-    fn handle(&mut self, SignEndorsements(transactions): SignEndorsements, _: &mut Self::Context) -> Self::Result {
-        let statements = Vec::from_iter(transactions.iter().map(|transaction| transaction.statement()));
+    fn handle(
+        &mut self,
+        SignEndorsements(transactions): SignEndorsements,
+        _: &mut Self::Context,
+    ) -> Self::Result {
+        let statements =
+            Vec::from_iter(transactions.iter().map(|transaction| transaction.statement()));
         MessageResult(
-            self.keys.using(self.keys.of_transactions(), |key| key.try_sign_all(&statements)).unwrap_or_default(),
+            self.keys
+                .using(self.keys.of_transactions(), |key| key.try_sign_all(&statements))
+                .unwrap_or_default(),
         )
     }
 }
@@ -362,8 +425,14 @@ impl Handler<SignEndorsements> for Signer {
 impl Handler<SignNaming> for Signer {
     type Result = MessageResult<SignNaming>;
 
-    fn handle(&mut self, SignNaming { origin, naming }: SignNaming, _: &mut Self::Context) -> Self::Result {
-        MessageResult(self.keys.using(self.keys.of_transactions(), |key| naming.try_sign(&origin, key)))
+    fn handle(
+        &mut self,
+        SignNaming { origin, naming }: SignNaming,
+        _: &mut Self::Context,
+    ) -> Self::Result {
+        MessageResult(
+            self.keys.using(self.keys.of_transactions(), |key| naming.try_sign(&origin, key)),
+        )
     }
 }
 
@@ -400,7 +469,11 @@ impl Handler<SignPrepared> for Signer {
 impl Handler<SignFrame> for Signer {
     type Result = MessageResult<SignFrame>;
 
-    fn handle(&mut self, SignFrame { recipient, content }: SignFrame, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        SignFrame { recipient, content }: SignFrame,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         MessageResult(self.frame(self.draft(recipient, &content)))
     }
 }
@@ -419,7 +492,9 @@ impl Handler<VoteFrom> for Signer {
 
     fn handle(&mut self, VoteFrom(height): VoteFrom, _: &mut Self::Context) {
         if self.journal.is_none() {
-            self.journal = Some(VoteLog::begin_at(&self.directory, height).unwrap_or_else(|error| stop(&error)));
+            self.journal = Some(
+                VoteLog::begin_at(&self.directory, height).unwrap_or_else(|error| stop(&error)),
+            );
         }
     }
 }

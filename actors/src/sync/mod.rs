@@ -1,6 +1,6 @@
-//! Sync: knows which peers are connected and which are ahead, fetches missing blocks, and finds out from when on this
-//! node may take part in consensus. It drives a `protocol::sync::Synchroniser`. It gives it the time, what peers say
-//! and what is on disk, and carries out its outputs.
+//! Sync: knows which peers are connected and which are ahead, fetches missing blocks, and finds out
+//! from when on this node may take part in consensus. It drives a `protocol::sync::Synchroniser`.
+//! It gives it the time, what peers say and what is on disk, and carries out its outputs.
 //!
 //! ```text
 //! PeerChanged, Alive, Standing, Blocks, Behind, a tick ──▶ Synchroniser ──▶ Alive, Synchronise, GetBlocks
@@ -10,14 +10,15 @@
 //! Synchronise, GetBlocks of a peer ──▶ Serving ──▶ Standing, Blocks
 //! ```
 //!
-//! This actor checks what a peer shows before it tells the `Synchroniser`: that blocks come in order, and the
-//! certificate of a header, unless its block is on this node's own chain. Consensus checks and commits each fetched
-//! block before the next.
+//! This actor checks what a peer shows before it tells the `Synchroniser`: that blocks come in
+//! order, and the certificate of a header, unless its block is on this node's own chain. Consensus
+//! checks and commits each fetched block before the next.
 //!
-//! **`--vote-from`.** The operator of a node without its vote log may say from which height on it never voted. Nobody
-//! can check all of this. But if there is a block at this height or above, and this node was a validator there, it may
-//! have voted there, and in the height after it. So such a claim does not count, and the node finds out by itself from
-//! when on it may vote. The Signer begins its log only when this is clear.
+//! **`--vote-from`.** The operator of a node without its vote log may say from which height on it
+//! never voted. Nobody can check all of this. But if there is a block at this height or above, and
+//! this node was a validator there, it may have voted there, and in the height after it. So such a
+//! claim does not count, and the node finds out by itself from when on it may vote. The Signer
+//! begins its log only when this is clear.
 
 mod server;
 mod voting;
@@ -29,8 +30,8 @@ use std::{
 };
 
 use actix::{
-    Actor, ActorFutureExt, AsyncContext, Context, Handler, Message, MessageResult, Recipient, ResponseActFuture,
-    WrapFuture, fut,
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Message, MessageResult, Recipient,
+    ResponseActFuture, WrapFuture, fut,
 };
 use log::{debug, error, info, warn};
 use minidlt_protocol::{
@@ -38,7 +39,10 @@ use minidlt_protocol::{
     consensus::Absences,
     message::{Alive, Content, Recipient as To, SyncContent},
     receipt::CertifiedHeader,
-    sync::{BlockId, Chain, Input, Output, Participation, Settings, Synchroniser, TICK_EVERY, VoteRecord},
+    sync::{
+        BlockId, Chain, Input, Output, Participation, Settings, Synchroniser, TICK_EVERY,
+        VoteRecord,
+    },
     types::{Hash, Height, Identity, RulesVersion},
     vote::ValidatorSet,
 };
@@ -62,10 +66,12 @@ use tokio::{sync::watch, time::Instant};
 
 use self::server::{PeerRequest, Server};
 
-/// Limit: a node that lacks more blocks than this is not ready, until it lacks no more than [`NEARLY_THERE`].
+/// Limit: a node that lacks more blocks than this is not ready, until it lacks no more than
+/// [`NEARLY_THERE`].
 ///
-/// Light load makes the most blocks, 60 a second and more: these are the blocks of some three seconds. A node may lack
-/// some of them for a moment, above all if it is no validator and fetches every block.
+/// Light load makes the most blocks, 60 a second and more: these are the blocks of some three
+/// seconds. A node may lack some of them for a moment, above all if it is no validator and fetches
+/// every block.
 const FAR_BEHIND: u64 = 200;
 /// A node that was behind has caught up when it lacks no more blocks than this.
 const NEARLY_THERE: u64 = 2;
@@ -76,10 +82,11 @@ const UNASKED_BLOCKS: &str = "unasked-blocks";
 const UNASKED_STANDING: &str = "unasked-standing";
 /// Counted in `messages_refused`: a membership proof came that this node had not asked for.
 const UNASKED_INTRODUCTION: &str = "unasked-introduction";
-/// Counted in `messages_refused`: a node claims a height, and its certificate for that does not hold. Ask its operator.
+/// Counted in `messages_refused`: a node claims a height, and its certificate for that does not
+/// hold. Ask its operator.
 const BAD_STANDING: &str = "bad-standing";
-/// Counted in `messages_refused`: a second block of an old height came, signed by a quorum of former validators. Their
-/// keys were not kept safe: tell all members.
+/// Counted in `messages_refused`: a second block of an old height came, signed by a quorum of
+/// former validators. Their keys were not kept safe: tell all members.
 const FORMER_VOTERS: &str = "former-voters";
 
 /// The other actors that Sync uses, and the ledger.
@@ -104,11 +111,15 @@ pub struct Links {
 struct OwnChain<'a>(&'a Reader);
 
 impl Chain for OwnChain<'_> {
-    /// If the ledger cannot be read, the node stops. Otherwise it would take the peer's block for a fork.
+    /// If the ledger cannot be read, the node stops. Otherwise it would take the peer's block for a
+    /// fork.
     fn holds(&self, place: &BlockId) -> bool {
         match place.height {
             Height::GENESIS => place.block == self.0.lineage().network_at(Height::GENESIS),
-            height => self.0.height_of(&place.block).unwrap_or_else(|error| fatal::stop(error)) == Some(height),
+            height => {
+                self.0.height_of(&place.block).unwrap_or_else(|error| fatal::stop(error))
+                    == Some(height)
+            }
         }
     }
 }
@@ -124,8 +135,8 @@ pub struct Sync {
     data_dir: PathBuf,
     metrics: Arc<Metrics>,
     rules: Synchroniser,
-    /// The same without what the operator claims (`--vote-from`), in case that this does not hold. `None` without a
-    /// claim, and once it is judged.
+    /// The same without what the operator claims (`--vote-from`), in case that this does not hold.
+    /// `None` without a claim, and once it is judged.
     unclaimed: Option<Synchroniser>,
     /// A claim that does not hold: its height, and the block that speaks against it.
     refuted: Option<(Height, Height)>,
@@ -134,12 +145,12 @@ pub struct Sync {
     head: Height,
     /// The peers that were asked where they stand, and have not answered yet.
     asked: BTreeSet<Identity>,
-    /// The header that is being processed, and the highest one of each peer that this node has not reached yet. All are
-    /// verified, and have only the signatures of a quorum.
+    /// The header that is being processed, and the highest one of each peer that this node has not
+    /// reached yet. All are verified, and have only the signatures of a quorum.
     showing: Option<CertifiedHeader>,
     shown: BTreeMap<Identity, CertifiedHeader>,
-    /// Peers that said that they stand at this height, which is too far ahead to be verified. They are asked for a
-    /// lower header.
+    /// Peers that said that they stand at this height, which is too far ahead to be verified. They
+    /// are asked for a lower header.
     below: BTreeMap<Identity, Height>,
     /// The peer that the log named last as the source of blocks.
     responder: Option<Identity>,
@@ -158,8 +169,8 @@ pub fn validators(members: &Members) -> (Arc<ValidatorSet>, Arc<ValidatorSet>) {
 }
 
 impl Sync {
-    /// `fork` is what an earlier run of this node saw. With a fork, the node only serves its chain. `vote_from` is the
-    /// operator's claim about a lost vote log.
+    /// `fork` is what an earlier run of this node saw. With a fork, the node only serves its chain.
+    /// `vote_from` is the operator's claim about a lost vote log.
     pub fn new(
         mut settings: Settings,
         vote_from: Option<Height>,
@@ -179,7 +190,11 @@ impl Sync {
             validators: Arc::new(settings.validators.clone()),
             coming: Arc::new(settings.coming.clone()),
             head: settings.head.height,
-            serving: Server::new(settings.me.clone(), links.reader.clone(), links.sign_draft.clone()),
+            serving: Server::new(
+                settings.me.clone(),
+                links.reader.clone(),
+                links.sign_draft.clone(),
+            ),
             rules: Synchroniser::new(settings),
             unclaimed,
             refuted: None,
@@ -213,7 +228,10 @@ impl Sync {
             if *next != *self.validators || *coming != *self.coming {
                 (self.validators, self.coming) = (next.clone(), coming.clone());
                 self.feed(
-                    Input::ValidatorSet { next: ValidatorSet::clone(&next), coming: ValidatorSet::clone(&coming) },
+                    Input::ValidatorSet {
+                        next: ValidatorSet::clone(&next),
+                        coming: ValidatorSet::clone(&coming),
+                    },
                     ctx,
                 );
             }
@@ -268,7 +286,8 @@ impl Sync {
                 let head = self.links.reader.head();
                 let (network, height) = (self.links.reader.network(), head.height);
                 let rules = RulesVersion::FIRST;
-                let alive = Alive { network, height, head: head.hash, binding: None, rules, program: None };
+                let alive =
+                    Alive { network, height, head: head.hash, binding: None, rules, program: None };
                 self.tell(To::All, SyncContent::Alive(alive));
             }
             Output::Synchronise { peer, at } => {
@@ -276,10 +295,18 @@ impl Sync {
                 self.tell(To::One(peer), SyncContent::Synchronise { at });
             }
             Output::GetBlocks { peer, from, bytes } => {
-                debug!(peer:%, height = from.get(); "asking {peer} for blocks from height {from} on");
+                debug!(
+                    peer:%, height = from.get();
+                    "asking {peer} for blocks from height {from} on"
+                );
                 // A node that is no validator fetches every block.
-                if self.responder.as_ref() != Some(&peer) && *self.links.progress.borrow() != Progress::CaughtUp {
-                    info!(peer:%, height = self.head.get(); "height {}: {peer} is asked for blocks", self.head);
+                if self.responder.as_ref() != Some(&peer)
+                    && *self.links.progress.borrow() != Progress::CaughtUp
+                {
+                    info!(
+                        peer:%, height = self.head.get();
+                        "height {}: {peer} is asked for blocks", self.head
+                    );
                     self.responder = Some(peer.clone());
                 }
                 self.tell(To::One(peer), SyncContent::GetBlocks { from, bytes: bytes as u64 });
@@ -294,7 +321,8 @@ impl Sync {
             Output::VoteFrom(height) => {
                 warn!(
                     height = height.get();
-                    "the record of this node's votes was lost: it signs nothing below height {height}"
+                    "the record of this node's votes was lost: it signs nothing below height \
+                     {height}"
                 );
                 self.hand_over(self.links.vote_from.clone(), VoteFrom(height), ctx);
             }
@@ -319,7 +347,8 @@ impl Sync {
         }
     }
 
-    /// The highest block at this height or above for which this node may have voted. `None` if nobody has shown one.
+    /// The highest block at this height or above for which this node may have voted. `None` if
+    /// nobody has shown one.
     fn block_against(&self, from: Height) -> Option<Height> {
         let registry = self.links.reader.registry();
         let shown = self.shown.values().map(|shown| shown.header.height);
@@ -330,11 +359,18 @@ impl Sync {
     }
 
     /// Goes on as if the operator had claimed nothing.
-    fn refute(&mut self, from: Height, block: Height, unclaimed: Synchroniser, ctx: &mut Context<Self>) {
+    fn refute(
+        &mut self,
+        from: Height,
+        block: Height,
+        unclaimed: Synchroniser,
+        ctx: &mut Context<Self>,
+    ) {
         warn!(
             height = block.get();
-            "--vote-from {from} does not count: block {block} exists already, so this node may have voted there before \
-             its votes were lost. It abstains until it knows by itself from which height on it may vote"
+            "--vote-from {from} does not count: block {block} exists already, so this node may \
+             have voted there before its votes were lost. It abstains until it knows by itself \
+             from which height on it may vote"
         );
         self.refuted = Some((from, block));
         self.rules = unclaimed;
@@ -348,7 +384,8 @@ impl Sync {
         }
     }
 
-    /// Sends a message, and waits if the mailbox is full. If the other actor is gone, the node is stopping.
+    /// Sends a message, and waits if the mailbox is full. If the other actor is gone, the node is
+    /// stopping.
     fn hand_over<M>(&self, to: Recipient<M>, message: M, ctx: &mut Context<Self>)
     where
         M: Message<Result = ()> + Send + 'static,
@@ -357,7 +394,8 @@ impl Sync {
     }
 
     fn tell(&self, recipient: To, content: SyncContent) {
-        let sign_message = SignMessage { recipient, class: Class::Sync, content: Content::Sync(content) };
+        let sign_message =
+            SignMessage { recipient, class: Class::Sync, content: Content::Sync(content) };
         if self.links.signer.try_send(sign_message).is_err() {
             count(&self.metrics.frames_dropped, SIGNER_FULL);
         }
@@ -372,12 +410,18 @@ impl Sync {
         }
         let shown = self.showing.iter().chain(self.shown.get(&peer));
         let theirs = shown.into_iter().find(|shown| shown.hash == place.block).cloned();
-        let ours = self.links.reader.certified_header(place.height).unwrap_or_else(|error| fatal::stop(error));
+        let ours = self
+            .links
+            .reader
+            .certified_header(place.height)
+            .unwrap_or_else(|error| fatal::stop(error));
         let (Some(theirs), Some(ours)) = (theirs, ours) else {
-            // The peer has shown another header since. It is asked for this one again, which is the proof to keep.
+            // The peer has shown another header since. It is asked for this one again, which is the
+            // proof to keep.
             error!(
                 peer:%, height = place.height.get();
-                "{peer} has another block at height {}: this node does not vote any more", place.height
+                "{peer} has another block at height {}: this node does not vote any \
+                 more", place.height
             );
             self.asked.insert(peer.clone());
             return self.tell(To::One(peer), SyncContent::Synchronise { at: Some(place.height) });
@@ -385,8 +429,9 @@ impl Sync {
         let fork = Fork { ours, theirs, shown_by: peer, seen: clock::now() };
         error!(
             peer:% = fork.shown_by, height = place.height.get(), block:% = fork.theirs.hash;
-            "FORK at height {}: blocks {} (here) and {} (shown by {}) are both certified; these signed both: {}. This \
-             node does not vote any more. Both are in {}; show them to all members",
+            "FORK at height {}: blocks {} (here) and {} (shown by {}) are both certified; these \
+             signed both: {}. This node does not vote any more. Both are in {}; show them to all \
+             members",
             place.height,
             fork.ours.hash,
             fork.theirs.hash,
@@ -394,12 +439,18 @@ impl Sync {
             fork.equivocators().iter().map(Identity::to_string).collect::<Vec<_>>().join(", "),
             self.data_dir.join(fork::FORK_FILE).display(),
         );
-        fork::store(&self.data_dir, &fork)
-            .unwrap_or_else(|error| fatal::stop(format_args!("the proof of a fork cannot be kept: {error}")));
+        fork::store(&self.data_dir, &fork).unwrap_or_else(|error| {
+            fatal::stop(format_args!("the proof of a fork cannot be kept: {error}"))
+        });
         self.fork = Some(fork);
     }
 
-    fn on_standing(&mut self, peer: Identity, shown: Option<CertifiedHeader>, ctx: &mut Context<Self>) {
+    fn on_standing(
+        &mut self,
+        peer: Identity,
+        shown: Option<CertifiedHeader>,
+        ctx: &mut Context<Self>,
+    ) {
         if !self.asked.remove(&peer) {
             return count(&self.metrics.messages_refused, UNASKED_STANDING);
         }
@@ -408,9 +459,11 @@ impl Sync {
         let place = BlockId { height, block: shown.as_ref().map_or(network, |shown| shown.hash) };
         self.look_at_head(ctx);
         // A block on this node's own chain was checked before it was committed.
-        if let Some(shown) = shown.filter(|_| place.height > self.head || !OwnChain(&self.links.reader).holds(&place)) {
-            // If the height is too far ahead to know its validators, the last known ones are tried. Usually they still
-            // are the validators.
+        if let Some(shown) = shown
+            .filter(|_| place.height > self.head || !OwnChain(&self.links.reader).holds(&place))
+        {
+            // If the height is too far ahead to know its validators, the last known ones are tried.
+            // Usually they still are the validators.
             let (validators, is_known) = self.members.last_validators_up_to(height);
             if let Err(reason) = shown.verify("standing", &network, &validators) {
                 if !is_known {
@@ -420,29 +473,36 @@ impl Sync {
                 return count(&self.metrics.messages_refused, BAD_STANDING);
             }
             if place.height <= self.head && *validators != *self.validators {
-                // Old keys can sign any block of the heights in which they voted, so this proves no fork.
+                // Old keys can sign any block of the heights in which they voted, so this proves no
+                // fork.
                 error!(
                     peer:%, height = place.height.get(), block:% = place.block;
-                    "{peer} shows another block {} of height {}, signed by a quorum that does not vote any more",
+                    "{peer} shows another block {} of height {}, signed by a quorum that does not \
+                     vote any more",
                     place.block, place.height
                 );
                 return count(&self.metrics.messages_refused, FORMER_VOTERS);
             }
             self.showing = Some(shown);
         }
-        // `whole` is false if the peer stands higher than this, at a header that could not be verified.
+        // `whole` is false if the peer stands higher than this, at a header that could not be
+        // verified.
         let whole = self.below.remove(&peer).is_none_or(|said| said <= place.height);
         self.feed(Input::HeadProof { peer: peer.clone(), place, whole }, ctx);
         let ahead = self.showing.take().filter(|shown| shown.header.height > self.head);
         if let Some(shown) = ahead
-            && self.shown.get(&peer).is_none_or(|before| before.header.height <= shown.header.height)
+            && self
+                .shown
+                .get(&peer)
+                .is_none_or(|before| before.header.height <= shown.header.height)
         {
             self.shown.insert(peer, shown);
         }
     }
 
-    /// Asks a peer for the highest header that this node can verify. The one that it showed is so far ahead that this
-    /// node does not know the validators. The blocks of that peer will tell more.
+    /// Asks a peer for the highest header that this node can verify. The one that it showed is so
+    /// far ahead that this node does not know the validators. The blocks of that peer will tell
+    /// more.
     fn ask_below(&mut self, peer: Identity, place: BlockId) {
         let at = self.members.validators_known_after(self.head);
         self.below.insert(peer.clone(), place.height);
@@ -450,9 +510,16 @@ impl Sync {
         self.tell(To::One(peer), SyncContent::Synchronise { at: Some(at) });
     }
 
-    fn on_blocks(&mut self, peer: Identity, from: Height, mut blocks: Vec<CertifiedBlock>, ctx: &mut Context<Self>) {
-        let in_order =
-            |(at, block): &(u64, &CertifiedBlock)| from.get().checked_add(*at) == Some(block.block.header.height.get());
+    fn on_blocks(
+        &mut self,
+        peer: Identity,
+        from: Height,
+        mut blocks: Vec<CertifiedBlock>,
+        ctx: &mut Context<Self>,
+    ) {
+        let in_order = |(at, block): &(u64, &CertifiedBlock)| {
+            from.get().checked_add(*at) == Some(block.block.header.height.get())
+        };
         let count = (0..).zip(&blocks).take_while(in_order).count();
         blocks.truncate(count);
         self.look_at_head(ctx);
@@ -473,21 +540,26 @@ impl Sync {
         }
         let Some((peer, block)) = self.fetched.pop_front() else { return };
         self.committing = true;
-        let committed = self.links.fetched.send(FetchedBlock(block)).into_actor(self).map(move |answer, actor, ctx| {
-            actor.committing = false;
-            match answer {
-                Ok(Ok(())) => {
-                    actor.metrics.blocks_fetched.inc();
-                    actor.look_at_head(ctx);
+        let committed = self.links.fetched.send(FetchedBlock(block)).into_actor(self).map(
+            move |answer, actor, ctx| {
+                actor.committing = false;
+                match answer {
+                    Ok(Ok(())) => {
+                        actor.metrics.blocks_fetched.inc();
+                        actor.look_at_head(ctx);
+                    }
+                    Ok(Err(refused)) => {
+                        warn!(
+                            peer:%, error = refused.reason;
+                            "a block that {peer} sent does not hold: {}", refused.reason
+                        );
+                        actor.step(Input::Refused { peer, forked: refused.forked }, ctx);
+                    }
+                    Err(_) => return,
                 }
-                Ok(Err(refused)) => {
-                    warn!(peer:%, error = refused.reason; "a block that {peer} sent does not hold: {}", refused.reason);
-                    actor.step(Input::Refused { peer, forked: refused.forked }, ctx);
-                }
-                Err(_) => return,
-            }
-            actor.commit_next(ctx);
-        });
+                actor.commit_next(ctx);
+            },
+        );
         ctx.spawn(committed);
     }
 }
@@ -497,7 +569,10 @@ impl Actor for Sync {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         if self.fork.is_some() {
-            error!("this node has seen a fork: it serves its chain and does not vote; see {}", fork::FORK_FILE);
+            error!(
+                "this node has seen a fork: it serves its chain and does not vote; see {}",
+                fork::FORK_FILE
+            );
         }
         ctx.run_interval(TICK_EVERY, |actor, ctx| actor.step(Input::Tick, ctx));
         self.step(Input::Tick, ctx);
@@ -517,7 +592,11 @@ impl Handler<FromPeer<SyncContent>> for Sync {
     type Result = ResponseActFuture<Self, ()>;
 
     /// Returns before the peer's question is answered, so that the session reads on.
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<SyncContent>, ctx: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<SyncContent>,
+        ctx: &mut Self::Context,
+    ) -> Self::Result {
         match content {
             SyncContent::Alive(alive) => {
                 let place = BlockId { height: alive.height, block: alive.head };
@@ -525,7 +604,9 @@ impl Handler<FromPeer<SyncContent>> for Sync {
             }
             SyncContent::HeadProof(shown) => self.on_standing(peer, shown, ctx),
             SyncContent::Blocks { from, blocks } => self.on_blocks(peer, from, blocks, ctx),
-            SyncContent::Synchronise { at } => server::answer(self, peer, PeerRequest::HeadProof { at }, ctx),
+            SyncContent::Synchronise { at } => {
+                server::answer(self, peer, PeerRequest::HeadProof { at }, ctx)
+            }
             SyncContent::GetBlocks { from, bytes } => {
                 server::answer(self, peer, PeerRequest::Blocks { from, bytes }, ctx);
             }
@@ -533,7 +614,9 @@ impl Handler<FromPeer<SyncContent>> for Sync {
                 server::answer(self, peer, PeerRequest::MembershipProof { from }, ctx)
             }
             // Membership proofs are asked for only in handshakes.
-            SyncContent::MembershipProof(_) => count(&self.metrics.messages_refused, UNASKED_INTRODUCTION),
+            SyncContent::MembershipProof(_) => {
+                count(&self.metrics.messages_refused, UNASKED_INTRODUCTION)
+            }
         }
         Box::pin(fut::ready(()))
     }
@@ -545,7 +628,8 @@ impl Handler<Behind> for Sync {
     fn handle(&mut self, Behind { peer, height }: Behind, ctx: &mut Self::Context) {
         self.look_at_head(ctx);
         if height > self.head {
-            // The peer's votes show that it has reached this height, but not which block it has there.
+            // The peer's votes show that it has reached this height, but not which block it has
+            // there.
             self.feed(Input::Claim { peer, place: BlockId { height, block: Hash::ZERO } }, ctx);
         }
     }

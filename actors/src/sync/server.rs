@@ -1,6 +1,6 @@
-//! Answers the questions of peers: where this node stands, blocks, and membership proofs. Other threads read the
-//! answers from disk. Each peer gets one answer of each kind at a time, and one more question of that kind can wait. So
-//! a peer cannot ask faster than this node answers.
+//! Answers the questions of peers: where this node stands, blocks, and membership proofs. Other
+//! threads read the answers from disk. Each peer gets one answer of each kind at a time, and one
+//! more question of that kind can wait. So a peer cannot ask faster than this node answers.
 
 use std::collections::BTreeMap;
 
@@ -37,8 +37,8 @@ pub struct Server {
     reader: Reader,
     me: Identity,
     signer: Recipient<SignPrepared>,
-    /// The questions that are being answered, by peer. Each has a kind, and the next question of this kind if one
-    /// waits.
+    /// The questions that are being answered, by peer. Each has a kind, and the next question of
+    /// this kind if one waits.
     under_way: BTreeMap<Identity, Vec<(Kind, Option<PeerRequest>)>>,
     /// The certified header of this node's head, because most questions are about it.
     head: Option<CertifiedHeader>,
@@ -49,7 +49,8 @@ impl Server {
         Self { reader, me, signer, under_way: BTreeMap::new(), head: None }
     }
 
-    /// Decides whether a question is answered now. Otherwise it waits, and replaces one that waited before.
+    /// Decides whether a question is answered now. Otherwise it waits, and replaces one that waited
+    /// before.
     fn begin(&mut self, peer: &Identity, question: PeerRequest) -> Admission {
         let kind = std::mem::discriminant(&question);
         let theirs = self.under_way.entry(peer.clone()).or_default();
@@ -88,8 +89,13 @@ impl Server {
         Ok(content.map(|content| Answer::new(reader, me, to, content)))
     }
 
-    /// Returns `None` if a membership proof is asked for before the first block: no header certifies the members yet.
-    fn read(reader: &Reader, me: &Identity, question: PeerRequest) -> Result<Option<SyncContent>, ReadError> {
+    /// Returns `None` if a membership proof is asked for before the first block: no header
+    /// certifies the members yet.
+    fn read(
+        reader: &Reader,
+        me: &Identity,
+        question: PeerRequest,
+    ) -> Result<Option<SyncContent>, ReadError> {
         match question {
             PeerRequest::HeadProof { at } => {
                 let height = at.unwrap_or(reader.head().height);
@@ -97,21 +103,29 @@ impl Server {
             }
             PeerRequest::Blocks { from, bytes } => {
                 let bytes = usize::try_from(bytes).unwrap_or(MOST_BYTES).min(MOST_BYTES);
-                // Until this node has reached a recovery, its blocks may be of the branch that was abandoned.
+                // Until this node has reached a recovery, its blocks may be of the branch that was
+                // abandoned.
                 let is_sure = reader.head().height >= reader.lineage().recovered_at();
-                let blocks = if is_sure { reader.blocks(from, bytes, ANSWER_BLOCKS as usize)? } else { vec![] };
+                let blocks = if is_sure {
+                    reader.blocks(from, bytes, ANSWER_BLOCKS as usize)?
+                } else {
+                    vec![]
+                };
                 Ok(Some(SyncContent::Blocks { from, blocks }))
             }
             PeerRequest::MembershipProof { from } => {
                 let membership_proof = reader.membership_proof_since(me, from)?;
-                Ok(membership_proof.map(|membership_proof| SyncContent::MembershipProof(Box::new(membership_proof))))
+                Ok(membership_proof.map(|membership_proof| {
+                    SyncContent::MembershipProof(Box::new(membership_proof))
+                }))
             }
         }
     }
 
     /// Returns the answer if it is in memory.
     fn at_hand(&self, question: PeerRequest) -> Option<SyncContent> {
-        let head = self.head.as_ref().filter(|head| head.header.height == self.reader.head().height)?;
+        let head =
+            self.head.as_ref().filter(|head| head.header.height == self.reader.head().height)?;
         match question {
             PeerRequest::HeadProof { at } if at.is_none_or(|at| at == head.header.height) => {
                 Some(SyncContent::HeadProof(Some(head.clone())))
@@ -129,8 +143,15 @@ struct Answer {
 
 impl Answer {
     fn new(reader: &Reader, me: Identity, to: Identity, content: SyncContent) -> Self {
-        let standing = if let SyncContent::HeadProof(standing) = &content { standing.clone() } else { None };
-        let draft = UnsignedMessage::new(&reader.network(), me, To::One(to), clock::now(), &Content::Sync(content));
+        let standing =
+            if let SyncContent::HeadProof(standing) = &content { standing.clone() } else { None };
+        let draft = UnsignedMessage::new(
+            &reader.network(),
+            me,
+            To::One(to),
+            clock::now(),
+            &Content::Sync(content),
+        );
         Self { draft, standing }
     }
 }
@@ -163,11 +184,17 @@ fn read_and_send(sync: &Sync, peer: Identity, question: PeerRequest, ctx: &mut C
         match prepared {
             Ok(Ok(None)) => {}
             Ok(Ok(Some(Answer { draft, standing }))) => {
-                let _ended_at_shutdown = signer.send(SignPrepared { class: Class::Sync, draft }).await;
+                let _ended_at_shutdown =
+                    signer.send(SignPrepared { class: Class::Sync, draft }).await;
                 return standing;
             }
             Ok(Err(error)) => warn!(peer:% = asking, error:%; "no answer for {asking}: {error}"),
-            Err(error) => warn!(peer:% = asking, error:%; "no answer for {asking}: reading was broken off: {error}"),
+            Err(error) => {
+                warn!(
+                    peer:% = asking, error:%;
+                    "no answer for {asking}: reading was broken off: {error}"
+                )
+            }
         }
         None
     };

@@ -3,7 +3,8 @@
 use std::{fs, net::TcpListener, num::NonZeroUsize, path::PathBuf, sync::Arc};
 
 use minidlt_api::{
-    self as api, Api, BadBlock, ConsoleFiles, MempoolRecipients, NameLinks, ProposalLinks, SignInAddress, Verification,
+    self as api, Api, BadBlock, ConsoleFiles, MempoolRecipients, NameLinks, ProposalLinks,
+    SignInAddress, Verification,
     health::{self, Health, HealthServer},
     readiness::Readiness,
 };
@@ -47,7 +48,12 @@ pub struct Servers {
     pub stop: Arc<Notify>,
 }
 
-pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings) -> Result<Servers, StartError> {
+pub fn start(
+    node: &Node,
+    network: &Network,
+    blocks: &Blocks,
+    settings: Settings,
+) -> Result<Servers, StartError> {
     let Settings {
         socket,
         health_socket,
@@ -81,7 +87,10 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
             status: blocks.mempool.clone().recipient(),
         },
         endorsement: blocks.endorsement.clone().recipient(),
-        proposals: ProposalLinks { inbox: node.inbox.clone(), propose: blocks.proposals.clone().recipient() },
+        proposals: ProposalLinks {
+            inbox: node.inbox.clone(),
+            propose: blocks.proposals.clone().recipient(),
+        },
         consensus: blocks.consensus.clone().recipient(),
         peers: network.listener.clone().recipient(),
         sync: blocks.sync.clone().recipient(),
@@ -101,8 +110,15 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
     let mail = sign_in.as_ref().and_then(|(settings, _)| settings.mail.clone());
     let mailer = mail.map(|settings| api::Mailer::open(settings, &node.data_dir)).transpose();
     let mailer = mailer.map_err(|error| StartError::Serve("mail", error))?;
-    let sign_in = sign_in.map(|(settings, listener)| SignInAddress { settings, listener, logins, signer, mailer });
-    let server = api::start(api, socket, acceptor, sign_in).map_err(|error| StartError::Serve("the API", error))?;
+    let sign_in = sign_in.map(|(settings, listener)| SignInAddress {
+        settings,
+        listener,
+        logins,
+        signer,
+        mailer,
+    });
+    let server = api::start(api, socket, acceptor, sign_in)
+        .map_err(|error| StartError::Serve("the API", error))?;
     let index = follower.start().map_err(StartError::Indexer)?;
     let readiness = Readiness {
         members: node.members.clone(),
@@ -113,7 +129,8 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         consensus: blocks.consensus.clone().recipient(),
     };
     let health = Health { readiness: readiness.clone(), metrics: node.metrics.clone() };
-    let health = health::start(health, health_socket).map_err(|error| StartError::Serve("health", error))?;
+    let health =
+        health::start(health, health_socket).map_err(|error| StartError::Serve("health", error))?;
     Ok(Servers { server, health, index, readiness, stop })
 }
 
@@ -124,7 +141,8 @@ fn verify_all(reader: Reader, scratch: PathBuf) -> api::VerifyChain {
     Arc::new(move || {
         let (height, all) = (reader.head().height, verify::Options::default());
         let threads = NonZeroUsize::new(all.threads.get() / 2).unwrap_or(NonZeroUsize::MIN);
-        let options = verify::Options { threads, scratch: ScratchSpace::Temporary(scratch.clone()), ..all };
+        let options =
+            verify::Options { threads, scratch: ScratchSpace::Temporary(scratch.clone()), ..all };
         let first_bad = match verify::verify_with(&reader, &options) {
             Ok(_) => None,
             Err(VerifyError::Bad(bad)) => Some(BadBlock { height: bad.height, reason: bad.what }),

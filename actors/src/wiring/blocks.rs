@@ -1,5 +1,6 @@
-//! What brings transactions into blocks: Mempool, Endorsement, Reporter, Consensus and Sync. Custody, too, which keeps
-//! what private records hold, the Bookkeeper, and Proposals, where transactions wait for people.
+//! What brings transactions into blocks: Mempool, Endorsement, Reporter, Consensus and Sync.
+//! Custody, too, which keeps what private records hold, the Bookkeeper, and Proposals, where
+//! transactions wait for people.
 
 use std::time::Duration;
 
@@ -68,7 +69,13 @@ pub async fn start(
     let custody = Custody::start_in_arbiter(&arbiters.endorsement.handle(), |_| custody);
     start_bookkeeper(node, arbiters, network, (&mempool, &custody), arrivals);
     let endorsement = start_endorsement(node, arbiters, network, (&mempool, &custody), endorse);
-    let proposals = start_proposals(node, arbiters, network, (&mempool, &endorsement, &custody), told_progress.clone());
+    let proposals = start_proposals(
+        node,
+        arbiters,
+        network,
+        (&mempool, &endorsement, &custody),
+        told_progress.clone(),
+    );
     let reporter_links = reporter::Links {
         signer: network.signer.clone().recipient(),
         mempool: mempool.clone().recipient(),
@@ -77,13 +84,27 @@ pub async fn start(
     let reporter = Reporter::new(node.me.clone(), reporter_links);
     let reporter = Reporter::start_in_arbiter(&arbiters.mempool.handle(), |_| reporter);
     let (absences, told_absences) = watch::channel(Absences::new());
-    let consensus =
-        start_consensus(node, arbiters, network, (&mempool, store, reporter), told_absences, skip_slow_validators)
-            .await?;
+    let consensus = start_consensus(
+        node,
+        arbiters,
+        network,
+        (&mempool, store, reporter),
+        told_absences,
+        skip_slow_validators,
+    )
+    .await?;
     mempool.send(Wake(consensus.clone().recipient())).await?;
     let sync = start_sync(node, arbiters, network, (&consensus, progress, absences));
     consensus.send(Follow(sync.clone().recipient())).await?;
-    Ok(Blocks { mempool, endorsement, custody, proposals, consensus, sync, progress: told_progress })
+    Ok(Blocks {
+        mempool,
+        endorsement,
+        custody,
+        proposals,
+        consensus,
+        sync,
+        progress: told_progress,
+    })
 }
 
 fn start_mempool(
@@ -150,7 +171,8 @@ fn start_endorsement(
         },
     };
     let limits = endorsement::Limits::default();
-    let settings = endorsement::Settings { me: node.me.clone(), network: node.network, endorse, limits };
+    let settings =
+        endorsement::Settings { me: node.me.clone(), network: node.network, endorse, limits };
     let endorsement = Endorsement::new(settings, links, node.metrics.clone());
     Endorsement::start_in_arbiter(&arbiters.endorsement.handle(), |_| endorsement)
 }
@@ -215,7 +237,11 @@ fn start_sync(
     node: &Node,
     arbiters: &Arbiters,
     network: &Network,
-    (consensus, progress, absences): (&Addr<Consensus>, watch::Sender<Progress>, watch::Sender<Absences>),
+    (consensus, progress, absences): (
+        &Addr<Consensus>,
+        watch::Sender<Progress>,
+        watch::Sender<Absences>,
+    ),
 ) -> Addr<Sync> {
     let Network { signer, held, record, vote_from, seen_fork, .. } = network;
     let links = sync::Links {
@@ -242,14 +268,16 @@ fn start_sync(
         head: BlockId { height: head.height, block: head.hash },
         recovered_at: node.reader.lineage().recovered_at(),
     };
-    let (data_dir, seen_fork, metrics) = (node.data_dir.clone(), seen_fork.clone(), node.metrics.clone());
+    let (data_dir, seen_fork, metrics) =
+        (node.data_dir.clone(), seen_fork.clone(), node.metrics.clone());
     let sync = Sync::new(settings, *vote_from, links, data_dir, seen_fork, metrics);
     Sync::start_in_arbiter(&arbiters.network.handle(), |_| sync)
 }
 
 /// The timeouts of a round, from the three numbers in the genesis.
 fn timeouts(genesis: &genesis::Timeouts) -> Timeouts {
-    let [propose, vote, delta] = [genesis.propose_ms, genesis.vote_ms, genesis.delta_ms].map(Duration::from_millis);
+    let [propose, vote, delta] =
+        [genesis.propose_ms, genesis.vote_ms, genesis.delta_ms].map(Duration::from_millis);
     Timeouts {
         propose,
         propose_delta: 2 * delta,

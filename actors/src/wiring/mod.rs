@@ -1,8 +1,9 @@
 //! Starts all actors of a node and connects them. No other module knows all actors.
 //!
-//! Each actor gets the addresses of the actors that it sends to. So an actor starts after those that it sends to. Three
-//! addresses follow later as messages, when both ends exist: the Listener gets its routes (`Begin`), the Mempool gets
-//! Consensus (`Wake`), and Consensus gets Sync (`Follow`).
+//! Each actor gets the addresses of the actors that it sends to. So an actor starts after those
+//! that it sends to. Three addresses follow later as messages, when both ends exist: the Listener
+//! gets its routes (`Begin`), the Mempool gets Consensus (`Wake`), and Consensus gets Sync
+//! (`Follow`).
 
 mod api;
 mod blocks;
@@ -49,7 +50,8 @@ use tokio::{runtime::Builder, sync::Notify, task::JoinHandle};
 
 use self::{api::Servers, blocks::Blocks, network::Network, storage::Ports};
 use crate::{
-    candidate::Candidate, display_names::DisplayNames, listener::Listener, logins::LoginExchange, store::Store,
+    candidate::Candidate, display_names::DisplayNames, listener::Listener, logins::LoginExchange,
+    store::Store,
 };
 
 /// Why a node did not start, in one line.
@@ -58,8 +60,8 @@ pub enum StartError {
     #[error("{key}: {address}: {reason}; is another program using it?")]
     Port { key: &'static str, address: SocketAddr, reason: io::Error },
     #[error(
-        "{key}: {address}: this machine has no such address, or not yet; start the node again when it has, or correct the \
-         setting"
+        "{key}: {address}: this machine has no such address, or not yet; start the node again when \
+         it has, or correct the setting"
     )]
     NoAddress { key: &'static str, address: SocketAddr },
     #[error("data_dir: {0}")]
@@ -79,7 +81,8 @@ pub enum StartError {
     #[error("the thread that prunes the ledger cannot be started: {0}")]
     Pruner(io::Error),
     #[error(
-        "--vote-from {}: this node has a record of its votes, in {}, and needs no word on it; leave the flag out",
+        "--vote-from {}: this node has a record of its votes, in {}, and needs no word on it; \
+         leave the flag out",
         .0, .1.display()
     )]
     VoteFrom(Height, PathBuf),
@@ -122,7 +125,8 @@ pub struct RunningNode {
     index: IndexerHandle,
     private_indexer: PrivateIndexer,
     pruner: Option<PrunerHandle>,
-    /// In the order in which they end: first those that data passes through, then those that write to disk.
+    /// In the order in which they end: first those that data passes through, then those that write
+    /// to disk.
     arbiters: [Arbiter; 4],
     disk: [Arbiter; 2],
 }
@@ -133,10 +137,14 @@ const OTHER_FILES: usize = 128;
 /// The largest number of file descriptors that a node uses, from its own limits.
 pub fn descriptors(settings: &Settings) -> u64 {
     let api = minidlt_api::Limits::chosen(settings.limits.requests, settings.limits.subscribers);
-    let sign_in = if settings.sign_in.is_some() { minidlt_api::limits::SIGN_IN_CONNECTIONS } else { 0 };
-    let connections =
-        api.workers * api.connections_per_worker + sign_in + health::CONNECTIONS + settings.limits.sessions;
-    let private = vault::MAX_OPEN_FILES + vault::sorted_set::MAX_OPEN_FILES + vault::books::MAX_OPEN_FILES;
+    let sign_in =
+        if settings.sign_in.is_some() { minidlt_api::limits::SIGN_IN_CONNECTIONS } else { 0 };
+    let connections = api.workers * api.connections_per_worker
+        + sign_in
+        + health::CONNECTIONS
+        + settings.limits.sessions;
+    let private =
+        vault::MAX_OPEN_FILES + vault::sorted_set::MAX_OPEN_FILES + vault::books::MAX_OPEN_FILES;
     (connections + ledger::MAX_OPEN_FILES + index::MAX_OPEN_FILES + private + OTHER_FILES) as u64
 }
 
@@ -167,14 +175,20 @@ struct Arbiters {
 impl Arbiters {
     fn start() -> Self {
         // A thread that watches no sockets is woken with fewer calls of the system.
-        let runtime = || Builder::new_current_thread().enable_time().build().expect("it asks the system for nothing");
-        let [mempool, consensus, endorsement, signer, store] = [(); 5].map(|()| Arbiter::with_tokio_rt(runtime));
+        let runtime = || {
+            Builder::new_current_thread()
+                .enable_time()
+                .build()
+                .expect("it asks the system for nothing")
+        };
+        let [mempool, consensus, endorsement, signer, store] =
+            [(); 5].map(|()| Arbiter::with_tokio_rt(runtime));
         Self { network: Arbiter::new(), mempool, consensus, endorsement, signer, store }
     }
 }
 
-/// Starts a node. `vote_from` is for a node that has lost its vote log: its operator confirms that it has never voted
-/// at this height or above.
+/// Starts a node. `vote_from` is for a node that has lost its vote log: its operator confirms that
+/// it has never voted at this height or above.
 pub async fn start(
     settings: Settings,
     console: ConsoleFiles,
@@ -203,7 +217,9 @@ pub async fn start(
     let tls = Live::new(node.me.clone(), credentials, authority, node.metrics.clone())?;
     let arbiters = Arbiters::start();
     let shares = node.members.cpu_shares().clone();
-    let store = Store::start_in_arbiter(&arbiters.store.handle(), |_| Store::new(storage.writer).with_shares(shares));
+    let store = Store::start_in_arbiter(&arbiters.store.handle(), |_| {
+        Store::new(storage.writer).with_shares(shares)
+    });
     let acceptor = tls.acceptor()?;
     let network_settings = network::Settings {
         socket: storage.ports.peers,
@@ -240,18 +256,24 @@ pub async fn start(
         origins: settings.api_origins,
         sign_in: settings.sign_in.zip(storage.ports.sign_in),
     };
-    let Servers { server, health, index, readiness, stop } = api::start(&node, &network, &blocks, api_settings)?;
+    let Servers { server, health, index, readiness, stop } =
+        api::start(&node, &network, &blocks, api_settings)?;
 
     let connections = Arc::new(Notify::new());
     let told_of_connections = Connections(connections.clone()).start();
     let listener = network.listener.clone();
     listener.send(Begin(routes(network, blocks, names, logins, told_of_connections))).await?;
-    let pruner = settings.prune_after.map(|after| Pruner::new(node.reader.clone()).start(after, node.metrics.clone()));
+    let pruner = settings
+        .prune_after
+        .map(|after| Pruner::new(node.reader.clone()).start(after, node.metrics.clone()));
     let pruner = pruner.transpose().map_err(StartError::Pruner)?;
     let renew = Arc::new(Notify::new());
-    let command = settings.renew_command.map(|line| RenewCommand::new(line, files.clone(), tls.clone()));
-    let renewing = actix_rt::spawn(Renewal::new(files, tls).with_command(command).run(renew.clone()));
-    let Arbiters { network, mempool, consensus, endorsement, signer, store: store_arbiter } = arbiters;
+    let command =
+        settings.renew_command.map(|line| RenewCommand::new(line, files.clone(), tls.clone()));
+    let renewing =
+        actix_rt::spawn(Renewal::new(files, tls).with_command(command).run(renew.clone()));
+    let Arbiters { network, mempool, consensus, endorsement, signer, store: store_arbiter } =
+        arbiters;
     Ok(RunningNode {
         stop,
         renew,
@@ -307,27 +329,30 @@ fn routes(
 }
 
 impl RunningNode {
-    /// Waits until the node is ready, as `/readyz` defines it. Until then, it calls `tell` with the reasons why it is
-    /// not.
+    /// Waits until the node is ready, as `/readyz` defines it. Until then, it calls `tell` with the
+    /// reasons why it is not.
     pub async fn ready(&self, tell: impl Fn(&Unready)) {
         self.readiness.wait(&self.connections, tell).await;
     }
 
-    /// Ends the node in the order in which data flows: the API, the connections with peers, consensus, and at last the
-    /// Store, after a flush. What the Signer had not synced was never sent.
+    /// Ends the node in the order in which data flows: the API, the connections with peers,
+    /// consensus, and at last the Store, after a flush. What the Signer had not synced was never
+    /// sent.
     pub async fn end(self) {
         self.renewing.abort();
         self.measuring.abort();
         self.server.stop().await;
         if let Err(error) = self.listener.send(CloseAll).await {
-            log::warn!(error:%; "the connections with other nodes were not closed in order: {error}");
+            log::warn!(error:%; "the connections with other nodes were not closed in order: \
+                                 {error}");
         }
         self.health.stop().await;
         drop((self.listener, self.readiness));
         end(self.arbiters).await;
         let _ended = actix_rt::task::spawn_blocking(move || drop(self.private_indexer)).await;
         let _ended = actix_rt::task::spawn_blocking(move || self.index.end()).await;
-        let _ended = actix_rt::task::spawn_blocking(move || self.pruner.map(PrunerHandle::end)).await;
+        let _ended =
+            actix_rt::task::spawn_blocking(move || self.pruner.map(PrunerHandle::end)).await;
         if let Err(error) = self.store.send(Flush).await {
             log::warn!(error:%; "the ledger was not flushed: {error}");
         }
@@ -338,7 +363,8 @@ impl RunningNode {
 async fn end(arbiters: impl IntoIterator<Item = Arbiter>) {
     for arbiter in arbiters {
         arbiter.stop();
-        // `join` blocks, and this thread must go on: it passes transactions to the threads of the Verifiers.
+        // `join` blocks, and this thread must go on: it passes transactions to the threads of the
+        // Verifiers.
         let _ended = actix_rt::task::spawn_blocking(move || arbiter.join()).await;
     }
 }
@@ -348,9 +374,15 @@ fn start_logins(
     arbiters: &Arbiters,
     network: &Network,
 ) -> Result<(Arc<LoginStore>, Addr<LoginExchange>), StartError> {
-    let store = Arc::new(LoginStore::open(&node.data_dir).map_err(|error| StartError::Serve("the API", error))?);
-    let exchange =
-        LoginExchange::new(node.me.clone(), store.clone(), node.members.clone(), network.signer.clone().recipient());
+    let store = Arc::new(
+        LoginStore::open(&node.data_dir).map_err(|error| StartError::Serve("the API", error))?,
+    );
+    let exchange = LoginExchange::new(
+        node.me.clone(),
+        store.clone(),
+        node.members.clone(),
+        network.signer.clone().recipient(),
+    );
     Ok((store, LoginExchange::start_in_arbiter(&arbiters.endorsement.handle(), |_| exchange)))
 }
 

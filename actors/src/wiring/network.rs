@@ -1,4 +1,5 @@
-//! The connections with other nodes, and what signs and opens all messages: Listener, Signer and Verifiers.
+//! The connections with other nodes, and what signs and opens all messages: Listener, Signer and
+//! Verifiers.
 
 use std::{net::TcpListener, sync::Arc};
 
@@ -27,7 +28,8 @@ pub struct Settings {
     pub sessions: usize,
     pub key: SecretKey,
     pub key_files: KeyFiles,
-    /// For a node that has lost its vote log: from which height on it may vote, as its operator says.
+    /// For a node that has lost its vote log: from which height on it may vote, as its operator
+    /// says.
     pub vote_from: Option<Height>,
 }
 
@@ -42,7 +44,8 @@ pub struct Network {
     pub verifiers: Verifiers,
 }
 
-/// One thread for each core, and one Verifier on the thread of each actor that often has a little to check.
+/// One thread for each core, and one Verifier on the thread of each actor that often has a little
+/// to check.
 pub struct Verifiers {
     pub bulk: Addr<Verifier>,
     pub sessions: Addr<NearVerifier>,
@@ -70,21 +73,31 @@ pub fn start(node: &Node, arbiters: &Arbiters, settings: Settings) -> Result<Net
     match record {
         VoteRecord::Kept(from) if next < from => log::warn!(
             height = from.get();
-            "the vote log continues at height {from}: blocks {next} and up are fetched from other nodes first"
+            "the vote log continues at height {from}: blocks {next} and up are fetched from other \
+             nodes first"
         ),
         VoteRecord::Lost if vote_from.is_none() => log::warn!(
             path:% = node.data_dir.display();
-            "there is no record of this node's votes in {}: is data_dir right? If the record was lost, the node votes \
-             again when it knows where it may have voted",
+            "there is no record of this node's votes in {}: is data_dir right? If the record was \
+             lost, the node votes again when it knows where it may have voted",
             node.data_dir.display()
         ),
         VoteRecord::Kept(_) | VoteRecord::Lost => {}
     }
     let signer = Signer::start_in_arbiter(&arbiters.signer.handle(), |_| signer);
-    Ok(Network { listener, signer, held, record, vote_from, seen_fork, verifiers: start_verifiers(node, arbiters) })
+    Ok(Network {
+        listener,
+        signer,
+        held,
+        record,
+        vote_from,
+        seen_fork,
+        verifiers: start_verifiers(node, arbiters),
+    })
 }
 
-/// Opens the vote log. Also returns what the operator claims about a lost one, if that is still to be judged.
+/// Opens the vote log. Also returns what the operator claims about a lost one, if that is still to
+/// be judged.
 fn open_signer(
     node: &Node,
     keys: Keys,
@@ -96,12 +109,14 @@ fn open_signer(
     succession::note_start(data_dir, node.reader.lineage())
         .map_err(|reason| failed(VoteLogError::Io { path: data_dir.clone(), reason }))?;
     let outgoing = listener.clone().recipient();
-    let mut signer = Signer::open(node.me.clone(), node.network, keys, data_dir, outgoing).map_err(failed)?;
+    let mut signer =
+        Signer::open(node.me.clone(), node.network, keys, data_dir, outgoing).map_err(failed)?;
     if let Some(from) = vote_from {
         if !signer.has_signed_nothing() {
             return Err(StartError::VoteFrom(from, data_dir.clone()));
         }
-        // The same command as before. An earlier run has judged the claim and begun the log, which goes on.
+        // The same command as before. An earlier run has judged the claim and begun the log, which
+        // goes on.
         if signer.record() == VoteRecord::Kept(from) {
             return Ok((signer, None));
         }
@@ -111,8 +126,13 @@ fn open_signer(
 }
 
 fn start_verifiers(node: &Node, arbiters: &Arbiters) -> Verifiers {
-    let checks = Verifier::new(node.me.clone(), node.network, node.members.clone(), are_committed(node.reader.clone()))
-        .with_state(node.reader.state(), node.inbox.store.clone());
+    let checks = Verifier::new(
+        node.me.clone(),
+        node.network,
+        node.members.clone(),
+        are_committed(node.reader.clone()),
+    )
+    .with_state(node.reader.state(), node.inbox.store.clone());
     let near = |arbiter: &Arbiter| {
         let verifier = NearVerifier(checks.clone());
         NearVerifier::start_in_arbiter(&arbiter.handle(), |_| verifier)

@@ -55,7 +55,17 @@ pub struct Storage {
 
 /// The ledger comes first, because its lock shows whether another process runs this node.
 pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
-    let Settings { me, network, genesis, introduction, data_dir, indexes, private, wrapping, ports } = settings;
+    let Settings {
+        me,
+        network,
+        genesis,
+        introduction,
+        data_dir,
+        indexes,
+        private,
+        wrapping,
+        ports,
+    } = settings;
     let metrics = Arc::new(Metrics::new());
     let (writer, reader) = ledger::open(ledger::Settings {
         directory: data_dir.join(restore::LEDGER),
@@ -64,7 +74,8 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         contracts: Some(data_dir.join("contracts")),
         observer: metrics.clone(),
     })?;
-    let bind = |key, address| listen(address).map_err(|reason| StartError::port(key, address, reason));
+    let bind =
+        |key, address| listen(address).map_err(|reason| StartError::port(key, address, reason));
     let ports = Ports {
         api: bind("api_listen", ports.api)?,
         peers: bind("peers_listen", ports.peers)?,
@@ -78,15 +89,25 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         // The proof was checked against the genesis before. The ledger may know newer validators.
         members.introduce(&introduction.verify(&network, &known)?);
     }
-    let index_settings = index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
-    let (index, follower) = index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
+    let index_settings =
+        index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
+    let (index, follower) =
+        index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
     let vault = open_vault(&data_dir, &me.organisation, &reader, private, &wrapping)?;
-    let private_indexer = PrivateIndexer::start(vault.clone(), reader.clone()).map_err(StartError::Indexer)?;
+    let private_indexer =
+        PrivateIndexer::start(vault.clone(), reader.clone()).map_err(StartError::Indexer)?;
     let inbox = Arc::new(Inbox {
         me: me.clone(),
         network,
         members: members.clone(),
-        store: ProposalStore::open(&data_dir, &network, &reader.registry(), clock::now(), &wrapping)?.into(),
+        store: ProposalStore::open(
+            &data_dir,
+            &network,
+            &reader.registry(),
+            clock::now(),
+            &wrapping,
+        )?
+        .into(),
         vault: vault.clone(),
         ledger: Arc::new(reader.clone()),
     });

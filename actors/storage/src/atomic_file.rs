@@ -1,5 +1,5 @@
-//! Atomic writes. After a crash, the file is there as a whole or not at all. It is written under another name, synced,
-//! and then renamed.
+//! Atomic writes. After a crash, the file is there as a whole or not at all. It is written under
+//! another name, synced, and then renamed.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -11,7 +11,8 @@ use std::{
 /// Writes the file, and replaces an earlier one. It is on disk when this returns.
 pub fn write(directory: &Path, name: &str, mode: u32, bytes: &[u8]) -> io::Result<()> {
     let new = directory.join(format!("{name}.new"));
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&new)?;
+    let mut file =
+        OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&new)?;
     file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(&new, directory.join(name))?;

@@ -19,18 +19,21 @@ pub fn space(path: &Path) -> io::Result<Space> {
     Ok(Space { free_bytes: bytes(disk.blocks_available()), total_bytes: bytes(disk.blocks()) })
 }
 
-/// What the files below a directory take of the disk. Symbolic links are not followed. What cannot be read is left out:
-/// RocksDB removes files all the time.
+/// What the files below a directory take of the disk. Symbolic links are not followed. What cannot
+/// be read is left out: RocksDB removes files all the time.
 pub fn used_bytes(directory: &Path) -> u64 {
     used_once(directory, &mut BTreeSet::new())
 }
 
-/// `linked` has the files with several names that are counted already: a backup shares its files with the ledger.
+/// `linked` has the files with several names that are counted already: a backup shares its files
+/// with the ledger.
 fn used_once(directory: &Path, linked: &mut BTreeSet<(u64, u64)>) -> u64 {
     const BLOCK_BYTES: u64 = 512;
     let used = |entry: fs::DirEntry| match entry.metadata() {
         Ok(found) if found.is_dir() => used_once(&entry.path(), linked),
-        Ok(found) if found.nlink() == 1 || linked.insert((found.dev(), found.ino())) => found.blocks() * BLOCK_BYTES,
+        Ok(found) if found.nlink() == 1 || linked.insert((found.dev(), found.ino())) => {
+            found.blocks() * BLOCK_BYTES
+        }
         _ => 0,
     };
     fs::read_dir(directory).into_iter().flatten().flatten().map(used).sum()

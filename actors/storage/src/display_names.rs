@@ -1,5 +1,6 @@
-//! The display names that a node knows ([`minidlt_protocol::display_names`]). They are in one file that each change
-//! replaces, so an erased name is in no file. A change is on disk before anybody learns of it.
+//! The display names that a node knows ([`minidlt_protocol::display_names`]). They are in one file
+//! that each change replaces, so an erased name is in no file. A change is on disk before anybody
+//! learns of it.
 
 use std::{
     fs, io,
@@ -27,15 +28,21 @@ impl NameStore {
     /// Begins without names if the file cannot be read: other nodes have them, too.
     pub fn open(data_dir: &Path) -> Self {
         let path = data_dir.join(FILE);
-        let read = fs::read(&path).and_then(|bytes| decode(&bytes).ok_or_else(|| io::Error::other("it is damaged")));
+        let read = fs::read(&path)
+            .and_then(|bytes| decode(&bytes).ok_or_else(|| io::Error::other("it is damaged")));
         let namings = read.unwrap_or_else(|error| {
             if error.kind() != io::ErrorKind::NotFound {
                 let path = path.display();
-                log::warn!(path:%, error:%; "{path}: {error}; display names are fetched from other nodes");
+                log::warn!(path:%, error:%; "{path}: {error}; display names are fetched from other \
+                                             nodes");
             }
             Namings::default()
         });
-        Self { data_dir: data_dir.to_owned(), namings: watch::Sender::new(namings.into()), writing: Mutex::new(()) }
+        Self {
+            data_dir: data_dir.to_owned(),
+            namings: watch::Sender::new(namings.into()),
+            writing: Mutex::new(()),
+        }
     }
 
     pub fn now(&self) -> Arc<Namings> {
@@ -55,14 +62,19 @@ impl NameStore {
     }
 }
 
-/// A checksum, then the namings. Each is encoded by itself, since the items of one value are limited.
+/// A checksum, then the namings. Each is encoded by itself, since the items of one value are
+/// limited.
 fn encode(namings: &Namings) -> Vec<u8> {
-    let all = codec::encode(&namings.all().map(|one| ByteBuf::from(codec::encode(one))).collect::<Vec<_>>());
+    let all = codec::encode(
+        &namings.all().map(|one| ByteBuf::from(codec::encode(one))).collect::<Vec<_>>(),
+    );
     [merkle::leaf_hash(&all).as_bytes().as_slice(), &all].concat()
 }
 
 fn decode(file: &[u8]) -> Option<Namings> {
-    let (_, all) = file.split_first_chunk::<32>().filter(|(sum, all)| *sum == merkle::leaf_hash(all).as_bytes())?;
+    let (_, all) = file
+        .split_first_chunk::<32>()
+        .filter(|(sum, all)| *sum == merkle::leaf_hash(all).as_bytes())?;
     let mut namings = Namings::default();
     for one in codec::decode::<Vec<ByteBuf>>(all, all.len()).ok()? {
         namings.put(codec::decode(&one, one.len()).ok()?);

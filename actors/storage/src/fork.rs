@@ -1,5 +1,6 @@
-//! The proof of a fork: both certified headers, in a file beside the ledger. Because of this file, the node does not
-//! vote after a restart either. Anybody can check with it which validators signed both headers.
+//! The proof of a fork: both certified headers, in a file beside the ledger. Because of this file,
+//! the node does not vote after a restart either. Anybody can check with it which validators signed
+//! both headers.
 
 use std::{
     fs, io,
@@ -17,13 +18,14 @@ use crate::atomic_file;
 
 /// The name of the file in the node's data directory.
 pub const FORK_FILE: &str = "fork.json";
-/// Limit: the largest `fork.json`: two headers, with the signatures of a quorum of the largest possible validator set.
-/// With a larger one, the node does not start.
+/// Limit: the largest `fork.json`: two headers, with the signatures of a quorum of the largest
+/// possible validator set. With a larger one, the node does not start.
 const MAX_BYTES: u64 = 1 << 20;
 /// The file contains nothing secret.
 const MODE: u32 = 0o666;
 
-/// Two blocks of the same height, each certified by a quorum. So more than a third of the validators signed both.
+/// Two blocks of the same height, each certified by a quorum. So more than a third of the
+/// validators signed both.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Fork {
@@ -53,14 +55,17 @@ impl Fork {
 
 /// The file cannot be read. A node that does not know whether it saw a fork must not start.
 #[derive(Debug, Error)]
-#[error("{path}: {reason}: the node keeps here the proof of a fork, and does not start without being able to read it")]
+#[error(
+    "{path}: {reason}: the node keeps here the proof of a fork, and does not start without being \
+     able to read it"
+)]
 pub struct ForkError {
     path: PathBuf,
     reason: String,
 }
 
-/// Reads the fork of this network that an earlier run of this node stored, if any. That of a former network does not
-/// matter any more.
+/// Reads the fork of this network that an earlier run of this node stored, if any. That of a former
+/// network does not matter any more.
 pub fn load_of(data_dir: &Path, network: &Hash) -> Result<Option<Fork>, ForkError> {
     let found = load(data_dir)?;
     if found.as_ref().is_some_and(|fork| !fork.is_of(network)) {
@@ -79,7 +84,9 @@ pub fn load(data_dir: &Path) -> Result<Option<Fork>, ForkError> {
     match fs::metadata(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(failed(error.to_string())),
-        Ok(found) if found.len() > MAX_BYTES => return Err(failed(format!("more than {MAX_BYTES} bytes"))),
+        Ok(found) if found.len() > MAX_BYTES => {
+            return Err(failed(format!("more than {MAX_BYTES} bytes")));
+        }
         Ok(_) => {}
     }
     let bytes = fs::read(&path).map_err(|error| failed(error.to_string()))?;

@@ -1,5 +1,5 @@
-//! What a node keeps on disk, a module for each thing in its data directory. Nothing here needs a running node:
-//! `minidlt verify` and `minidlt restore` use it alone.
+//! What a node keeps on disk, a module for each thing in its data directory. Nothing here needs a
+//! running node: `minidlt verify` and `minidlt restore` use it alone.
 //!
 //! | module | in `data_dir` |
 //! |---|---|

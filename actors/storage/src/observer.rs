@@ -4,12 +4,15 @@ use std::{fmt::Debug, time::Duration};
 
 use minidlt_protocol::types::Height;
 
-/// Counts, or ignores, what it is told. It must not wait: it is called between two steps of a commit.
+/// Counts, or ignores, what it is told. It must not wait: it is called between two steps of a
+/// commit.
 pub trait Observer: Debug + Send + Sync {
-    /// The CPU time that a part of a commit took: `execute`, `state` (updating the state tree) or `write`.
+    /// The CPU time that a part of a commit took: `execute`, `state` (updating the state tree) or
+    /// `write`.
     fn commit_took(&self, _part: &'static str, _cpu: Duration) {}
 
-    /// The number of transactions in a committed block that failed. Called before readers see the block.
+    /// The number of transactions in a committed block that failed. Called before readers see the
+    /// block.
     fn failed(&self, _transactions: usize) {}
 
     /// The height up to which everything is indexed that always is.

@@ -2,8 +2,9 @@
 
 use rocksdb::Options;
 
-/// RocksDB would divide the bound among 64 shards, each with room for a few files. A file whose shard is full is opened
-/// anew for each lookup, which reads megabytes: a block then takes a hundred times as long.
+/// RocksDB would divide the bound among 64 shards, each with room for a few files. A file whose
+/// shard is full is opened anew for each lookup, which reads megabytes: a block then takes a
+/// hundred times as long.
 pub fn bound(options: &mut Options, files: usize) {
     options.set_max_open_files(i32::try_from(files).unwrap_or(i32::MAX));
     options.set_table_cache_num_shard_bits(0);

@@ -1,6 +1,7 @@
-//! Marks the work that others can cause, and whose panic must not end the node: serving a connection, and checking what
-//! came over it. Such work may change what outlasts it only in single steps, or through guards that undo it. A panic
-//! anywhere else ends the process: a node with a part missing is worse than none.
+//! Marks the work that others can cause, and whose panic must not end the node: serving a
+//! connection, and checking what came over it. Such work may change what outlasts it only in single
+//! steps, or through guards that undo it. A panic anywhere else ends the process: a node with a
+//! part missing is worse than none.
 
 use std::{
     cell::Cell,
@@ -40,7 +41,8 @@ pub async fn contain_future<T>(work: impl Future<Output = T>) -> Result<T, Panic
     .await
 }
 
-/// For a thread that runs nothing but connections, each as a task. Its runtime ends a task that panics.
+/// For a thread that runs nothing but connections, each as a task. Its runtime ends a task that
+/// panics.
 pub fn contain_thread() {
     IS_CONTAINED.set(true);
 }

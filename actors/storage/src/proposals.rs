@@ -1,5 +1,6 @@
-//! The proposals of a node ([`minidlt_protocol::proposals`]), in memory and on disk: a file for each, so that a start brings
-//! them back. A change is on disk before anybody learns of it. The contents of private ones are in the vault.
+//! The proposals of a node ([`minidlt_protocol::proposals`]), in memory and on disk: a file for
+//! each, so that a start brings them back. A change is on disk before anybody learns of it. The
+//! contents of private ones are in the vault.
 
 use std::{
     fs, io,
@@ -11,7 +12,9 @@ use minidlt_config::WrappingKeys;
 use minidlt_protocol::{
     codec,
     private::ID_PREFIX_BYTES,
-    proposals::{Changes, MAX_COPIES_BYTES, NotKept, Proposal, Proposals, StoredProposal, Withdrawal},
+    proposals::{
+        Changes, MAX_COPIES_BYTES, NotKept, Proposal, Proposals, StoredProposal, Withdrawal,
+    },
     registry::Registry,
     transaction::TransactionBytes,
     types::{Hash, Timestamp},
@@ -72,17 +75,25 @@ impl ProposalStore {
         let (mut proposals, mut loaded) = (Proposals::default(), Vec::new());
         for path in own_files(&directory, |name| name.parse::<Hash>().is_ok()).map_err(failed)? {
             // An error of the disk says nothing about the proposal.
-            let bytes = fs::read(&path).map_err(|reason| ProposalsError { path: path.clone(), reason })?;
+            let bytes =
+                fs::read(&path).map_err(|reason| ProposalsError { path: path.clone(), reason })?;
             let id = path.file_name().and_then(|name| name.to_str()?.parse::<Hash>().ok());
             let unsealed = sealer.as_ref().and_then(|sealer| sealer.unseal(&bytes));
             if unsealed.is_none() && bytes.starts_with(sealer::MARK) {
-                log::error!(path:% = path.display(); "{}: skipped, since it cannot be decrypted; if the key file beside it was lost, put that back", path.display());
+                log::error!(
+                    path:% = path.display();
+                    "{}: skipped, since it cannot be decrypted; if the key file beside it was \
+                     lost, put that back",
+                    path.display()
+                );
                 continue;
             }
             if let (Some(sealer), Some(id), None) = (&sealer, id, &unsealed) {
                 sealer
                     .seal(&bytes)
-                    .and_then(|sealed| atomic_file::write(&directory, &id.to_string(), MODE, &sealed))
+                    .and_then(|sealed| {
+                        atomic_file::write(&directory, &id.to_string(), MODE, &sealed)
+                    })
                     .map_err(failed)?;
             }
             let bytes = unsealed.unwrap_or(bytes);
@@ -91,15 +102,22 @@ impl ProposalStore {
                     proposals.put_withdrawal(id, withdrawal);
                     continue;
                 }
-                (_, Ok(ProposalFile::Waiting(transaction))) => {
-                    Some(StoredProposal { transaction, notes: Vec::new(), asked: Vec::new(), ending: None })
-                }
+                (_, Ok(ProposalFile::Waiting(transaction))) => Some(StoredProposal {
+                    transaction,
+                    notes: Vec::new(),
+                    asked: Vec::new(),
+                    ending: None,
+                }),
                 (_, Ok(ProposalFile::Whole(stored))) => Some(stored),
                 _ => None,
             };
-            let proposal = stored.and_then(|stored| Proposal::load(stored, network, registry, now).ok());
+            let proposal =
+                stored.and_then(|stored| Proposal::load(stored, network, registry, now).ok());
             let Some(proposal) = proposal.filter(|proposal| Some(proposal.id()) == id) else {
-                log::warn!(path:% = path.display(); "{}: skipped, since it is not a proposal", path.display());
+                log::warn!(
+                    path:% = path.display();
+                    "{}: skipped, since it is not a proposal", path.display()
+                );
                 // It does no harm there.
                 let _ = fs::remove_file(&path);
                 continue;
@@ -110,7 +128,13 @@ impl ProposalStore {
         loaded.sort_by_key(|proposal| proposal.ending().map(|ending| ending.time));
         loaded.into_iter().for_each(|proposal| proposals.put(proposal.into()));
         let changes = watch::Sender::new(proposals.changes());
-        Ok(Self { directory, sealer, proposals: proposals.into(), writing: Mutex::default(), changes })
+        Ok(Self {
+            directory,
+            sealer,
+            proposals: proposals.into(),
+            writing: Mutex::default(),
+            changes,
+        })
     }
 
     pub fn changes(&self) -> watch::Receiver<Changes> {
@@ -132,10 +156,13 @@ impl ProposalStore {
         lowest[ID_PREFIX_BYTES..].fill(0);
         let (lowest, proposals) = (Hash::from_bytes(lowest), self.now());
         let found = proposals.get(&lowest).or_else(|| proposals.after(Some(lowest)).next());
-        found.filter(|found| found.id().as_bytes().starts_with(&id.as_bytes()[..ID_PREFIX_BYTES])).cloned()
+        found
+            .filter(|found| found.id().as_bytes().starts_with(&id.as_bytes()[..ID_PREFIX_BYTES]))
+            .cloned()
     }
 
-    /// Keeps what `change` makes of the proposal that is there, and returns it. No other change comes between.
+    /// Keeps what `change` makes of the proposal that is there, and returns it. No other change
+    /// comes between.
     pub fn update(
         &self,
         id: &Hash,
@@ -180,8 +207,9 @@ impl ProposalStore {
         };
         let bytes = codec::encode(&file);
         let bytes = self.sealer.as_ref().map(|sealer| sealer.seal(&bytes)).unwrap_or(Ok(bytes));
-        let kept =
-            bytes.and_then(|bytes| atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &bytes));
+        let kept = bytes.and_then(|bytes| {
+            atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &bytes)
+        });
         kept.map_err(|error| NotKept::Unwritten(format!("{}: {error}", self.directory.display())))
     }
 

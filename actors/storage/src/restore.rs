@@ -1,26 +1,28 @@
-//! Makes a node's ledger from a backup, from a copy of another node's ledger, or from blocks. For a node, or a whole
-//! network, that has lost its data.
+//! Makes a node's ledger from a backup, from a copy of another node's ledger, or from blocks. For a
+//! node, or a whole network, that has lost its data.
 //!
 //! ```text
 //! a copy ──files──▶ data/.ledger.unfinished ──adopted──▶ verified ──old vote log removed──▶ data/ledger
 //! ```
 //!
-//! **Trust.** The copy may come from anybody. After copying, everything that will become the ledger is verified from
-//! the genesis file, as `minidlt verify` does. The copy can only be too short: only the members can know whether there
-//! are later blocks.
+//! **Trust.** The copy may come from anybody. After copying, everything that will become the ledger
+//! is verified from the genesis file, as `minidlt verify` does. The copy can only be too short:
+//! only the members can know whether there are later blocks.
 //!
-//! **Crashes.** Each step is on disk before the next one begins, and the complete ledger gets its name last. If a run
-//! ends before that, the next one goes on with what is [left](unfinished).
+//! **Crashes.** Each step is on disk before the next one begins, and the complete ledger gets its
+//! name last. If a run ends before that, the next one goes on with what is [left](unfinished).
 //!
-//! **The vote log.** No copy contains one, so the node does not know what it signed. A vote log that is still in the
-//! data directory is outdated, or says that the node is new. So it is removed before the ledger gets its name. As long
-//! as other nodes have the chain, the node finds out by itself from which height on it may vote (`protocol::sync`).
+//! **The vote log.** No copy contains one, so the node does not know what it signed. A vote log
+//! that is still in the data directory is outdated, or says that the node is new. So it is removed
+//! before the ledger gets its name. As long as other nodes have the chain, the node finds out by
+//! itself from which height on it may vote (`protocol::sync`).
 //!
-//! If no other node has the chain, nobody can tell. Then the operator must promise that the node has not voted at some
-//! height or above (`--vote-from`). This may be the height after the copy's last block if no later block was decided,
-//! or if nobody has any messages or blocks from there any more. If somebody does have a later block, there will be two
-//! certified blocks at one height. This proves that validators equivocated, and every receipt contains such a
-//! certificate. So the longest of all copies must be restored on every node. If receipts of later blocks are known to
+//! If no other node has the chain, nobody can tell. Then the operator must promise that the node
+//! has not voted at some height or above (`--vote-from`). This may be the height after the copy's
+//! last block if no later block was decided, or if nobody has any messages or blocks from there any
+//! more. If somebody does have a later block, there will be two certified blocks at one height.
+//! This proves that validators equivocated, and every receipt contains such a certificate. So the
+//! longest of all copies must be restored on every node. If receipts of later blocks are known to
 //! exist, the members should use a recovery genesis instead: its votes belong to another network.
 
 mod unfinished;
@@ -60,8 +62,8 @@ pub(crate) const DIRECTORY_MODE: u32 = 0o700;
 #[derive(Debug, Error)]
 pub enum RestoreError {
     #[error(
-        "{}: there is a ledger already. Where it is sound, keep it if it has as many blocks as the copy (minidlt verify says \
-         of both); else move it away, and restore again",
+        "{}: there is a ledger already. Where it is sound, keep it if it has as many blocks as the \
+         copy (minidlt verify says of both); else move it away, and restore again",
         .0.display()
     )]
     Exists(PathBuf),
@@ -78,7 +80,8 @@ pub enum RestoreError {
     #[error("the copy cannot be taken: {0}")]
     Open(#[from] OpenError),
     #[error(
-        "the copy ends with block {found}, and the recovery genesis follows block {} ({}): use one that ends there",
+        "the copy ends with block {found}, and the recovery genesis follows block {} ({}): use one \
+         that ends there",
         .last.header.height, .last.hash
     )]
     OtherEnd { found: Height, last: Box<CertifiedHeader> },
@@ -106,10 +109,20 @@ pub(crate) fn failed(path: &Path) -> impl Fn(io::Error) -> RestoreError {
 
 /// Makes sure that no node and no other run uses the data directory, which need not exist.
 pub(crate) fn lock(data_dir: &Path) -> Result<Lock, RestoreError> {
-    DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(data_dir).map_err(failed(data_dir))?;
+    DirBuilder::new()
+        .recursive(true)
+        .mode(DIRECTORY_MODE)
+        .create(data_dir)
+        .map_err(failed(data_dir))?;
     let lock = data_dir.join(LOCK_FILE);
-    // Some network file systems refuse an exclusive lock on a directory, or on a file that is open only for reading.
-    let lock = File::options().create(true).truncate(false).write(true).open(&lock).map_err(failed(&lock))?;
+    // Some network file systems refuse an exclusive lock on a directory, or on a file that is open
+    // only for reading.
+    let lock = File::options()
+        .create(true)
+        .truncate(false)
+        .write(true)
+        .open(&lock)
+        .map_err(failed(&lock))?;
     let lock = match Lock::alone(lock) {
         Ok(lock) => lock,
         Err(TryLockError::WouldBlock) => return Err(RestoreError::Busy(data_dir.to_owned())),
@@ -123,12 +136,17 @@ pub(crate) fn lock(data_dir: &Path) -> Result<Lock, RestoreError> {
 }
 
 /// [`restore_with`] the default options.
-pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path) -> Result<Restoration, RestoreError> {
+pub fn restore(
+    data_dir: &Path,
+    genesis: &Genesis,
+    node: &Identity,
+    from: &Path,
+) -> Result<Restoration, RestoreError> {
     restore_with(data_dir, genesis, node, from, &Options::default())
 }
 
-/// Makes the ledger of `node` in `data_dir` from the ledger or backup in `from`. One from before a recovery is for
-/// [`crate::succession`].
+/// Makes the ledger of `node` in `data_dir` from the ledger or backup in `from`. One from before a
+/// recovery is for [`crate::succession`].
 pub fn restore_with(
     data_dir: &Path,
     genesis: &Genesis,
@@ -140,7 +158,8 @@ pub fn restore_with(
     make_ledger(data_dir, || PartialLedger::copy(data_dir, genesis, node, from, options))
 }
 
-/// Makes the ledger of `node` in `data_dir` from blocks. They are checked as by [`crate::ledger::verify::verify_blocks`].
+/// Makes the ledger of `node` in `data_dir` from blocks. They are checked as by
+/// [`crate::ledger::verify::verify_blocks`].
 pub fn restore_blocks(
     data_dir: &Path,
     genesis: &Genesis,
@@ -166,8 +185,14 @@ fn make_ledger(
 /// Whether `from` is the path of the node's own ledger, even if there is none any more.
 pub(crate) fn its_own(from: &Path, data_dir: &Path) -> bool {
     let (Ok(from), ledger) = (absolute(from), data_dir.join(LEDGER)) else { return false };
-    let same = |a: &Path, b: &Path| matches!((a.canonicalize(), b.canonicalize()), (Ok(a), Ok(b)) if a == b);
-    let was = from.file_name() == ledger.file_name() && from.parent().is_some_and(|parent| same(parent, data_dir));
+    let same = |a: &Path, b: &Path| {
+        matches!(
+            (a.canonicalize(), b.canonicalize()),
+            (Ok(a), Ok(b)) if a == b
+        )
+    };
+    let was = from.file_name() == ledger.file_name()
+        && from.parent().is_some_and(|parent| same(parent, data_dir));
     same(&from, &ledger) || was
 }
 

@@ -1,17 +1,20 @@
-//! Hands a ledger over to the network that continues its chain after a recovery. Only its id changes, so this takes no
-//! time at any size. A ledger that lacks the last old blocks is taken, too: the node fetches them.
+//! Hands a ledger over to the network that continues its chain after a recovery. Only its id
+//! changes, so this takes no time at any size. A ledger that lacks the last old blocks is taken,
+//! too: the node fetches them.
 //!
-//! **The vote log.** Only one thing shows that a node has signed nothing in the new network: its own ledger still
-//! belongs to a former one, has a vote log beside it, and the node has [never started](note_start) since. So only the
-//! run that changes both may create the vote log of a new node. A copy of the old chain proves nothing: the node may
-//! have voted in the new network already.
+//! **The vote log.** Only one thing shows that a node has signed nothing in the new network: its
+//! own ledger still belongs to a former one, has a vote log beside it, and the node has [never
+//! started](note_start) since. So only the run that changes both may create the vote log of a new
+//! node. A copy of the old chain proves nothing: the node may have voted in the new network
+//! already.
 //!
 //! ```text
 //! own ledger fits ─▶ old vote log removed ─▶ the ledger's id ─▶ fork.json moved away ─▶ new vote log
 //! ```
 //!
-//! After a crash between two of these steps, the node signs nothing, and the same command completes the rest. But it
-//! then creates no vote log, because only the operator can know whether the node has run meanwhile.
+//! After a crash between two of these steps, the node signs nothing, and the same command completes
+//! the rest. But it then creates no vote log, because only the operator can know whether the node
+//! has run meanwhile.
 
 mod predecessors;
 mod restart;
@@ -46,7 +49,8 @@ use crate::{
 pub struct Succession {
     /// Its last block.
     pub height: Height,
-    /// Whether there is a vote log for the new network. Without one, the node does not vote at first.
+    /// Whether there is a vote log for the new network. Without one, the node does not vote at
+    /// first.
     pub votes: bool,
     /// A copy of the ledger as it was, if an earlier release can read it.
     pub kept: Option<PathBuf>,
@@ -54,7 +58,8 @@ pub struct Succession {
     pub fork: Option<PathBuf>,
 }
 
-/// Makes `from` the ledger of `node` in today's network. `None` if it is not from before a recovery of this chain.
+/// Makes `from` the ledger of `node` in today's network. `None` if it is not from before a recovery
+/// of this chain.
 pub fn take_over(
     data_dir: &Path,
     genesis: &Genesis,
@@ -65,13 +70,17 @@ pub fn take_over(
     let Some(predecessor) = genesis.continued() else { return Ok(None) };
     let (_lock, lineage, is_own) = (lock(data_dir)?, Lineage::of(genesis), its_own(from, data_dir));
     let (network, ledger) = (network_of(from)?, data_dir.join(LEDGER));
-    let Some((its_genesis, last)) = genesis.of_network(&network).filter(|_| lineage.has_been(&network)) else {
+    let Some((its_genesis, last)) =
+        genesis.of_network(&network).filter(|_| lineage.has_been(&network))
+    else {
         return Ok(None);
     };
-    // A damaged file would keep the node from starting. So this error must come before anything is changed.
-    let forked =
-        fork::load(data_dir)?.is_some_and(|fork| lineage.recoveries().iter().any(|one| fork.is_of(&one.before)));
-    let open_at = |at: &Path| open(Settings::new(at.to_owned(), Arc::new(its_genesis.clone()), node.clone()));
+    // A damaged file would keep the node from starting. So this error must come before anything is
+    // changed.
+    let forked = fork::load(data_dir)?
+        .is_some_and(|fork| lineage.recoveries().iter().any(|one| fork.is_of(&one.before)));
+    let open_at =
+        |at: &Path| open(Settings::new(at.to_owned(), Arc::new(its_genesis.clone()), node.clone()));
     let (chain, mut kept, mut is_new) = (kept_at(data_dir, predecessor), None, false);
     let height = match (last, is_own) {
         (None, false) => return Ok(None),
@@ -90,7 +99,8 @@ pub fn take_over(
         }
         (Some(last), false) => {
             none_yet(data_dir)?;
-            let (unfinished, summary) = PartialLedger::copy(data_dir, its_genesis, node, from, options)?;
+            let (unfinished, summary) =
+                PartialLedger::copy(data_dir, its_genesis, node, from, options)?;
             let copy = unfinished.for_change()?;
             let (writer, reader) = open_at(&copy)?;
             check_end(&reader, genesis, last, false)?;
@@ -102,14 +112,17 @@ pub fn take_over(
             summary.head.height
         }
     };
-    let fork = forked.then(|| predecessors(data_dir).and_then(|()| keep_fork(data_dir, &chain))).transpose()?;
+    let fork = forked
+        .then(|| predecessors(data_dir).and_then(|()| keep_fork(data_dir, &chain)))
+        .transpose()?;
     if is_new {
         drop(VoteLog::begin_at(data_dir, Height::GENESIS)?);
     }
     Ok(Some(Succession { height, votes: VoteLog::open(data_dir)?.is_some(), kept, fork }))
 }
 
-/// Notes that the node runs in a recovered network. Somebody may put an old ledger back beside its votes.
+/// Notes that the node runs in a recovered network. Somebody may put an old ledger back beside its
+/// votes.
 pub fn note_start(data_dir: &Path, lineage: &Lineage) -> io::Result<()> {
     let name = started_file(lineage);
     if lineage.recoveries().is_empty() || data_dir.join(&name).exists() {
@@ -122,8 +135,14 @@ fn started_file(lineage: &Lineage) -> String {
     format!("started-{}", lineage.network().short())
 }
 
-/// `last` is the last block of the ledger's network. After a fork, a shorter ledger may be of the other branch.
-fn check_end(reader: &Reader, genesis: &Genesis, last: &CertifiedHeader, forked: bool) -> Result<(), RestoreError> {
+/// `last` is the last block of the ledger's network. After a fork, a shorter ledger may be of the
+/// other branch.
+fn check_end(
+    reader: &Reader,
+    genesis: &Genesis,
+    last: &CertifiedHeader,
+    forked: bool,
+) -> Result<(), RestoreError> {
     let head = reader.head();
     if head.height < last.header.height && !forked {
         return Ok(());
@@ -131,13 +150,18 @@ fn check_end(reader: &Reader, genesis: &Genesis, last: &CertifiedHeader, forked:
     if head.hash != last.hash {
         return Err(RestoreError::OtherEnd { found: head.height, last: last.clone().into() });
     }
-    let is_next = |(_, predecessor): &(_, &Predecessor)| predecessor.genesis.id() == reader.network();
-    let fits =
-        genesis.successions().into_iter().find(is_next).map(|(next, _)| succeed(next, &head, &reader.registry()));
+    let is_next =
+        |(_, predecessor): &(_, &Predecessor)| predecessor.genesis.id() == reader.network();
+    let fits = genesis
+        .successions()
+        .into_iter()
+        .find(is_next)
+        .map(|(next, _)| succeed(next, &head, &reader.registry()));
     fits.transpose().map(drop).map_err(|reason| RestoreError::Recovery(reason.into()))
 }
 
-/// Releases 0.1.0 and 0.2.0 kept the old chain here, and scripts read it. The copy shares its files with the ledger.
+/// Releases 0.1.0 and 0.2.0 kept the old chain here, and scripts read it. The copy shares its files
+/// with the ledger.
 fn keep(reader: &Reader, data_dir: &Path, chain: &Path) -> Result<Option<PathBuf>, RestoreError> {
     if reader.registry().rules >= keyed::SINCE {
         return Ok(None);
@@ -152,6 +176,9 @@ fn keep(reader: &Reader, data_dir: &Path, chain: &Path) -> Result<Option<PathBuf
 }
 
 fn hand_over(writer: Writer, genesis: &Genesis, path: &Path) -> Result<(), OpenError> {
-    let failed = |error: rocksdb::Error| OpenError::CannotMake { path: path.to_owned(), reason: error.to_string() };
+    let failed = |error: rocksdb::Error| OpenError::CannotMake {
+        path: path.to_owned(),
+        reason: error.to_string(),
+    };
     writer.hand_over(&genesis.id()).map_err(failed)
 }

@@ -13,8 +13,8 @@ use minidlt_actors::{
     messages::{
         consensus::Work,
         mempool::{
-            Admission, FindPending, GetMempoolStatus, HeightEnded, PoolStatus, ReassembleBlock, SelectTransactions,
-            Submit, SubmitEndorsed,
+            Admission, FindPending, GetMempoolStatus, HeightEnded, PoolStatus, ReassembleBlock,
+            SelectTransactions, Submit, SubmitEndorsed,
         },
         network::{FromPeer, PeerChanged},
         signer::{SignMessage, SignPrepared},
@@ -35,7 +35,9 @@ use minidlt_protocol::{
     merkle,
     message::{Content, PoolContent, Recipient, claimed},
     registry::{MemberStatus, Policy, Registry, Role},
-    transaction::{Endorsement, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    transaction::{
+        Endorsement, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+    },
     types::{Hash, RulesVersion},
     withdrawal::Withdrawal,
 };
@@ -71,7 +73,9 @@ impl Handler<SignMessage> for Signer {
     type Result = ();
     fn handle(&mut self, SignMessage { content, .. }: SignMessage, _: &mut Self::Context) {
         let _unread = self.0.send(match content {
-            Content::Pool(PoolContent::Gossip(transactions)) => Output::Gossip(leaves(&transactions)),
+            Content::Pool(PoolContent::Gossip(transactions)) => {
+                Output::Gossip(leaves(&transactions))
+            }
             Content::Pool(PoolContent::Get { leaves, .. }) => Output::Get(leaves),
             _ => return,
         });
@@ -83,7 +87,9 @@ impl Handler<SignPrepared> for Signer {
     fn handle(&mut self, SignPrepared { draft, .. }: SignPrepared, _: &mut Self::Context) {
         let recipient = draft.recipient().clone();
         let frame = codec::encode(&draft.sign(&node_key(0)));
-        let Some(Content::Pool(PoolContent::Got { transactions, .. })) = claimed(&frame, MAX_FRAME_BYTES) else {
+        let Some(Content::Pool(PoolContent::Got { transactions, .. })) =
+            claimed(&frame, MAX_FRAME_BYTES)
+        else {
             panic!("the Mempool prepares only answers")
         };
         let _unread = self.0.send(Output::Prepared(recipient, leaves(&transactions)));
@@ -118,11 +124,16 @@ impl World {
         Self::of(Network::new(), members, compiler)
     }
 
-    fn of(network: Network, members: Option<watch::Receiver<Arc<Registry>>>, compiler: Compiler) -> Self {
+    fn of(
+        network: Network,
+        members: Option<watch::Receiver<Arc<Registry>>>,
+        compiler: Compiler,
+    ) -> Self {
         let directory = tempdir().unwrap();
         let (writer, reader) = network.open(directory.path()).unwrap();
         let members = Members::new(reader.heads(), members.unwrap_or_else(|| reader.registries()));
-        // The Verifier's thread may end after `main`, and RocksDB aborts if a database is closed then.
+        // The Verifier's thread may end after `main`, and RocksDB aborts if a database is closed
+        // then.
         Box::leak(Box::new(reader.clone()));
         let meanwhile = Meanwhile::default();
         let (look, then) = (are_committed(reader.clone()), meanwhile.clone());
@@ -146,7 +157,8 @@ impl World {
             compiler,
         };
         let metrics = Arc::new(Metrics::new());
-        let mempool = Mempool::new(identity(0), Pool::new(Bounds::default()), links, metrics.clone()).start();
+        let mempool =
+            Mempool::new(identity(0), Pool::new(Bounds::default()), links, metrics.clone()).start();
         Self {
             network,
             writer: Arc::new(Mutex::new(writer)),
@@ -175,7 +187,11 @@ impl World {
 
     /// The transactions that a block would contain now.
     async fn proposed(&self) -> Vec<Hash> {
-        let picked = self.mempool.send(SelectTransactions { created: clock::now(), edits: usize::MAX }).await.unwrap();
+        let picked = self
+            .mempool
+            .send(SelectTransactions { created: clock::now(), edits: usize::MAX })
+            .await
+            .unwrap();
         picked.iter().map(|transaction| transaction.id).collect()
     }
 
@@ -214,8 +230,12 @@ async fn pending_transaction_is_forgotten_when_the_key_of_an_endorsing_node_is_r
     let mut world = World::start(None);
     let now = world.now();
     let plain = world.network.transaction(&now);
-    let mut signed: SignedTransaction = minidlt_protocol::codec::decode(plain.bytes.as_slice(), 1 << 20).unwrap();
-    signed.endorsements.push(Endorsement { endorser: identity(1), signature: node_key(1).sign(&plain.statement()) });
+    let mut signed: SignedTransaction =
+        minidlt_protocol::codec::decode(plain.bytes.as_slice(), 1 << 20).unwrap();
+    signed.endorsements.push(Endorsement {
+        endorser: identity(1),
+        signature: node_key(1).sign(&plain.statement()),
+    });
     let endorsed = Transaction::parse((&signed).into(), &world.network.id).unwrap();
     assert_eq!(world.submit(&endorsed).await, Ok(endorsed.id));
 
@@ -234,7 +254,8 @@ async fn withdrawn_signature_gets_into_no_block_and_a_needless_one_stops_nothing
     let (now, mut withdrawals) = (world.now(), Vec::new());
     let [ended, waiting, later] = [TRADER, BROKER, BROKER].map(|by| {
         let plain = world.network.transaction(&now);
-        let withdrawal = Withdrawal { proposal: plain.id, user: by.0.parse().unwrap(), replaced: false };
+        let withdrawal =
+            Withdrawal { proposal: plain.id, user: by.0.parse().unwrap(), replaced: false };
         withdrawals.push(world.network.signed(&now, by, Operation::Withdraw(withdrawal.into())));
         world.network.endorsed(&plain, BROKER)
     });
@@ -250,13 +271,26 @@ async fn withdrawn_signature_gets_into_no_block_and_a_needless_one_stops_nothing
     let results = world.mempool.send(batch).await.unwrap();
     assert_eq!(results.iter().filter(|one| matches!(one, Err(Refusal::Withdrawal(_)))).count(), 40);
     world.submit(&later).await.unwrap();
-    let picked = world.mempool.send(SelectTransactions { created: clock::now(), edits: usize::MAX }).await.unwrap();
+    let picked = world
+        .mempool
+        .send(SelectTransactions { created: clock::now(), edits: usize::MAX })
+        .await
+        .unwrap();
     let picked: Vec<_> = picked.iter().map(|one| (one.id, one.endorsements.len())).collect();
     assert_eq!(picked, [(waiting.id, 0), (later.id, 0)]);
 
     // Not even if a quorum has certified it.
     let block = world.network.decide(&world.now(), vec![ended]);
-    assert!(world.writer.lock().unwrap().commit(&block).unwrap_err().to_string().contains("was withdrawn"));
+    assert!(
+        world
+            .writer
+            .lock()
+            .unwrap()
+            .commit(&block)
+            .unwrap_err()
+            .to_string()
+            .contains("was withdrawn")
+    );
 }
 
 /// A record of the trader, endorsed by the broker, is pending. Then one of the two is changed.
@@ -277,7 +311,12 @@ async fn pending_transaction_is_rejected_when_a_signer_loses_rights() {
             |change| change.public_key = Some(key(111).public_key()),
             "key-replaced",
         ),
-        ("the author's role is taken", TRADER.0, |change| change.roles = Some([Role::Auditor].into()), "role-missing"),
+        (
+            "the author's role is taken",
+            TRADER.0,
+            |change| change.roles = Some([Role::Auditor].into()),
+            "role-missing",
+        ),
         ("the endorser is revoked", BROKER.0, revoke, "bad-endorsement"),
         (
             "the endorser's key is another",
@@ -290,12 +329,17 @@ async fn pending_transaction_is_rejected_when_a_signer_loses_rights() {
         let mut world = World::start(None);
         let now = world.now();
         let plain = world.network.transaction(&now);
-        let mut signed: SignedTransaction = minidlt_protocol::codec::decode(plain.bytes.as_slice(), 1 << 20).unwrap();
+        let mut signed: SignedTransaction =
+            minidlt_protocol::codec::decode(plain.bytes.as_slice(), 1 << 20).unwrap();
         let endorser = BROKER.0.parse().unwrap();
-        signed.endorsements.push(Endorsement { endorser, signature: key(BROKER.1).sign(&plain.statement()) });
+        signed
+            .endorsements
+            .push(Endorsement { endorser, signature: key(BROKER.1).sign(&plain.statement()) });
         let endorsed = Transaction::parse((&signed).into(), &world.network.id).unwrap();
         // The transaction of the other user is not affected.
-        let Operation::Record { contents, .. } = plain.body().unwrap().operation else { panic!("a record") };
+        let Operation::Record { contents, .. } = plain.body().unwrap().operation else {
+            panic!("a record")
+        };
         let other = if whom == BROKER.0 { TRADER } else { BROKER };
         let untouched = world.network.signed(&now, other, Operation::records(contents));
         for transaction in [&endorsed, &untouched] {
@@ -334,7 +378,10 @@ async fn rejected_transaction_may_be_submitted_again_once_its_author_has_the_rig
     let ended = world.commit(vec![transaction.clone()]);
     world.mempool.send(ended).await.unwrap();
     let told = world.waiting(transaction.id).await;
-    assert!(matches!(told, PoolStatus::Unknown), "it was committed, so it is no more rejected: {told:?}");
+    assert!(
+        matches!(told, PoolStatus::Unknown),
+        "it was committed, so it is no more rejected: {told:?}"
+    );
 }
 
 #[actix_rt::test]
@@ -358,7 +405,8 @@ async fn transaction_is_checked_again_if_the_registry_has_changed() {
     world.change(BROKER.0, |change| change.public_key = Some(key(111).public_key())).await;
     let now = world.now();
     for (author, kind) in [(TRADER, "unknown-author"), (BROKER, "key-replaced")] {
-        let contents = vec![minidlt_protocol::transaction::Content::from_json(&serde_json::json!({ "a": 1 }))];
+        let contents =
+            vec![minidlt_protocol::transaction::Content::from_json(&serde_json::json!({ "a": 1 }))];
         let late = world.network.signed(&now, author, Operation::records(contents));
         assert_eq!(world.submit(&late).await.unwrap_err().kind(), kind);
         assert!(matches!(world.waiting(late.id).await, PoolStatus::Unknown));
@@ -372,7 +420,8 @@ async fn transaction_committed_during_its_check_is_not_pooled() {
     let mut world = World::start(None);
     let now = world.now();
     let transaction = world.network.transaction(&now);
-    let (writer, block) = (world.writer.clone(), Arc::new(world.network.decide(&now, vec![transaction.clone()])));
+    let (writer, block) =
+        (world.writer.clone(), Arc::new(world.network.decide(&now, vec![transaction.clone()])));
     *world.meanwhile.lock().unwrap() = Some(Box::new(move || {
         writer.lock().unwrap().commit(&block).unwrap();
     }));
@@ -397,9 +446,11 @@ async fn proposed_block_takes_no_more_bytes_than_a_block_may_have() {
     let (leaves, transactions) = all.iter().map(|one| (one.leaf, one.bytes.clone())).unzip();
     let block = world.network.decide(&now, all);
     let (hash, header) = (block.hash, block.header);
-    let assemble = ReassembleBlock { hash, block: CompactBlock { header, leaves }, from: identity(1) };
+    let assemble =
+        ReassembleBlock { hash, block: CompactBlock { header, leaves }, from: identity(1) };
     let assembled = world.mempool.send(assemble);
-    let got = FromPeer { peer: identity(1), content: PoolContent::Got { block: hash, transactions } };
+    let got =
+        FromPeer { peer: identity(1), content: PoolContent::Got { block: hash, transactions } };
     let (assembled, ()) = tokio::join!(assembled, async {
         world.mempool.send(got).await.unwrap();
         while world.mempool.send(GetMempoolStatus).await.unwrap().transactions < fit {
@@ -409,7 +460,11 @@ async fn proposed_block_takes_no_more_bytes_than_a_block_may_have() {
         // Another block is proposed, so the first one is given up.
         let next = world.network.next(&now, 0);
         let block = CompactBlock { header: next.header, leaves: vec![] };
-        world.mempool.send(ReassembleBlock { hash: next.hash, block, from: identity(1) }).await.unwrap();
+        world
+            .mempool
+            .send(ReassembleBlock { hash: next.hash, block, from: identity(1) })
+            .await
+            .unwrap();
     });
     assert_eq!(assembled.unwrap().map(|transactions| transactions.len()), None);
 }
@@ -420,16 +475,24 @@ async fn contract_that_does_not_compile_is_not_pooled() {
         let text = format!(r#"(module (memory (export "memory") 1) (func (export "{export}")))"#);
         wat::parse_str(text).unwrap().into()
     };
-    // No module is known that is accepted but does not compile. So the engine gets other bytes under the hash of this
-    // one.
+    // No module is known that is accepted but does not compile. So the engine gets other bytes
+    // under the hash of this one.
     let (good, bad, engine) = (module("good"), module("bad"), Arc::new(Engine::default()));
     engine.check(bad.hash(), b"no module").unwrap();
     let mut world = World::with(None, Compiler::new(engine));
     let now = world.now();
     let mut deploy = |name: &str, module| {
-        let policy = Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Admin.into() };
+        let policy =
+            Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Admin.into() };
         let (name, version) = (name.parse().unwrap(), "1".parse().unwrap());
-        let deploy = ContractChange::Deploy(Deploy { name, version, module, policy, invokers: None, in_force: false });
+        let deploy = ContractChange::Deploy(Deploy {
+            name,
+            version,
+            module,
+            policy,
+            invokers: None,
+            in_force: false,
+        });
         world.network.signed(&now, ADMIN, Operation::Contract(deploy.into()))
     };
     let (good, bad) = (deploy("good", good), deploy("bad", bad));
@@ -443,10 +506,20 @@ async fn contract_that_does_not_compile_is_not_pooled() {
 #[actix_rt::test]
 async fn transaction_that_lacks_endorsements_comes_back_verified() {
     let mut world = World::start(None);
-    let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap().into();
-    let policy = Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Submitter.into() };
+    let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#)
+        .unwrap()
+        .into();
+    let policy =
+        Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Submitter.into() };
     let (name, version) = ("keeper".parse().unwrap(), "1".parse().unwrap());
-    let deploy = ContractChange::Deploy(Deploy { name, version, module, policy, invokers: None, in_force: true });
+    let deploy = ContractChange::Deploy(Deploy {
+        name,
+        version,
+        module,
+        policy,
+        invokers: None,
+        in_force: true,
+    });
     let now = world.now();
     let lacking = world.network.signed(&now, ADMIN, Operation::Contract(deploy.into()));
 
@@ -455,12 +528,19 @@ async fn transaction_that_lacks_endorsements_comes_back_verified() {
     let Ok(Admission::LacksEndorsements { transaction: verified, lack: refusal }) = answer else {
         panic!("{answer:?}")
     };
-    assert_eq!((refusal.kind(), verified.id, world.proposed().await), ("policy-not-met", lacking.id, vec![]));
+    assert_eq!(
+        (refusal.kind(), verified.id, world.proposed().await),
+        ("policy-not-met", lacking.id, vec![])
+    );
 
-    let endorsement =
-        Endorsement { endorser: BROKER.0.parse().unwrap(), signature: key(BROKER.1).sign(&lacking.statement()) };
-    let endorsed = Transaction::endorsed(&verified, &[endorsement], &world.reader.registry()).unwrap();
-    let answers = world.mempool.send(SubmitEndorsed(vec![verified, endorsed.into()])).await.unwrap();
+    let endorsement = Endorsement {
+        endorser: BROKER.0.parse().unwrap(),
+        signature: key(BROKER.1).sign(&lacking.statement()),
+    };
+    let endorsed =
+        Transaction::endorsed(&verified, &[endorsement], &world.reader.registry()).unwrap();
+    let answers =
+        world.mempool.send(SubmitEndorsed(vec![verified, endorsed.into()])).await.unwrap();
     assert_eq!(answers, [Err(refusal), Ok(lacking.id)]);
     assert_eq!(world.proposed().await, [lacking.id]);
 
@@ -493,7 +573,8 @@ async fn first_validator_to_connect_gets_what_was_submitted_before() {
     world.submit(&early).await.unwrap();
     assert_eq!(world.sent().await, Output::Gossip(vec![early.leaf]));
     let connect = |node| PeerChanged { peer: identity(node), connected: true };
-    // This changes nothing, but lets the Mempool take the Signer's answer. Until then it holds gossip back.
+    // This changes nothing, but lets the Mempool take the Signer's answer. Until then it holds
+    // gossip back.
     world.mempool.send(PeerChanged { peer: identity(1), connected: false }).await.unwrap();
     world.mempool.send(connect(1)).await.unwrap();
     // If the Mempool waited until all gossip is repeated, the marker would come first.
@@ -502,10 +583,15 @@ async fn first_validator_to_connect_gets_what_was_submitted_before() {
     assert_eq!(world.sent().await, Output::Gossip(vec![marker.leaf]));
     world.mempool.send(connect(2)).await.unwrap();
     world.submit(&late).await.unwrap();
-    assert_eq!(world.sent().await, Output::Gossip(vec![late.leaf]), "another one is no reason to gossip again");
+    assert_eq!(
+        world.sent().await,
+        Output::Gossip(vec![late.leaf]),
+        "another one is no reason to gossip again"
+    );
 }
 
-/// Tells the Mempool that a height has ended before the Mempool gets the answer to its first `Work`.
+/// Tells the Mempool that a height has ended before the Mempool gets the answer to its first
+/// `Work`.
 struct EarlyCommit {
     mempool: Addr<Mempool>,
     ended: Option<HeightEnded>,
@@ -530,11 +616,18 @@ async fn transaction_that_comes_during_a_commit_wakes_consensus_after_it() {
     let now = world.now();
     let [committed, waiting] = [(); 2].map(|()| world.network.transaction(&now));
     let (woken, mut wakes) = mpsc::unbounded_channel();
-    let consensus = EarlyCommit { mempool: world.mempool.clone(), ended: Some(world.commit(vec![committed])), woken };
+    let consensus = EarlyCommit {
+        mempool: world.mempool.clone(),
+        ended: Some(world.commit(vec![committed])),
+        woken,
+    };
     world.mempool.send(Wake(consensus.start().recipient())).await.unwrap();
     world.submit(&waiting).await.unwrap();
     for what in ["during the commit", "after it"] {
-        timeout(PATIENCE, wakes.recv()).await.unwrap_or_else(|_| panic!("Consensus is not told {what}")).unwrap();
+        timeout(PATIENCE, wakes.recv())
+            .await
+            .unwrap_or_else(|_| panic!("Consensus is not told {what}"))
+            .unwrap();
     }
 }
 
@@ -553,13 +646,19 @@ async fn node_gets_one_answer_with_transactions_at_a_time() {
     ask(1).await.unwrap();
     let mut answered = Vec::new();
     for _ in 0..3 {
-        let Output::Prepared(Recipient::One(node), leaves) = world.sent().await else { panic!("an answer") };
+        let Output::Prepared(Recipient::One(node), leaves) = world.sent().await else {
+            panic!("an answer")
+        };
         assert_eq!(leaves, [transaction.leaf]);
         answered.push(node);
     }
     answered.sort();
     assert_eq!(answered, [1, 1, 2].map(identity));
-    let refused = world.metrics.messages_refused.get_or_create(&Reason { reason: "asked-too-soon".into() }).get();
+    let refused = world
+        .metrics
+        .messages_refused
+        .get_or_create(&Reason { reason: "asked-too-soon".into() })
+        .get();
     assert_eq!(refused, 1);
 }
 
@@ -582,14 +681,16 @@ async fn resubmitted_payment_is_pending_or_committed_despite_a_shortfall() {
 async fn gossiped_transaction_is_fetched_only_if_its_check_takes_long() {
     let mut world = World::start(None);
     let now = world.now();
-    let [gossiped, missing] = ["x", "y"].map(|text| world.network.record(&now, &json!(text.repeat(20_000))));
+    let [gossiped, missing] =
+        ["x", "y"].map(|text| world.network.record(&now, &json!(text.repeat(20_000))));
     let (_checking, stuck) = std::sync::mpsc::channel::<()>();
     *world.meanwhile.lock().unwrap() = Some(Box::new(move || _ = stuck.recv()));
     let content = PoolContent::Gossip(vec![gossiped.bytes.clone()]);
     world.mempool.send(FromPeer { peer: identity(2), content }).await.unwrap();
     let (leaves, next) = (vec![missing.leaf, gossiped.leaf], world.network.next(&now, 0));
     let block = CompactBlock { header: next.header, leaves: leaves.clone() };
-    let _assembling = world.mempool.send(ReassembleBlock { hash: next.hash, block, from: identity(1) });
+    let _assembling =
+        world.mempool.send(ReassembleBlock { hash: next.hash, block, from: identity(1) });
     for leaf in leaves {
         assert_eq!(world.sent().await, Output::Get(vec![leaf]));
     }

@@ -1,5 +1,5 @@
-//! The Reporter: evidence that the core finds is submitted as a transaction of this node. This happens once, in this
-//! node's turn, and only if the ledger does not have the evidence.
+//! The Reporter: evidence that the core finds is submitted as a transaction of this node. This
+//! happens once, in this node's turn, and only if the ledger does not have the evidence.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -10,7 +10,9 @@ use minidlt_actors::{
     messages::{
         consensus::StartVoting,
         evidence::Report,
-        mempool::{Admission, HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Submit},
+        mempool::{
+            Admission, HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Submit,
+        },
         network::{FromPeer, OutgoingFrame},
         store::{Commit, CommittedBlock},
     },
@@ -56,7 +58,11 @@ impl Actor for Mock {
 
 impl Handler<Submit> for Mock {
     type Result = MessageResult<Submit>;
-    fn handle(&mut self, Submit { transactions, .. }: Submit, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        Submit { transactions, .. }: Submit,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let answer = |bytes: TransactionBytes| {
             let parsed = Transaction::parse(bytes.clone(), &self.network).unwrap();
             self.submitted.send(bytes).unwrap();
@@ -121,7 +127,8 @@ impl Node {
         drop(VoteLog::begin_at(directory.path(), Height::GENESIS).unwrap());
         let (writer, reader) = network.open(&directory.path().join("ledger")).unwrap();
         let (sender, submitted) = mpsc::unbounded_channel();
-        let mock = Mock { network: network.id, refusals: refusals.into(), submitted: sender }.start();
+        let mock =
+            Mock { network: network.id, refusals: refusals.into(), submitted: sender }.start();
         let outgoing = mock.clone().recipient();
         let files = KeyFiles::new(directory.path().join("node.key"));
         let keys = Keys::new(identity(me), node_key(me), files, Members::of(&reader));
@@ -136,22 +143,37 @@ impl Node {
             reader: reader.clone(),
         };
         let reporter = Reporter::new(identity(me), links).start();
-        Self { me, network, writer, reader, mock, signer, held, reporter, submitted, _directory: directory }
+        Self {
+            me,
+            network,
+            writer,
+            reader,
+            mock,
+            signer,
+            held,
+            reporter,
+            submitted,
+            _directory: directory,
+        }
     }
 
     async fn report(&self, evidence: Evidence) {
         self.reporter.send(Report(evidence)).await.unwrap();
     }
 
-    /// Returns the evidence in the next submitted transaction, which must be valid and from this node.
+    /// Returns the evidence in the next submitted transaction, which must be valid and from this
+    /// node.
     async fn submitted(&mut self) -> Evidence {
         let transaction = self.transaction().await;
-        let Operation::Evidence(evidence) = transaction.body().unwrap().operation else { panic!("another operation") };
+        let Operation::Evidence(evidence) = transaction.body().unwrap().operation else {
+            panic!("another operation")
+        };
         *evidence
     }
 
     async fn transaction(&mut self) -> Transaction {
-        let bytes = timeout(PATIENCE, self.submitted.recv()).await.expect("nothing was submitted").unwrap();
+        let bytes =
+            timeout(PATIENCE, self.submitted.recv()).await.expect("nothing was submitted").unwrap();
         let parsed = Transaction::parse(bytes, &self.network.id).unwrap();
         parsed.authorise(&self.network.registry, Some(&identity(self.me))).unwrap();
         let verified = parsed.verify(&self.network.registry).unwrap();
@@ -195,7 +217,10 @@ impl Node {
     fn heard(&self, vote: SignedVote) -> FromPeer<CheckedConsensus> {
         let peer = vote.voter.clone();
         let content = ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(vote));
-        FromPeer { peer, content: content.verify(&self.network.id, &self.network.registry.orderers()).unwrap() }
+        FromPeer {
+            peer,
+            content: content.verify(&self.network.id, &self.network.registry.orderers()).unwrap(),
+        }
     }
 }
 
@@ -210,7 +235,8 @@ async fn equivocation_found_by_the_core_is_reported() {
         consensus.send(node.heard(node.network.prevote(1, 1, block))).await.unwrap();
     }
     assert_eq!(node.submitted().await, node.network.lie(1, 1));
-    let counted = metrics.messages_refused.get_or_create(&Reason { reason: "equivocation".into() }).get();
+    let counted =
+        metrics.messages_refused.get_or_create(&Reason { reason: "equivocation".into() }).get();
     assert_eq!(counted, 1);
 }
 
@@ -226,7 +252,8 @@ async fn equivocation_of_a_validator_has_one_report_at_a_time() {
     node.report(other.clone()).await;
     assert_eq!(node.submitted().await, other, "of the first voter nothing more is said");
 
-    // When the report is committed, the next equivocation of that validator is reported, but not the same one again.
+    // When the report is committed, the next equivocation of that validator is reported, but not
+    // the same one again.
     node.commit(report);
     let next = node.network.lie(1, 2);
     node.report(lie).await;
@@ -241,7 +268,11 @@ async fn equivocation_on_the_ledger_is_not_reported_again() {
     node.report(recorded.clone()).await;
     node.report(not_recorded.clone()).await;
     node.commit_report(recorded.clone());
-    assert_eq!(node.submitted().await, not_recorded, "the one before it in time was recorded meanwhile");
+    assert_eq!(
+        node.submitted().await,
+        not_recorded,
+        "the one before it in time was recorded meanwhile"
+    );
 
     // The node that has the first turn does not report recorded evidence either.
     let mut first = Node::start(FIRST, []);
@@ -276,7 +307,8 @@ fn evidence_against_the_node_itself_warns_its_operator() {
     assert_eq!(own_evidence::warning(&identity(0), &block), None);
     let warning = own_evidence::warning(&identity(3), &block).unwrap();
     let expected = format!(
-        "the prevote of node3@Org01 at height 1, round 0 was signed twice, with different contents: the evidence is transaction {id}"
+        "the prevote of node3@Org01 at height 1, round 0 was signed twice, with different \
+         contents: the evidence is transaction {id}"
     );
     assert!(warning.starts_with(&expected), "{warning}");
     assert!(warning.contains("runs twice"), "{warning}");

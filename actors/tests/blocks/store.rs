@@ -21,7 +21,10 @@ fn store_replies_to_a_commit_after_readers_see_the_block() {
         for height in 1..=5 {
             let block = Arc::new(network.next(&reader.head(), 3));
             let committed = store.send(Commit(block.clone())).await.unwrap();
-            assert_eq!((committed.head.height, committed.head.hash), (Height::new(height), block.hash));
+            assert_eq!(
+                (committed.head.height, committed.head.hash),
+                (Height::new(height), block.hash)
+            );
             assert_eq!(committed.block.hash, block.hash);
             assert_eq!(committed.head, reader.head(), "readers know before the answer is there");
         }

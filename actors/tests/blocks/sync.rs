@@ -83,7 +83,9 @@ impl Handler<FetchedBlock> for Rest {
                 self.writer.commit(&block).unwrap();
                 Ok(())
             }
-            Err(refused) => Err(NotTaken { reason: refused.to_string(), forked: refused.is_of_another_chain() }),
+            Err(refused) => {
+                Err(NotTaken { reason: refused.to_string(), forked: refused.is_of_another_chain() })
+            }
         })
     }
 }
@@ -116,7 +118,11 @@ impl Handler<Halt> for Rest {
 
 impl Handler<SignMessage> for Rest {
     type Result = ();
-    fn handle(&mut self, SignMessage { recipient, content, .. }: SignMessage, _: &mut Context<Self>) {
+    fn handle(
+        &mut self,
+        SignMessage { recipient, content, .. }: SignMessage,
+        _: &mut Context<Self>,
+    ) {
         self.hear_said(recipient, content);
     }
 }
@@ -143,9 +149,17 @@ impl World {
         Self::begin(0, &Network::new(), directory, &chain[..has], record, None)
     }
 
-    /// A node without its vote log, whose operator says from which height on it never voted (`--vote-from`).
+    /// A node without its vote log, whose operator says from which height on it never voted
+    /// (`--vote-from`).
     fn start_claiming(me: u8, chain: &[DecidedBlock], vote_from: u64) -> Self {
-        Self::begin(me, &Network::new(), tempdir().unwrap(), chain, VoteRecord::Lost, Some(Height::new(vote_from)))
+        Self::begin(
+            me,
+            &Network::new(),
+            tempdir().unwrap(),
+            chain,
+            VoteRecord::Lost,
+            Some(Height::new(vote_from)),
+        )
     }
 
     fn begin(
@@ -219,9 +233,19 @@ impl World {
 
     /// The next header or blocks that Sync sends to this node.
     async fn hear_answer(&mut self, to: u8) -> SyncContent {
-        let answers = |content: &SyncContent| matches!(content, SyncContent::HeadProof(_) | SyncContent::Blocks { .. });
+        let answers = |content: &SyncContent| {
+            matches!(content, SyncContent::HeadProof(_) | SyncContent::Blocks { .. })
+        };
         let to = Recipient::One(identity(to));
-        match self.hear(|heard| matches!(heard, Output::Said(who, content) if *who == to && answers(content))).await {
+        match self
+            .hear(|heard| {
+                matches!(
+                    heard,
+                    Output::Said(who, content) if *who == to && answers(content)
+                )
+            })
+            .await
+        {
             Output::Said(_, content) => *content,
             other => panic!("{other:?}"),
         }
@@ -276,12 +300,23 @@ fn blocks(chain: &[DecidedBlock], from: u64) -> SyncContent {
 /// What a peer claims without proof.
 fn alive(reader: &Reader) -> SyncContent {
     let (network, Head { height, hash: head, .. }) = (reader.network(), reader.head());
-    SyncContent::Alive(Alive { network, height, head, binding: None, rules: RulesVersion::FIRST, program: None })
+    SyncContent::Alive(Alive {
+        network,
+        height,
+        head,
+        binding: None,
+        rules: RulesVersion::FIRST,
+        program: None,
+    })
 }
 
 fn is_get_blocks(heard: &Output, from: u64) -> bool {
-    let is_it =
-        |content: &SyncContent| matches!(content, SyncContent::GetBlocks { from: asked, .. } if asked.get() == from);
+    let is_it = |content: &SyncContent| {
+        matches!(
+            content,
+            SyncContent::GetBlocks { from: asked, .. } if asked.get() == from
+        )
+    };
     matches!(heard, Output::Said(_, content) if is_it(content))
 }
 
@@ -316,7 +351,10 @@ async fn sync_fetches_missing_blocks_from_a_peer_that_proved_them() {
     world.reach(8).await;
     assert_eq!(world.status().await.voting.state, VotingState::Waiting, "one of two");
     world.tell(2, standing(&chain[4])).await;
-    assert_eq!(world.hear(|heard| matches!(heard, Output::StartVoting(_))).await, Output::StartVoting(Height::GENESIS));
+    assert_eq!(
+        world.hear(|heard| matches!(heard, Output::StartVoting(_))).await,
+        Output::StartVoting(Height::GENESIS)
+    );
     assert_eq!(world.status().await.voting.state, VotingState::Voting);
 }
 
@@ -324,12 +362,17 @@ async fn sync_fetches_missing_blocks_from_a_peer_that_proved_them() {
 async fn node_is_behind_until_it_has_the_blocks_of_a_quorum() {
     let chain = chain(204);
     let mut world = World::start(tempdir().unwrap(), &chain, 0, KEPT);
-    let behind =
-        |height: u64, others: u64| Progress::Behind { height: Height::new(height), others: Height::new(others) };
+    let behind = |height: u64, others: u64| Progress::Behind {
+        height: Height::new(height),
+        others: Height::new(others),
+    };
     assert_eq!(world.status().await.progress, Progress::Unknown);
     world.connect(1).await;
     world.tell(1, standing(&chain[2])).await;
-    assert_eq!((world.status().await.progress, world.metrics.blocks_behind.get()), (behind(0, 3), 3));
+    assert_eq!(
+        (world.status().await.progress, world.metrics.blocks_behind.get()),
+        (behind(0, 3), 3)
+    );
     world.tell(1, blocks(&chain[..3], 1)).await;
     world.reach(3).await;
     assert_eq!(world.status().await.progress, Progress::Unknown, "one of two");
@@ -353,7 +396,11 @@ async fn node_that_fetches_blocks_says_where_it_votes_again() {
         world.connect(node).await;
         world.tell(node, standing(&chain[1])).await;
     }
-    assert_eq!(world.status().await.voting.state, VotingState::Abstaining, "the others have no more blocks either");
+    assert_eq!(
+        world.status().await.voting.state,
+        VotingState::Abstaining,
+        "the others have no more blocks either"
+    );
     world.connect(1).await;
     world.tell(1, standing(&chain[5])).await;
     let VotingStatus { state, from, reason } = world.status().await.voting;
@@ -370,10 +417,16 @@ async fn sync_keeps_valid_blocks_of_a_byzantine_peer_and_asks_another() {
     world.tell(1, standing(&chain[7])).await;
     let first = asked_of(world.hear(|heard| is_get_blocks(heard, 7)).await);
     world.tell(2, standing(&chain[7])).await;
-    let SyncContent::Blocks { from, mut blocks } = blocks(&chain, 7) else { panic!("blocks are blocks") };
+    let SyncContent::Blocks { from, mut blocks } = blocks(&chain, 7) else {
+        panic!("blocks are blocks")
+    };
     // The transactions of another block. They do not match the certified header.
     blocks[1].block.transactions = blocks[0].block.transactions.clone();
-    world.sync.send(FromPeer { peer: first.clone(), content: SyncContent::Blocks { from, blocks } }).await.unwrap();
+    world
+        .sync
+        .send(FromPeer { peer: first.clone(), content: SyncContent::Blocks { from, blocks } })
+        .await
+        .unwrap();
     let second = asked_of(world.hear(|heard| is_get_blocks(heard, 8)).await);
     assert_ne!(first, second);
     assert_eq!((world.reader.head().height, world.counted("catch-up-lied")), (Height::new(7), 1));
@@ -411,7 +464,11 @@ async fn assert_halted(world: &mut World, fork: &DecidedBlock, ours: &DecidedBlo
     assert_eq!((voting.state, world.metrics.forks.get()), (VotingState::Halted, 1));
     let kept = kept.expect("the status shows it");
     assert_eq!((&kept.ours, &kept.theirs), (&shown(ours), &shown(fork)));
-    assert!(kept.equivocators().len() >= 2, "quorums of three have two in common: {:?}", kept.equivocators());
+    assert!(
+        kept.equivocators().len() >= 2,
+        "quorums of three have two in common: {:?}",
+        kept.equivocators()
+    );
     assert_eq!(fork::load(world.directory.path()).unwrap(), Some(kept));
 }
 
@@ -431,8 +488,13 @@ async fn fork_stops_voting_also_after_a_restart() {
     let World { directory, sync, heard, reader, .. } = world;
     drop((sync, heard, reader));
     let copy = tempdir().unwrap();
-    std::fs::copy(directory.path().join(fork::FORK_FILE), copy.path().join(fork::FORK_FILE)).unwrap();
-    assert_eq!(fork::load_of(copy.path(), &Hash::ZERO).unwrap(), None, "in another network it does not matter");
+    std::fs::copy(directory.path().join(fork::FORK_FILE), copy.path().join(fork::FORK_FILE))
+        .unwrap();
+    assert_eq!(
+        fork::load_of(copy.path(), &Hash::ZERO).unwrap(),
+        None,
+        "in another network it does not matter"
+    );
     let mut world = World::start(copy, &chain, 5, KEPT);
     for node in 1..NODES {
         world.connect(node).await;
@@ -473,13 +535,14 @@ async fn sync_catches_up_over_changes_of_validators() {
     let ledger = Ledger::with_two_changes_of_voters();
     let mut world = World::start(tempdir().unwrap(), &[], 0, KEPT);
     world.connect(1).await;
-    // This node does not know the validators who certified the header. So it must treat it neither as valid nor as
-    // invalid.
+    // This node does not know the validators who certified the header. So it must treat it neither
+    // as valid nor as invalid.
     world.tell(1, shown_by(&ledger.reader, LAST)).await;
     world.hear_said(1, &SyncContent::Synchronise { at: Some(Height::new(2)) }).await;
     world.tell(1, shown_by(&ledger.reader, 2)).await;
     assert_eq!(asked_of(world.hear(|heard| is_get_blocks(heard, 1)).await), identity(1));
-    // The peer has more than one answer holds. It is asked for the next blocks at once, and not for another header.
+    // The peer has more than one answer holds. It is asked for the next blocks at once, and not for
+    // another header.
     world.tell(1, alive(&ledger.reader)).await;
     world.tell(1, blocks(&ledger.blocks[..2], 1)).await;
     let next = world.hear(|heard| matches!(heard, Output::Said(..))).await;
@@ -493,10 +556,14 @@ async fn sync_catches_up_over_changes_of_validators() {
         world.connect(node).await;
         world.tell(node, shown_by(&ledger.reader, LAST)).await;
     }
-    assert_eq!(world.hear(|heard| matches!(heard, Output::StartVoting(_))).await, Output::StartVoting(Height::GENESIS));
+    assert_eq!(
+        world.hear(|heard| matches!(heard, Output::StartVoting(_))).await,
+        Output::StartVoting(Height::GENESIS)
+    );
 }
 
-/// Blocks 1 to 3 are of four validators, and block 4 of two. Then the network was recovered once more.
+/// Blocks 1 to 3 are of four validators, and block 4 of two. Then the network was recovered once
+/// more.
 fn recovered_twice() -> Ledger {
     let mut founded = Ledger::new();
     (0..3).for_each(|_| founded.commit(vec![]));
@@ -508,7 +575,8 @@ fn recovered_twice() -> Ledger {
 #[actix_rt::test]
 async fn node_that_is_one_block_short_of_the_first_of_two_recoveries_catches_up() {
     let ledger = recovered_twice();
-    let mut world = World::begin(0, &ledger.network, tempdir().unwrap(), &ledger.blocks[..2], KEPT, None);
+    let mut world =
+        World::begin(0, &ledger.network, tempdir().unwrap(), &ledger.blocks[..2], KEPT, None);
     world.connect(1).await;
     // Without a recovery, block 2 would tell the validators of block 4.
     world.tell(1, shown_by(&ledger.reader, 4)).await;
@@ -528,13 +596,19 @@ async fn node_that_is_one_block_short_of_the_first_of_two_recoveries_catches_up(
 async fn node_serves_no_blocks_before_it_has_reached_the_last_recovery() {
     let ledger = recovered_twice();
     for (has, served) in [(2, 0), (3, 0), (4, 4)] {
-        let mut world = World::begin(0, &ledger.network, tempdir().unwrap(), &ledger.blocks[..has], KEPT, None);
+        let mut world =
+            World::begin(0, &ledger.network, tempdir().unwrap(), &ledger.blocks[..has], KEPT, None);
         world.tell(1, SyncContent::GetBlocks { from: Height::new(1), bytes: u64::MAX }).await;
-        assert_eq!(world.hear_answer(1).await, blocks(&ledger.blocks[..served], 1), "with {has} blocks");
+        assert_eq!(
+            world.hear_answer(1).await,
+            blocks(&ledger.blocks[..served], 1),
+            "with {has} blocks"
+        );
     }
 }
 
-/// The first headers show only that the others are far ahead. They do not show where this node may have voted.
+/// The first headers show only that the others are far ahead. They do not show where this node may
+/// have voted.
 #[actix_rt::test]
 async fn lost_vote_log_is_not_begun_again_because_of_old_headers() {
     let ledger = Ledger::with_two_changes_of_voters();
@@ -545,13 +619,18 @@ async fn lost_vote_log_is_not_begun_again_because_of_old_headers() {
         world.hear_said(node, &SyncContent::Synchronise { at: Some(Height::new(2)) }).await;
         world.tell(node, shown_by(&ledger.reader, 2)).await;
     }
-    world.sync.send(FromPeer { peer: identity(1), content: blocks(&ledger.blocks, 1) }).await.unwrap();
+    world
+        .sync
+        .send(FromPeer { peer: identity(1), content: blocks(&ledger.blocks, 1) })
+        .await
+        .unwrap();
     world.reach(LAST).await;
     assert_eq!(world.status().await.voting.from, None);
     while let Ok(heard) = world.heard.try_recv() {
         assert!(!matches!(heard, Output::VoteFrom(_) | Output::StartVoting(_)), "{heard:?}");
     }
-    // A quorum of the current validators, without the node itself, shows how far the chain really is.
+    // A quorum of the current validators, without the node itself, shows how far the chain really
+    // is.
     for node in [1, 2, 4] {
         world.connect(node).await;
         world.tell(node, shown_by(&ledger.reader, LAST)).await;
@@ -587,7 +666,10 @@ async fn sync_answers_requests_for_headers_and_blocks() {
     let one = SyncContent::Blocks { from: Height::new(3), blocks: vec![certified(&chain[2])] };
     assert_eq!(world.hear_answer(1).await, one, "the first whatever its size");
     world.tell(1, SyncContent::GetBlocks { from: Height::new(7), bytes: 1 }).await;
-    assert_eq!(world.hear_answer(1).await, SyncContent::Blocks { from: Height::new(7), blocks: vec![] });
+    assert_eq!(
+        world.hear_answer(1).await,
+        SyncContent::Blocks { from: Height::new(7), blocks: vec![] }
+    );
 }
 
 #[actix_rt::test]
@@ -595,8 +677,14 @@ async fn lost_vote_log_is_begun_again_before_the_node_votes() {
     let chain = chain(3);
     let mut world = World::start(tempdir().unwrap(), &chain, 3, VoteRecord::Lost);
     let VotingStatus { state, reason, .. } = world.status().await.voting;
-    let asks = format!("there was no record of its votes in {}: is data_dir right? ", world.directory.path().display());
-    assert!(state == VotingState::Abstaining && reason.as_ref().unwrap().starts_with(&asks), "{reason:?}");
+    let asks = format!(
+        "there was no record of its votes in {}: is data_dir right? ",
+        world.directory.path().display()
+    );
+    assert!(
+        state == VotingState::Abstaining && reason.as_ref().unwrap().starts_with(&asks),
+        "{reason:?}"
+    );
     for node in 1..NODES {
         world.connect(node).await;
         world.tell(node, standing(&chain[2])).await;
@@ -608,7 +696,8 @@ async fn lost_vote_log_is_begun_again_before_the_node_votes() {
     assert_eq!((voting.state, voting.from), (VotingState::Abstaining, Some(Height::new(6))));
 }
 
-/// The others went on after this node's backup. It voted there, and possibly in the height that is pending.
+/// The others went on after this node's backup. It voted there, and possibly in the height that is
+/// pending.
 #[actix_rt::test]
 async fn vote_from_does_not_count_if_there_are_later_blocks() {
     let chain = chain(8);
@@ -625,7 +714,10 @@ async fn vote_from_does_not_count_if_there_are_later_blocks() {
     let VotingStatus { state, reason, .. } = world.status().await.voting;
     let reason = reason.unwrap();
     assert_eq!(state, VotingState::Abstaining);
-    assert!(reason.contains("--vote-from 7 does not count") && reason.contains("block 8"), "{reason}");
+    assert!(
+        reason.contains("--vote-from 7 does not count") && reason.contains("block 8"),
+        "{reason}"
+    );
 }
 
 /// One of them has a later block, but the others do not need it to go on.
@@ -657,8 +749,8 @@ async fn vote_from_counts_if_nobody_has_a_later_block() {
     assert_eq!(world.status().await.voting.state, VotingState::Voting);
 }
 
-/// It votes from height 4 on, and says that it has never voted (`--vote-from 1`). There is no block yet at which it was
-/// a validator.
+/// It votes from height 4 on, and says that it has never voted (`--vote-from 1`). There is no block
+/// yet at which it was a validator.
 #[actix_rt::test]
 async fn vote_from_counts_for_a_new_validator() {
     let ledger = Ledger::with_two_changes_of_voters();
@@ -692,5 +784,8 @@ async fn vote_from_is_judged_at_the_last_blocks_of_the_others() {
     let said = |heard: &Output| matches!(heard, Output::StartVoting(_) | Output::VoteFrom(_));
     assert_eq!(world.hear(said).await, Output::VoteFrom(Height::new(LAST + 3)));
     let reason = world.status().await.voting.reason.unwrap();
-    assert!(reason.contains("--vote-from 1 does not count") && reason.contains("block 9"), "{reason}");
+    assert!(
+        reason.contains("--vote-from 1 does not count") && reason.contains("block 9"),
+        "{reason}"
+    );
 }

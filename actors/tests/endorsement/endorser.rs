@@ -21,7 +21,10 @@ use tokio::sync::{mpsc, oneshot};
 use super::world::{AUTHOR, ME, OTHER, Options, World, all, key, node, peer, said};
 
 /// Node 2 proposes these transactions. Returns the answers, by id.
-async fn propose(world: &mut World, transactions: Vec<TransactionBytes>) -> BTreeMap<Hash, Verdict> {
+async fn propose(
+    world: &mut World,
+    transactions: Vec<TransactionBytes>,
+) -> BTreeMap<Hash, Verdict> {
     world.says(&node(2), EndorsementContent::Propose(transactions)).await;
     let (to, answers) = world.answers().await;
     assert_eq!(to, node(2));
@@ -51,7 +54,8 @@ async fn endorsing_is_refused_early_if_it_is_not_needed() {
 
 #[actix_rt::test]
 async fn endorsing_signs_only_valid_transactions() {
-    let mut world = World::new(Options { committed: |id| id.as_bytes()[0] < 8, ..asking_this_node() }).await;
+    let mut world =
+        World::new(Options { committed: |id| id.as_bytes()[0] < 8, ..asking_this_node() }).await;
     // Makes transactions until one is committed, or is not.
     let until = |world: &mut World, committed: bool, make: fn(&mut World) -> TransactionBytes| loop {
         let transaction = make(world);
@@ -64,15 +68,18 @@ async fn endorsing_signs_only_valid_transactions() {
     // The author may submit through node 0, but not through node 2, which proposes this.
     let not_theirs = until(&mut world, false, |world| world.change(AUTHOR));
     let impossible = until(&mut world, false, |world| world.change_of(OTHER, Some(7)));
-    let (good_id, ids) = (world.id(&good), [&committed, &not_theirs, &impossible].map(|one| world.id(one)));
-    let answers = propose(&mut world, vec![committed, vec![0xff].into(), good, not_theirs, impossible]).await;
+    let (good_id, ids) =
+        (world.id(&good), [&committed, &not_theirs, &impossible].map(|one| world.id(one)));
+    let answers =
+        propose(&mut world, vec![committed, vec![0xff].into(), good, not_theirs, impossible]).await;
     assert_eq!(answers.len(), 4, "of what has no id nothing is said");
     assert_eq!(answers[&good_id], Verdict::Endorsed(key(ME).sign(&said(&good_id))));
     assert_eq!(kind(&answers[&ids[1]]), "gateway-not-permitted");
     assert_eq!(kind(&answers[&ids[0]]), "already-committed");
     assert_eq!(kind(&answers[&ids[2]]), "not-there");
     let refused = |reason: &str| world.count(|metrics| &metrics.endorsements_refused, reason);
-    let counted = ["already-committed", "gateway-not-permitted", "malformed-transaction"].map(refused);
+    let counted =
+        ["already-committed", "gateway-not-permitted", "malformed-transaction"].map(refused);
     assert_eq!((counted, world.metrics.endorsements_given.get()), ([1, 1, 1], 1));
 }
 
@@ -95,7 +102,8 @@ async fn endorsing_needs_the_operators_consent_and_the_role_peer() {
     let mut world = World::new(asking_this_node()).await;
     world.registries.send_modify(|registry| {
         let registry = Arc::make_mut(registry);
-        let orderer = Node { roles: [NodeRole::Orderer].into(), ..registry.nodes[&node(ME)].clone() };
+        let orderer =
+            Node { roles: [NodeRole::Orderer].into(), ..registry.nodes[&node(ME)].clone() };
         registry.put(Entry::Node(orderer));
     });
     let transaction = world.change(OTHER);
@@ -103,10 +111,12 @@ async fn endorsing_needs_the_operators_consent_and_the_role_peer() {
     assert_eq!(answers.values().map(kind).collect::<Vec<_>>(), ["not-a-peer"]);
 }
 
-/// A call of `keeper` by an admin of Org1. With `needs`, the call itself asks for a peer of this node's organisation.
+/// A call of `keeper` by an admin of Org1. With `needs`, the call itself asks for a peer of this
+/// node's organisation.
 fn call(world: &mut World, needs: bool) -> TransactionBytes {
     let [contract, function] = ["keeper", "keep"].map(|name| name.parse().unwrap());
-    let invoke = Invoke { contract, function, arguments: None, fuel: 1, needs: needs.then(|| peer(0)) };
+    let invoke =
+        Invoke { contract, function, arguments: None, fuel: 1, needs: needs.then(|| peer(0)) };
     world.signed(OTHER, Operation::Invoke(invoke.into()))
 }
 
@@ -117,7 +127,8 @@ async fn endorsing_calls_needs_the_contracts_policy_or_the_operator() {
     for (policy, needs, endorse, expected) in [
         (all([admin.clone(), peer(0)]), false, Endorse::Everything, "endorsed"),
         (all([admin.clone(), peer(0)]), true, Endorse::Everything, "endorsed"),
-        // Otherwise callers could make the node of any organisation consent to whatever a call does.
+        // Otherwise callers could make the node of any organisation consent to whatever a call
+        // does.
         (admin.clone(), true, Endorse::Everything, "operator"),
         (admin.clone(), true, listed("contract/keeper"), "endorsed"),
         (admin.clone(), true, listed("contract/other"), "operator"),
@@ -135,11 +146,14 @@ async fn endorsing_calls_needs_the_contracts_policy_or_the_operator() {
 
 #[actix_rt::test]
 async fn endorsing_never_signs_changes_of_contracts() {
-    for endorse in [Endorse::Everything, Endorse::Listed(["contract/keeper".parse().unwrap()].into())] {
+    for endorse in
+        [Endorse::Everything, Endorse::Listed(["contract/keeper".parse().unwrap()].into())]
+    {
         let mut world = World::new(Options { endorse, ..Options::default() }).await;
         world.has_keeper(peer(0));
         let approve = PendingProposal { name: "keeper".parse().unwrap(), proposal: Hash::ZERO };
-        let approve = world.signed(OTHER, Operation::Contract(ContractChange::Approve(approve).into()));
+        let approve =
+            world.signed(OTHER, Operation::Contract(ContractChange::Approve(approve).into()));
         let answers = propose(&mut world, vec![approve]).await;
         assert_eq!(answers.values().map(kind).collect::<Vec<_>>(), ["people-alone"]);
     }

@@ -1,5 +1,5 @@
-//! The Endorsement actor: it collects endorsements as a gateway, and endorses as a peer. The rest of the node and the
-//! other nodes are mocks.
+//! The Endorsement actor: it collects endorsements as a gateway, and endorses as a peer. The rest
+//! of the node and the other nodes are mocks.
 
 mod endorser;
 mod private;
@@ -25,7 +25,10 @@ fn refusal(reason: &str) -> Verdict {
 /// Returns why the only transaction was refused, and the reason of each node that was asked.
 fn not_taken(outcomes: Vec<Result<Hash, NotTaken>>) -> (String, Vec<(Identity, String)>) {
     let [Err(NotTaken { refusal, said })] = &outcomes[..] else { panic!("{outcomes:?}") };
-    (refusal.to_string(), said.iter().map(|one| (one.peer.clone(), one.reason.kind.clone())).collect())
+    (
+        refusal.to_string(),
+        said.iter().map(|one| (one.peer.clone(), one.reason.kind.clone())).collect(),
+    )
 }
 
 #[actix_rt::test]
@@ -48,7 +51,8 @@ async fn endorsements_of_two_organisations_are_collected() {
 
 #[actix_rt::test]
 async fn endorsement_for_its_own_organisation_comes_from_the_gateway() {
-    let mut world = World::new(Options { policy: all([peer(0), peer(2)]), ..Options::default() }).await;
+    let mut world =
+        World::new(Options { policy: all([peer(0), peer(2)]), ..Options::default() }).await;
     world.connected(1, true).await;
     let transaction = world.change(AUTHOR);
     let id = world.id(&transaction);
@@ -58,7 +62,10 @@ async fn endorsement_for_its_own_organisation_comes_from_the_gateway() {
     let mut by = world.submitted().await;
     by.sort();
     assert_eq!((by, answer.await.unwrap()), (vec![node(0), node(4)], vec![Ok(id)]));
-    assert_eq!((world.metrics.endorsements_given.get(), world.metrics.endorsements_collected.get()), (1, 1));
+    assert_eq!(
+        (world.metrics.endorsements_given.get(), world.metrics.endorsements_collected.get()),
+        (1, 1)
+    );
 }
 
 #[actix_rt::test]
@@ -74,7 +81,10 @@ async fn endorsement_refusals_are_returned_with_their_reasons() {
     world.answer(&asked[1], id, refusal("nor here")).await;
     let outcomes = answer.await.unwrap();
     let [Err(NotTaken { said, .. })] = &outcomes[..] else { panic!("{outcomes:?}") };
-    assert!(said.iter().any(|one| one.peer == asked[0] && one.reason.reason == "no new policies today"), "{said:?}");
+    assert!(
+        said.iter().any(|one| one.peer == asked[0] && one.reason.reason == "no new policies today"),
+        "{said:?}"
+    );
     let (why, said) = not_taken(outcomes);
     assert!(why.contains("policy 'policies' is not met; missing: peer of Org1."), "{why}");
     assert_eq!(said, [(node(2), "operator".to_owned()), (node(3), "operator".to_owned())]);
@@ -103,7 +113,11 @@ async fn endorsement_is_asked_of_the_next_peer_after_silence() {
     world.endorse(&second[0], id).await;
     assert_eq!(world.count(|metrics| &metrics.messages_refused, "unasked-endorsement"), 0);
     world.endorse(&second[0], id).await;
-    assert_eq!(world.count(|metrics| &metrics.messages_refused, "unasked-endorsement"), 1, "once is enough");
+    assert_eq!(
+        world.count(|metrics| &metrics.messages_refused, "unasked-endorsement"),
+        1,
+        "once is enough"
+    );
 }
 
 #[actix_rt::test]
@@ -144,7 +158,8 @@ async fn endorsement_that_is_invalid_is_counted_and_ignored() {
     let (id, other) = (world.id(&transaction), Hash::from_bytes([9; 32]));
     let answer = world.collect(vec![transaction], PATIENCE);
     let byzantine = world.proposed_to(1).await.remove(0);
-    let unasked = |world: &World| world.count(|metrics| &metrics.messages_refused, "unasked-endorsement");
+    let unasked =
+        |world: &World| world.count(|metrics| &metrics.messages_refused, "unasked-endorsement");
     world.endorse(&byzantine, other).await;
     world.endorse(&node(4), id).await;
     world.answer(&node(4), id, refusal("not asked")).await;
@@ -154,7 +169,10 @@ async fn endorsement_that_is_invalid_is_counted_and_ignored() {
     world.answer(&byzantine, id, Verdict::Endorsed(key(4).sign(&said(&id)))).await;
     let honest = world.proposed_to(1).await;
     world.endorse(&byzantine, id).await;
-    assert_eq!((unasked(&world), world.count(|metrics| &metrics.messages_refused, "bad-endorsement")), (4, 1));
+    assert_eq!(
+        (unasked(&world), world.count(|metrics| &metrics.messages_refused, "bad-endorsement")),
+        (4, 1)
+    );
     world.endorse(&honest[0], id).await;
     assert_eq!(world.submitted().await, honest);
     assert_eq!(answer.await.unwrap(), [Ok(id)]);
@@ -175,7 +193,10 @@ async fn endorsement_is_asked_of_the_next_peer_after_a_disconnection() {
     let (_, said) = not_taken(answer.await.unwrap());
     assert_eq!(said, [(node(2), "lost".to_owned()), (node(3), "lost".to_owned())]);
     let (_, said) = not_taken(world.collect(vec![transaction.clone()], PATIENCE).await.unwrap());
-    assert_eq!(said, [(node(2), "not-connected".to_owned()), (node(3), "not-connected".to_owned())]);
+    assert_eq!(
+        said,
+        [(node(2), "not-connected".to_owned()), (node(3), "not-connected".to_owned())]
+    );
     world.connected(2, true).await;
     let answer = world.collect(vec![transaction], PATIENCE);
     assert_eq!(world.proposed_to(1).await, [node(2)]);
@@ -191,7 +212,10 @@ async fn endorsement_is_not_collected_if_peers_cannot_help() {
     let outcomes = world.collect(vec![lacking], PATIENCE).await.unwrap();
     let [Err(NotTaken { refusal, .. })] = &outcomes[..] else { panic!("{outcomes:?}") };
     assert_eq!(refusal.kind(), "policy-not-met");
-    assert!(refusal.to_string().contains("missing: admin of 2 of the 3 organisations (1 signed)."), "{refusal}");
+    assert!(
+        refusal.to_string().contains("missing: admin of 2 of the 3 organisations (1 signed)."),
+        "{refusal}"
+    );
     world.nothing_is_sent().await;
 }
 
@@ -223,7 +247,8 @@ async fn endorsement_is_collected_once_for_repeated_submissions() {
 
 #[actix_rt::test]
 async fn endorsements_in_a_repeated_submission_count() {
-    let mut world = World::new(Options { policy: all([peer(1), peer(2)]), ..Options::default() }).await;
+    let mut world =
+        World::new(Options { policy: all([peer(1), peer(2)]), ..Options::default() }).await;
     let transaction = world.change(AUTHOR);
     let id = world.id(&transaction);
     let first = world.collect(vec![transaction.clone()], PATIENCE);
@@ -253,7 +278,11 @@ async fn endorsement_with_a_former_key_is_asked_for_again() {
         let registry = Arc::make_mut(registry);
         let of_before = registry.nodes[&node(4)].clone();
         let former_key = Some(FormerKey { public_key: of_before.public_key, until: clock::now() });
-        registry.put(Entry::Node(Node { public_key: key(50).public_key(), former_key, ..of_before }));
+        registry.put(Entry::Node(Node {
+            public_key: key(50).public_key(),
+            former_key,
+            ..of_before
+        }));
     });
     world.endorse(&node(4), id).await;
     let counted = |world: &World, reason| world.count(|metrics| &metrics.messages_refused, reason);
@@ -282,13 +311,21 @@ async fn endorsement_requests_are_batched_and_limited_for_each_user() {
     assert_eq!(world.metrics.endorsements_collecting.get(), SHARE as i64);
     let one_more = world.change(AUTHOR);
     let refused = world.collect(vec![one_more.clone()], PATIENCE).await.unwrap();
-    assert_eq!(refused[0].as_ref().unwrap_err().refusal, Refusal::CollectingShareFull(AUTHOR.0.parse().unwrap()));
+    assert_eq!(
+        refused[0].as_ref().unwrap_err().refusal,
+        Refusal::CollectingShareFull(AUTHOR.0.parse().unwrap())
+    );
     // This answers all at once. So many endorsements would take a busy machine too long.
     world.connected(4, false).await;
     let outcomes = answer.await.unwrap();
-    let lost = outcomes.iter().filter(|outcome| matches!(outcome, Err(not) if !not.said.is_empty()));
+    let lost =
+        outcomes.iter().filter(|outcome| matches!(outcome, Err(not) if !not.said.is_empty()));
     assert_eq!(lost.count(), SHARE);
-    assert!(outcomes[SHARE].as_ref().is_err_and(|not| not.refusal.is_transient()), "{:?}", outcomes[SHARE]);
+    assert!(
+        outcomes[SHARE].as_ref().is_err_and(|not| not.refusal.is_transient()),
+        "{:?}",
+        outcomes[SHARE]
+    );
     world.connected(4, true).await;
     let id = world.id(&one_more);
     let answer = world.collect(vec![one_more], PATIENCE);
@@ -307,14 +344,19 @@ async fn endorsement_of_a_suspended_peer_does_not_count() {
     world.endorse(&asked[0], id).await;
     world.registries.send_modify(|registry| {
         let registry = Arc::make_mut(registry);
-        let suspended = Node { standing: MemberStatus::Suspended, ..registry.nodes[&asked[0]].clone() };
+        let suspended =
+            Node { standing: MemberStatus::Suspended, ..registry.nodes[&asked[0]].clone() };
         registry.put(Entry::Node(suspended));
     });
     world.endorse(&asked[1], id).await;
     let other = world.proposed_to(1).await;
     assert_eq!(other[0].organisation.as_str(), "Org1");
     world.endorse(&other[0], id).await;
-    assert_eq!(world.submitted().await, [asked[1].clone(), other[0].clone()], "the suspended one's counts for nothing");
+    assert_eq!(
+        world.submitted().await,
+        [asked[1].clone(), other[0].clone()],
+        "the suspended one's counts for nothing"
+    );
     assert_eq!(answer.await.unwrap(), [Ok(id)]);
 
     let full = Refusal::MempoolFull("too many transactions");
@@ -333,7 +375,8 @@ async fn endorsement_is_collected_but_not_given_without_the_role_peer() {
     world.connected(1, true).await;
     world.registries.send_modify(|registry| {
         let registry = Arc::make_mut(registry);
-        let orderer = Node { roles: [NodeRole::Orderer].into(), ..registry.nodes[&node(0)].clone() };
+        let orderer =
+            Node { roles: [NodeRole::Orderer].into(), ..registry.nodes[&node(0)].clone() };
         registry.put(Entry::Node(orderer));
     });
     let transaction = world.change(AUTHOR);

@@ -6,8 +6,8 @@ use minidlt_actors::vault::New;
 use minidlt_protocol::{
     endorsement::{EndorsementContent, Verdict},
     private::{
-        ContentId, CustodyChange, PrivateContent, PrivateContents, PrivateEdit, PrivateRecord, Share, WithContent,
-        private_id,
+        ContentId, CustodyChange, PrivateContent, PrivateContents, PrivateEdit, PrivateRecord,
+        Share, WithContent, private_id,
     },
     record_type::{RecordType, Schema},
     registry::{Entry, MemberStatus},
@@ -30,9 +30,14 @@ async fn world(record: Option<PrivateRecord>) -> World {
     world
 }
 
-/// A content by `author`, and what the ledger has of it. Both organisations hold it, and Org2 does not.
+/// A content by `author`, and what the ledger has of it. Both organisations hold it, and Org2 does
+/// not.
 fn record((author, _): (&str, usize)) -> (PrivateContent, PrivateRecord) {
-    let content = PrivateContent::new(author.parse().unwrap(), [7; 32], Content::from_json(&json!({"price": "low"})));
+    let content = PrivateContent::new(
+        author.parse().unwrap(),
+        [7; 32],
+        Content::from_json(&json!({"price": "low"})),
+    );
     let holders = ["Org0", "Org1"].map(|name| name.parse().unwrap()).into();
     let root = content.root().unwrap();
     (content, PrivateRecord::new(root, holders))
@@ -58,7 +63,12 @@ fn add_trade(world: &World, keyed: Value) {
     });
 }
 
-fn share(world: &mut World, author: (&str, usize), (record, root): (Hash, Hash), with: &str) -> TransactionBytes {
+fn share(
+    world: &mut World,
+    author: (&str, usize),
+    (record, root): (Hash, Hash),
+    with: &str,
+) -> TransactionBytes {
     let change = CustodyChange::Share(Share { record, root, with: with.parse().unwrap() });
     world.signed(author, Operation::Custody(change.into()))
 }
@@ -76,13 +86,17 @@ async fn private_record_is_sent_only_where_the_ledger_lets_it_be_shared() {
         let transaction = share(&mut world, AUTHOR, (RECORD, id.root), "Org2");
         let answer = world.collect(vec![transaction], PATIENCE);
         if is_sent {
-            let Output::To(peer, EndorsementContent::ProposePrivate(sent)) = world.sent().await else {
+            let Output::To(peer, EndorsementContent::ProposePrivate(sent)) = world.sent().await
+            else {
                 panic!("not sent")
             };
             assert_eq!((peer, &sent[0].content[0]), (node(4), &content));
         } else {
             let (refusal, _) = not_taken(answer.await.unwrap());
-            assert!(refusal.contains("only organisations that the record names as holders"), "{refusal}");
+            assert!(
+                refusal.contains("only organisations that the record names as holders"),
+                "{refusal}"
+            );
             world.nothing_is_sent().await;
         }
     }
@@ -98,7 +112,10 @@ async fn private_record_that_came_with_a_share_must_fit_its_type_too() {
     let trade = world.signed(OTHER, Operation::Private(trade.into()));
     let id = world.id(&trade);
     let transaction = share(&mut world, OTHER, (id, root), "Org0");
-    let with_it = EndorsementContent::ProposePrivate(vec![WithContent { transaction, content: content.into() }]);
+    let with_it = EndorsementContent::ProposePrivate(vec![WithContent {
+        transaction,
+        content: content.into(),
+    }]);
     for (proposed, expected) in
         [(with_it, None), (EndorsementContent::Propose(vec![trade]), Some("record-does-not-fit"))]
     {
@@ -125,7 +142,10 @@ async fn private_record_is_not_shared_with_a_signature_that_another_node_asks_fo
     world.says(&node(4), EndorsementContent::Propose(vec![transaction])).await;
     let (_, answers) = world.answers().await;
     assert!(
-        matches!(&answers[0].verdict, Verdict::Refused(reason) if reason.kind == "endorsement-not-needed"),
+        matches!(
+            &answers[0].verdict,
+            Verdict::Refused(reason) if reason.kind == "endorsement-not-needed"
+        ),
         "{answers:?}"
     );
 }
@@ -135,8 +155,13 @@ async fn batch_of_a_dishonest_gateway_is_neither_endorsed_nor_kept() {
     let mut world = world(None).await;
     world.registries.send_modify(|registry| Arc::make_mut(registry).rules = RulesVersion::FOURTH);
     add_trade(&world, json!({"key": ["id"], "private": {"holders": ["Org0", "Org1"]}}));
-    let contents = [0, 1]
-        .map(|id| PrivateContent::new(OTHER.0.parse().unwrap(), [id; 32], Content::from_json(&json!({ "id": id }))));
+    let contents = [0, 1].map(|id| {
+        PrivateContent::new(
+            OTHER.0.parse().unwrap(),
+            [id; 32],
+            Content::from_json(&json!({ "id": id })),
+        )
+    });
     let cases: [(&[usize], Option<&str>, &str); 5] = [
         (&[1, 0], None, "record 0: the content has another root"),
         (&[0, 0], None, "record 1: the content has another root"),
@@ -154,11 +179,20 @@ async fn batch_of_a_dishonest_gateway_is_neither_endorsed_nor_kept() {
             ..record(OTHER).1
         });
         let transaction = world.signed(OTHER, Operation::revising(vec![], rows.into()));
-        let first = ContentId { record: private_id(&world.id(&transaction), Some(0)), root: roots[0] };
+        let first =
+            ContentId { record: private_id(&world.id(&transaction), Some(0)), root: roots[0] };
         let content = PrivateContents(order.iter().map(|at| contents[*at].clone()).collect());
-        world.says(&node(2), EndorsementContent::ProposePrivate(vec![WithContent { transaction, content }])).await;
+        world
+            .says(
+                &node(2),
+                EndorsementContent::ProposePrivate(vec![WithContent { transaction, content }]),
+            )
+            .await;
         let (_, answers) = world.answers().await;
-        assert!(matches!(&answers[0].verdict, Verdict::Refused(why) if why.reason.contains(expected)), "{answers:?}");
+        assert!(
+            matches!(&answers[0].verdict, Verdict::Refused(why) if why.reason.contains(expected)),
+            "{answers:?}"
+        );
         assert!(!world.vault.holds(&first).unwrap());
     }
 }

@@ -33,8 +33,12 @@ use minidlt_protocol::{
     governance::{Change, SetPolicy},
     message::{Content, Recipient as To},
     private::PrivateRecord,
-    registry::{Entry, Node, NodeRole, Organisation, Policy, PolicyEntry, Registry, Role, User, policies},
-    transaction::{Body, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, id_of},
+    registry::{
+        Entry, Node, NodeRole, Organisation, Policy, PolicyEntry, Registry, Role, User, policies,
+    },
+    transaction::{
+        Body, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, id_of,
+    },
     types::{Hash, Height, Identity, Name, Timestamp},
     vote::ConsensusMode,
 };
@@ -69,7 +73,8 @@ fn name(text: &str) -> Name {
     text.parse().unwrap()
 }
 
-/// Admins who may set policies and submit records. `AUTHOR` submits through node 0, and `OTHER` through node 2.
+/// Admins who may set policies and submit records. `AUTHOR` submits through node 0, and `OTHER`
+/// through node 2.
 pub const AUTHOR: (&str, usize) = ("author@Org0", 100);
 pub const OTHER: (&str, usize) = ("other@Org1", 101);
 
@@ -97,7 +102,9 @@ fn genesis() -> Genesis {
         consensus: ConsensusMode::Bft,
         timeouts: Timeouts::default(),
         synchronise: Default::default(),
-        organisations: (0..3).map(|n| Organisation::new(name(&format!("Org{n}")), format!("CA of {n}"))).collect(),
+        organisations: (0..3)
+            .map(|n| Organisation::new(name(&format!("Org{n}")), format!("CA of {n}")))
+            .collect(),
         nodes: nodes.collect(),
         users: vec![user(AUTHOR, 0), user(OTHER, 2)],
         predecessor: None,
@@ -130,9 +137,16 @@ impl Actor for Mock {
 impl Handler<SignMessage> for Mock {
     type Result = ();
 
-    fn handle(&mut self, SignMessage { recipient, content, .. }: SignMessage, _: &mut Self::Context) {
-        let (To::One(peer), Content::Endorsement(content)) = (recipient, content) else { panic!("to one node alone") };
-        let _test_over = self.sent.send(Output::To(peer, content.check().expect("within its bounds")));
+    fn handle(
+        &mut self,
+        SignMessage { recipient, content, .. }: SignMessage,
+        _: &mut Self::Context,
+    ) {
+        let (To::One(peer), Content::Endorsement(content)) = (recipient, content) else {
+            panic!("to one node alone")
+        };
+        let _test_over =
+            self.sent.send(Output::To(peer, content.check().expect("within its bounds")));
     }
 }
 
@@ -148,19 +162,30 @@ impl Handler<FetchAttachments> for Mock {
 impl Handler<SignEndorsements> for Mock {
     type Result = MessageResult<SignEndorsements>;
 
-    fn handle(&mut self, SignEndorsements(list): SignEndorsements, _: &mut Self::Context) -> Self::Result {
-        MessageResult(list.iter().map(|transaction| key(ME).sign(&transaction.statement())).collect())
+    fn handle(
+        &mut self,
+        SignEndorsements(list): SignEndorsements,
+        _: &mut Self::Context,
+    ) -> Self::Result {
+        MessageResult(
+            list.iter().map(|transaction| key(ME).sign(&transaction.statement())).collect(),
+        )
     }
 }
 
 impl Handler<SubmitEndorsed> for Mock {
     type Result = MessageResult<SubmitEndorsed>;
 
-    fn handle(&mut self, SubmitEndorsed(transactions): SubmitEndorsed, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        SubmitEndorsed(transactions): SubmitEndorsed,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let registry = self.members.registry();
         // The Mempool relies on the signatures, so they are verified here.
         let admit = |endorsed: &SharedTransaction| {
-            let verified = Transaction::parse(endorsed.bytes.clone(), &self.network)?.verify(&registry)?;
+            let verified =
+                Transaction::parse(endorsed.bytes.clone(), &self.network)?.verify(&registry)?;
             assert_eq!(verified, **endorsed);
             verified.dry_run(&registry, clock::now())?;
             self.refusals.lock().unwrap().pop_front().map_or(Ok(verified.id), Err)
@@ -204,7 +229,14 @@ impl Default for Options {
     fn default() -> Self {
         let limits = Limits { answer: PATIENCE, collect: PATIENCE };
         let policy = all([peer(1), peer(2)]);
-        Self { policy, endorse: Endorse::Everything, limits, committed: |_| false, verifiers: None, record: None }
+        Self {
+            policy,
+            endorse: Endorse::Everything,
+            limits,
+            committed: |_| false,
+            verifiers: None,
+            record: None,
+        }
     }
 }
 
@@ -220,7 +252,13 @@ impl World {
         let members = Members::new(head, registry);
         let (metrics, refusals) = (Arc::new(Metrics::new()), Arc::new(Mutex::default()));
         let (sender, sent) = mpsc::unbounded_channel();
-        let mock = Mock { sent: sender, network, members: members.clone(), refusals: Arc::clone(&refusals) }.start();
+        let mock = Mock {
+            sent: sender,
+            network,
+            members: members.clone(),
+            refusals: Arc::clone(&refusals),
+        }
+        .start();
         let verifier = Verifier::new(
             node(ME),
             network,
@@ -229,7 +267,9 @@ impl World {
         );
         let near = NearVerifier(verifier.clone()).start().recipient();
         let directory = tempdir().unwrap();
-        let vault = Arc::new(Vault::open(directory.path(), node(ME).organisation, Hash::ZERO, ROOM).unwrap());
+        let vault = Arc::new(
+            Vault::open(directory.path(), node(ME).organisation, Hash::ZERO, ROOM).unwrap(),
+        );
         let links = Links {
             near: verifiers.clone().unwrap_or(near),
             verifiers: verifiers.unwrap_or_else(|| verifier.start(1).recipient()),
@@ -275,13 +315,15 @@ impl World {
 
     /// The same. With a revision, it changes an existing policy and not a new one.
     pub fn change_of(&mut self, author: (&str, usize), revision: Option<u64>) -> TransactionBytes {
-        let change = Change::SetPolicy(SetPolicy { name: name("another"), revision, policy: peer(0) });
+        let change =
+            Change::SetPolicy(SetPolicy { name: name("another"), revision, policy: peer(0) });
         self.signed(author, Operation::Change(change.into()))
     }
 
     /// Adds a contract `keeper` with this policy. Admins of Org1 may call it.
     pub fn has_keeper(&self, policy: Policy) {
-        let module = Module { hash: Hash::ZERO, bytes: 1, work: 1, functions: [name("keep")].into() };
+        let module =
+            Module { hash: Hash::ZERO, bytes: 1, work: 1, functions: [name("keep")].into() };
         let contract = Contract {
             version: name("1"),
             module,
@@ -298,7 +340,11 @@ impl World {
         });
     }
 
-    pub fn signed(&mut self, (author, seed): (&str, usize), operation: Operation) -> TransactionBytes {
+    pub fn signed(
+        &mut self,
+        (author, seed): (&str, usize),
+        operation: Operation,
+    ) -> TransactionBytes {
         self.nonce += 1;
         let now = clock::now();
         let body = Body {
@@ -318,13 +364,24 @@ impl World {
     }
 
     /// Submits transactions to have endorsements collected. The task returns the results.
-    pub fn collect(&self, list: Vec<TransactionBytes>, within: Duration) -> JoinHandle<Vec<Result<Hash, NotTaken>>> {
+    pub fn collect(
+        &self,
+        list: Vec<TransactionBytes>,
+        within: Duration,
+    ) -> JoinHandle<Vec<Result<Hash, NotTaken>>> {
         let registry = self.registries.borrow().clone();
-        let verified = |bytes| Transaction::parse(bytes, &self.network)?.verify(&registry).map(Arc::new);
-        let transactions = list.into_iter().map(verified).collect::<Result<_, Refusal>>().expect("valid transactions");
+        let verified =
+            |bytes| Transaction::parse(bytes, &self.network)?.verify(&registry).map(Arc::new);
+        let transactions = list
+            .into_iter()
+            .map(verified)
+            .collect::<Result<_, Refusal>>()
+            .expect("valid transactions");
         let collect = Collect { caller: AUTHOR.0.parse().unwrap(), transactions, within };
         let answer = self.actor.send(collect);
-        actix_rt::spawn(async move { timeout(PATIENCE, answer).await.expect("it was never answered").unwrap() })
+        actix_rt::spawn(async move {
+            timeout(PATIENCE, answer).await.expect("it was never answered").unwrap()
+        })
     }
 
     pub async fn sent(&mut self) -> Output {
@@ -339,7 +396,8 @@ impl World {
         }
     }
 
-    /// Waits until one transaction was proposed to each of `count` nodes. Returns these nodes, sorted.
+    /// Waits until one transaction was proposed to each of `count` nodes. Returns these nodes,
+    /// sorted.
     pub async fn proposed_to(&mut self, count: usize) -> Vec<Identity> {
         let mut whom = Vec::new();
         for _ in 0..count {
@@ -359,7 +417,8 @@ impl World {
         }
     }
 
-    /// Returns the endorsers of the transaction that is submitted next. The mock checks that it is valid.
+    /// Returns the endorsers of the transaction that is submitted next. The mock checks that it is
+    /// valid.
     pub async fn submitted(&mut self) -> Vec<Identity> {
         let Output::Submitted(transactions) = self.sent().await else { panic!("not submitted") };
         let [endorsed] = &transactions[..] else { panic!("{} of them", transactions.len()) };
@@ -367,7 +426,8 @@ impl World {
     }
 
     pub async fn nothing_is_sent(&mut self) {
-        // The actor takes messages in order. When it has taken this one, it has finished the earlier ones.
+        // The actor takes messages in order. When it has taken this one, it has finished the
+        // earlier ones.
         self.connected(4, true).await;
         assert!(self.sent.try_recv().is_err());
     }

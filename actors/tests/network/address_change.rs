@@ -1,5 +1,6 @@
-//! A node that has moved. The others dial its old address, and only the node itself knows the new one. So it dials
-//! them, though this is their part. If both dial, both ends keep the same connection.
+//! A node that has moved. The others dial its old address, and only the node itself knows the new
+//! one. So it dials them, though this is their part. If both dial, both ends keep the same
+//! connection.
 
 use std::{pin::Pin, time::Duration};
 
@@ -24,12 +25,14 @@ async fn moved_node_dials_nodes_that_do_not_find_it() {
     let (mut zero, mut one) = (network.start(0, limits()).await, network.start(1, limits()).await);
     zero.hear_change(1, true).await;
     network.move_node(2);
-    let mut two = network.start(2, Limits { found_within: Duration::from_millis(100), ..limits() }).await;
+    let mut two =
+        network.start(2, Limits { found_within: Duration::from_millis(100), ..limits() }).await;
     for (n, node) in [&mut zero, &mut one].into_iter().enumerate() {
         node.hear_change(2, true).await;
         let view = node.view(2).await;
         assert_eq!((view.state, view.last_error), (PeerState::Connected, None), "node {n}");
-        node.sign_message(Recipient::One(identity(2)), Class::Transactions, gossip(&[n as u8])).await;
+        node.sign_message(Recipient::One(identity(2)), Class::Transactions, gossip(&[n as u8]))
+            .await;
         two.hear(|heard| matches!(heard, Delivery::Pool(peer, _) if *peer == identity(n))).await;
     }
 }
@@ -50,7 +53,8 @@ impl DialFixture {
     /// Does the handshake with node 1, which has dialled.
     async fn accept(&self) -> Raw {
         let (id, (tcp, _)) = (self.network.id(), self.two.accept().await.unwrap());
-        let context = tls::peer_context(&self.network.credentials(2), &self.network.authority()).unwrap();
+        let context =
+            tls::peer_context(&self.network.credentials(2), &self.network.authority()).unwrap();
         let mut stream = SslStream::new(Ssl::new(&context).unwrap(), tcp).unwrap();
         Pin::new(&mut stream).accept().await.unwrap();
         let mut raw = Raw::over(stream, id);
@@ -76,6 +80,7 @@ async fn connection_that_the_smaller_identity_dialled_is_kept() {
     let mut late = Raw::join(&crossing.network, 2, 1).await;
     late.closed().await;
     one.refused_connection("wrong-side").await;
-    one.sign_message(Recipient::One(identity(2)), Class::Transactions, gossip(b"still there")).await;
+    one.sign_message(Recipient::One(identity(2)), Class::Transactions, gossip(b"still there"))
+        .await;
     regular.receive().await.unwrap();
 }

@@ -1,4 +1,5 @@
-//! TLS at the API: members of each organisation are accepted, under the name that their own CA certified.
+//! TLS at the API: members of each organisation are accepted, under the name that their own CA
+//! certified.
 
 use std::{pin::Pin, sync::Arc};
 
@@ -15,7 +16,8 @@ use crate::{
     cluster::{Network, identity},
 };
 
-/// Connects with these credentials. Returns how the API identifies them, or `None` if TLS refuses them.
+/// Connects with these credentials. Returns how the API identifies them, or `None` if TLS refuses
+/// them.
 async fn visit(network: &Network, credentials: &Credentials) -> Option<Result<String, TlsRefusal>> {
     let authority = network.authority();
     let acceptor = network.tls(1, Arc::new(Metrics::new())).acceptor().unwrap().build();
@@ -29,7 +31,8 @@ async fn visit(network: &Network, credentials: &Credentials) -> Option<Result<St
         connected.is_ok()
     });
     let accepted = Pin::new(&mut server).accept().await;
-    let seen = accepted.is_ok().then(|| authority.identify(server.ssl()).map(|who| who.to_string()));
+    let seen =
+        accepted.is_ok().then(|| authority.identify(server.ssl()).map(|who| who.to_string()));
     drop(server);
     visiting.await.unwrap();
     seen
@@ -45,7 +48,10 @@ async fn api_accepts_users_that_their_own_ca_certified() {
     let indirect = network.cas[0].intermediate("Org0").issue("trader", "Org0");
     assert_eq!(visit(&network, &indirect).await, Some(Ok("trader@Org0".into())));
     let indirect = network.cas[1].intermediate("Org0").issue("trader", "Org0");
-    assert!(matches!(visit(&network, &indirect).await, Some(Err(TlsRefusal::OtherAuthority { .. }))));
+    assert!(matches!(
+        visit(&network, &indirect).await,
+        Some(Err(TlsRefusal::OtherAuthority { .. }))
+    ));
     let stranger = Ca::new("Org0").issue("trader", "Org0");
     assert_eq!(visit(&network, &stranger).await, None);
 }

@@ -37,7 +37,9 @@ impl Ca {
     fn make(common_name: &str, organisation: &str, issuer: Option<&Self>) -> Self {
         let (own_name, key) = (name(common_name, organisation), key());
         let mut builder = builder(common_name, organisation, &key);
-        builder.set_issuer_name(issuer.map_or(&*own_name, |issuer| issuer.certificate.subject_name())).unwrap();
+        builder
+            .set_issuer_name(issuer.map_or(&*own_name, |issuer| issuer.certificate.subject_name()))
+            .unwrap();
         builder.append_extension(BasicConstraints::new().critical().ca().build().unwrap()).unwrap();
         builder.sign(issuer.map_or(&key, |issuer| &issuer.key), MessageDigest::sha256()).unwrap();
         Self { certificate: builder.build(), key, intermediate: issuer.is_some() }
@@ -52,10 +54,16 @@ impl Ca {
     }
 
     /// Issues a certificate that is valid between two days, counted from now.
-    pub fn issue_for(&self, common_name: &str, organisation: &str, days: Range<i64>) -> Credentials {
+    pub fn issue_for(
+        &self,
+        common_name: &str,
+        organisation: &str,
+        days: Range<i64>,
+    ) -> Credentials {
         let key = key();
         let mut builder = builder(common_name, organisation, &key);
-        // OpenSSL reads a coarser clock, which may be a second behind when a new second has just begun.
+        // OpenSSL reads a coarser clock, which may be a second behind when a new second has just
+        // begun.
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() as i64 - 1;
         let day = |days: i64| Asn1Time::from_unix(now + days * 86_400).unwrap();
         builder.set_not_before(&day(days.start)).unwrap();
@@ -84,7 +92,9 @@ fn builder(common_name: &str, organisation: &str, key: &PKey<Private>) -> X509Bu
     rand_bytes(&mut serial).unwrap();
     let mut builder = X509::builder().unwrap();
     builder.set_version(2).unwrap();
-    builder.set_serial_number(&BigNum::from_slice(&serial).unwrap().to_asn1_integer().unwrap()).unwrap();
+    builder
+        .set_serial_number(&BigNum::from_slice(&serial).unwrap().to_asn1_integer().unwrap())
+        .unwrap();
     builder.set_subject_name(&name(common_name, organisation)).unwrap();
     builder.set_not_before(&Asn1Time::days_from_now(0).unwrap()).unwrap();
     builder.set_not_after(&Asn1Time::days_from_now(1).unwrap()).unwrap();

@@ -21,7 +21,8 @@ fn publish(to: &TestNode, edit: impl FnOnce(&mut Registry)) {
 fn stands(registry: &mut Registry, n: usize, standing: MemberStatus) {
     let node = Node { standing, ..registry.nodes[&identity(n)].clone() };
     registry.put(Entry::Node(node));
-    // The validators change, too. Otherwise the node would stay connected, because it votes at the next height.
+    // The validators change, too. Otherwise the node would stay connected, because it votes at the
+    // next height.
     let validators = Arc::new(registry.orderers());
     registry.validator_epochs.push(ValidatorEpoch { from: Height::new(1), validators });
 }
@@ -40,7 +41,10 @@ async fn enrolled_node_is_connected_at_once() {
         publish(node, |registry| drop(registry.take(&EntryKey::Node(identity(1)))));
     }
     zero.hear_change(2, true).await;
-    assert_eq!((peers(&zero).await, peers(&two).await), (vec!["node2@Org2".into()], vec!["node0@Org0".into()]));
+    assert_eq!(
+        (peers(&zero).await, peers(&two).await),
+        (vec!["node2@Org2".into()], vec!["node0@Org0".into()])
+    );
     let mut one = network.start(1, limits()).await;
     // Node 1 dials node 2, which does not know it. Node 0 does not dial it.
     two.refused_connection("not-a-node").await;
@@ -70,7 +74,13 @@ async fn suspended_node_is_disconnected_until_it_is_reinstated() {
     assert_eq!(peers(&one).await, ["node2@Org2"]);
     assert_eq!(count_of(&one.metrics.sessions_ended, "not-enrolled"), 1, "counted once");
     assert_eq!(one.metrics.peers_connected.get(), 0);
-    let mut again = Raw::connect(network.address(1), &network.credentials(0), &network.authority(), network.id()).await;
+    let mut again = Raw::connect(
+        network.address(1),
+        &network.credentials(0),
+        &network.authority(),
+        network.id(),
+    )
+    .await;
     again.closed().await;
     one.refused_connection("not-a-node").await;
 

@@ -30,7 +30,8 @@ use minidlt_protocol::{
     endorsement::EndorsementContent,
     genesis::{Genesis, Timeouts},
     message::{
-        CheckedConsensus, ConsensusContent, Content, LoginMessage, PoolContent, PrivateMessage, Recipient, SyncContent,
+        CheckedConsensus, ConsensusContent, Content, LoginMessage, PoolContent, PrivateMessage,
+        Recipient, SyncContent,
     },
     proposals::ProposalMessage,
     registry::{Node, NodeRole, Organisation, Registry, Role, User},
@@ -49,8 +50,9 @@ use crate::certificates::Ca;
 /// Longer than anything here takes. Only a failing test waits for it.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Short times, but long enough for a busy machine. Silence is allowed in most tests, because the end of a connection
-/// that a test holds sends nothing by itself. And only the node with the smaller identity dials.
+/// Short times, but long enough for a busy machine. Silence is allowed in most tests, because the
+/// end of a connection that a test holds sends nothing by itself. And only the node with the
+/// smaller identity dials.
 pub fn limits() -> Limits {
     let backoff = Backoff { least: Duration::from_millis(10), most: Duration::from_millis(100) };
     let handshake = Duration::from_secs(3);
@@ -107,7 +109,11 @@ impl Handler<FromPeer<PoolContent>> for Ear {
 
 impl Handler<FromPeer<CheckedConsensus>> for Ear {
     type Result = ();
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<CheckedConsensus>, _: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<CheckedConsensus>,
+        _: &mut Self::Context,
+    ) {
         self.hear(Delivery::Consensus(peer, content));
     }
 }
@@ -121,28 +127,44 @@ impl Handler<FromPeer<SyncContent>> for Ear {
 
 impl Handler<FromPeer<EndorsementContent>> for Ear {
     type Result = ();
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<EndorsementContent>, _: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<EndorsementContent>,
+        _: &mut Self::Context,
+    ) {
         self.hear(Delivery::Endorsement(peer, content));
     }
 }
 
 impl Handler<FromPeer<PrivateMessage>> for Ear {
     type Result = ();
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<PrivateMessage>, _: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<PrivateMessage>,
+        _: &mut Self::Context,
+    ) {
         self.hear(Delivery::Private(peer, content));
     }
 }
 
 impl Handler<FromPeer<ProposalMessage>> for Ear {
     type Result = ();
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<ProposalMessage>, _: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<ProposalMessage>,
+        _: &mut Self::Context,
+    ) {
         self.hear(Delivery::Proposals(peer, content));
     }
 }
 
 impl Handler<FromPeer<LoginMessage>> for Ear {
     type Result = ();
-    fn handle(&mut self, FromPeer { peer, content }: FromPeer<LoginMessage>, _: &mut Self::Context) {
+    fn handle(
+        &mut self,
+        FromPeer { peer, content }: FromPeer<LoginMessage>,
+        _: &mut Self::Context,
+    ) {
         self.hear(Delivery::Logins(peer, content));
     }
 }
@@ -161,7 +183,8 @@ impl Handler<PeerChanged> for Ear {
     }
 }
 
-/// Listens at a free port. The other socket keeps the port from other tests while nobody listens there.
+/// Listens at a free port. The other socket keeps the port from other tests while nobody listens
+/// there.
 fn listen() -> (TcpListener, Socket) {
     let reserved = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
     reserved.set_reuse_address(true).unwrap();
@@ -183,7 +206,10 @@ impl Network {
         let cas: Vec<Ca> = (0..n).map(|n| Ca::new(&format!("Org{n}"))).collect();
         let (sockets, reserved): (Vec<TcpListener>, Vec<Socket>) = (0..n).map(|_| listen()).unzip();
         let organisation = |n: usize| Organisation::new(identity(n).organisation, cas[n].pem());
-        let nodes = sockets.iter().enumerate().map(|(n, socket)| node(n, socket.local_addr().unwrap().to_string()));
+        let nodes = sockets
+            .iter()
+            .enumerate()
+            .map(|(n, socket)| node(n, socket.local_addr().unwrap().to_string()));
         let trader = User::new(
             "trader@Org0".parse().unwrap(),
             key(100).public_key(),
@@ -233,8 +259,8 @@ impl Network {
         &self.genesis.nodes[n].address
     }
 
-    /// Makes node `n` start at another port of the loopback from now on. Returns the new address, which is in no
-    /// registry yet.
+    /// Makes node `n` start at another port of the loopback from now on. Returns the new address,
+    /// which is in no registry yet.
     pub fn move_node(&mut self, n: usize) -> String {
         let (socket, reserved) = listen();
         let address = socket.local_addr().unwrap().to_string();
@@ -245,7 +271,8 @@ impl Network {
 
     /// Starts node `n`, also again after it was stopped.
     pub async fn start(&mut self, n: usize, limits: Limits) -> TestNode {
-        let socket = self.sockets[n].take().unwrap_or_else(|| TcpListener::bind(self.address(n)).unwrap());
+        let socket =
+            self.sockets[n].take().unwrap_or_else(|| TcpListener::bind(self.address(n)).unwrap());
         let (metrics, network) = (Arc::new(Metrics::new()), self.id());
         let tls = self.tls(n, metrics.clone());
         let (head_sender, head) = watch::channel(head(height(n)));
@@ -262,9 +289,20 @@ impl Network {
         let listener = Listener::new(settings, socket).start();
         let directory = new_node();
         let keys = keys(n, directory.path(), members.clone());
-        let signer = Signer::open(identity(n), network, keys, directory.path(), listener.clone().recipient());
+        let signer = Signer::open(
+            identity(n),
+            network,
+            keys,
+            directory.path(),
+            listener.clone().recipient(),
+        );
         let signer = signer.unwrap().start();
-        let verifier = Verifier::new(identity(n), network, members, Arc::new(|ids| Ok(vec![false; ids.len()])));
+        let verifier = Verifier::new(
+            identity(n),
+            network,
+            members,
+            Arc::new(|ids| Ok(vec![false; ids.len()])),
+        );
         let (sender, heard) = mpsc::unbounded_channel();
         let ear = Ear(sender).start();
         let routes = Routes {
@@ -282,7 +320,16 @@ impl Network {
             changed: vec![ear.recipient()],
         };
         listener.send(Begin(routes)).await.unwrap();
-        TestNode { listener, signer, metrics, tls, registries, heard, head: head_sender, _directory: directory }
+        TestNode {
+            listener,
+            signer,
+            metrics,
+            tls,
+            registries,
+            heard,
+            head: head_sender,
+            _directory: directory,
+        }
     }
 }
 
@@ -383,7 +430,11 @@ pub fn count_of(family: &ByReason, reason: &str) -> u64 {
 pub async fn counted(family: &ByReason, reason: &str, count: u64) {
     let since = Instant::now();
     while count_of(family, reason) < count {
-        assert!(since.elapsed() < PATIENCE, "{} of {count} were counted for {reason:?}", count_of(family, reason));
+        assert!(
+            since.elapsed() < PATIENCE,
+            "{} of {count} were counted for {reason:?}",
+            count_of(family, reason)
+        );
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
 }
@@ -392,9 +443,11 @@ pub fn gossip(bytes: &[u8]) -> Content {
     Content::Pool(PoolContent::Gossip(vec![bytes.to_vec().into()]))
 }
 
-/// A prevote for nil by node `voter`, signed with this key, at a height that no node has decided yet.
+/// A prevote for nil by node `voter`, signed with this key, at a height that no node has decided
+/// yet.
 pub fn vote(network: Hash, voter: usize, key: &SecretKey) -> Content {
-    let vote = Vote { phase: Phase::Prevote, height: Height::new(2), round: Round::ZERO, block: None };
+    let vote =
+        Vote { phase: Phase::Prevote, height: Height::new(2), round: Round::ZERO, block: None };
     let signature = key.sign(&vote.statement(&network));
     Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(SignedVote {
         voter: identity(voter),

@@ -1,4 +1,5 @@
-//! Networks that are cut for some time, in different ways, and slow ones. The nodes recover without a restart.
+//! Networks that are cut for some time, in different ways, and slow ones. The nodes recover without
+//! a restart.
 
 use std::time::{Duration, Instant};
 
@@ -35,7 +36,8 @@ async fn heard(from: &TestNode, to: &mut TestNode, at: usize, word: &[u8]) {
     let talking = async {
         loop {
             again.tick().await;
-            from.sign_message(Recipient::One(identity(at)), Class::Transactions, gossip(word)).await;
+            from.sign_message(Recipient::One(identity(at)), Class::Transactions, gossip(word))
+                .await;
         }
     };
     let wanted = PoolContent::Gossip(vec![word.to_vec().into()]);
@@ -45,7 +47,8 @@ async fn heard(from: &TestNode, to: &mut TestNode, at: usize, word: &[u8]) {
     }
 }
 
-/// Cuts the link for this long. Then both nodes must receive messages again. Reports how long that takes.
+/// Cuts the link for this long. Then both nodes must receive messages again. Reports how long that
+/// takes.
 async fn cut(link: Link, length: Duration) {
     let (mut relay, mut zero, mut one) = two([Limits::default(); 2]).await;
     relay.set(link).await;
@@ -66,8 +69,12 @@ async fn cut(link: Link, length: Duration) {
 
 #[actix_rt::test]
 async fn cut_of_any_kind_is_followed_by_a_fast_recovery() {
-    let kinds =
-        [BOTH_WAYS, Link::Cut { there: true, back: false }, Link::Cut { there: false, back: true }, Link::Refused];
+    let kinds = [
+        BOTH_WAYS,
+        Link::Cut { there: true, back: false },
+        Link::Cut { there: false, back: true },
+        Link::Refused,
+    ];
     join_all(kinds.map(|link| cut(link, Duration::from_secs(10)))).await;
 }
 
@@ -78,16 +85,24 @@ async fn cut_of_any_length_is_followed_by_a_fast_recovery() {
     join_all(lengths.map(|length| cut(BOTH_WAYS, length))).await;
 }
 
-/// What was sent in this handshake is lost. TCP would repeat it only after 3 s, and then after a longer pause.
+/// What was sent in this handshake is lost. TCP would repeat it only after 3 s, and then after a
+/// longer pause.
 #[actix_rt::test]
 async fn cut_during_a_handshake_does_not_delay_the_next_one() {
     let mut network = Network::new(2);
     let mut relay = Relay::to(network.address(1));
     network.genesis.nodes[1].address = relay.address.to_string();
     relay.set(Link::Lost).await;
-    // The lost handshake never ends, and node 1 never dials. Only a second handshake beside the first can connect them.
+    // The lost handshake never ends, and node 1 never dials. Only a second handshake beside the
+    // first can connect them.
     let never = Duration::from_secs(3_600);
-    let limits = Limits { handshake: never, idle: never, stall: never, found_within: never, ..Limits::default() };
+    let limits = Limits {
+        handshake: never,
+        idle: never,
+        stall: never,
+        found_within: never,
+        ..Limits::default()
+    };
     let mut one = network.start(1, limits).await;
     let mut zero = network.start(0, limits).await;
     relay.one_lost().await;
@@ -113,20 +128,29 @@ async fn cut_that_is_short_does_not_end_an_idle_session() {
     }
 }
 
-/// A TLS record takes 0.8 s, and a write of 64 KiB takes 3.2 s. Both are longer than the limits here allow without any
-/// byte.
+/// A TLS record takes 0.8 s, and a write of 64 KiB takes 3.2 s. Both are longer than the limits
+/// here allow without any byte.
 #[actix_rt::test]
 async fn slow_link_does_not_end_a_session_with_a_large_frame() {
     const LARGE: usize = 128 << 10;
-    let limits = Limits { idle: Duration::from_millis(700), stall: Duration::from_millis(2_500), ..Limits::default() };
+    let limits = Limits {
+        idle: Duration::from_millis(700),
+        stall: Duration::from_millis(2_500),
+        ..Limits::default()
+    };
     // Node 0 hears nothing but heartbeats, and a busy machine delays them.
     let patient = Limits { idle: PATIENCE, ..limits };
     let (mut relay, zero, mut one) = two([patient, limits]).await;
     relay.set(Link::Slow).await;
     let (since, large) = (Instant::now(), vec![7; LARGE]);
     zero.sign_message(Recipient::One(identity(1)), Class::Transactions, gossip(&large)).await;
-    one.hear(|heard| matches!(heard, Delivery::Pool(_, PoolContent::Gossip(all)) if all[0].as_slice().len() == LARGE))
-        .await;
+    one.hear(|heard| {
+        matches!(
+            heard,
+            Delivery::Pool(_, PoolContent::Gossip(all)) if all[0].as_slice().len() == LARGE
+        )
+    })
+    .await;
     let took = since.elapsed();
     println!("a frame of {LARGE} bytes took {} ms", took.as_millis());
     assert!(took > 2 * limits.stall, "the link is slow: {took:?}");

@@ -21,13 +21,13 @@ use crate::{
 const FLOODER: usize = 0;
 const HONEST: usize = 1;
 const VICTIM: usize = 2;
-/// The votes that are measured, and the time between them. There are more if the flood has hardly begun by then: a slow
-/// machine needs that long for the largest frames.
+/// The votes that are measured, and the time between them. There are more if the flood has hardly
+/// begun by then: a slow machine needs that long for the largest frames.
 const VOTES: usize = 150;
 const MOST_VOTES: usize = 10 * VOTES;
 const EVERY: Duration = Duration::from_millis(5);
-/// Aims for the median and for the 99th percentile, on a machine that may be busy. On an idle one, they are some 2 ms
-/// and 5 ms.
+/// Aims for the median and for the 99th percentile, on a machine that may be busy. On an idle one,
+/// they are some 2 ms and 5 ms.
 const HALF: Duration = Duration::from_millis(10);
 const MOST: Duration = Duration::from_millis(250);
 /// With fewer frames, it is no flood.
@@ -45,7 +45,8 @@ struct Flooder {
 
 impl Flooder {
     fn start(network: &Arc<Network>, content: &Content) -> Self {
-        let frame = stamped(network.id(), identity(FLOODER), Recipient::All, content, &key(FLOODER));
+        let frame =
+            stamped(network.id(), identity(FLOODER), Recipient::All, content, &key(FLOODER));
         let (sent, stop) = (Arc::<AtomicUsize>::default(), Arc::<AtomicBool>::default());
         let (network, counted, stopped) = (network.clone(), sent.clone(), stop.clone());
         let thread = thread::spawn(move || {
@@ -84,7 +85,11 @@ async fn votes_take(flood_of: Option<Flood>) -> [Duration; 2] {
         sleep(EVERY).await;
         let since = Instant::now();
         honest.send(&frame).await;
-        victim.hear(|heard| matches!(heard, Delivery::Consensus(peer, _) if *peer == identity(HONEST))).await;
+        victim
+            .hear(
+                |heard| matches!(heard, Delivery::Consensus(peer, _) if *peer == identity(HONEST)),
+            )
+            .await;
         took.push(since.elapsed());
     }
     if let Some(flooding) = flooding {
@@ -111,7 +116,10 @@ async fn votes_are_not_delayed_by_a_node_that_floods() {
         ("texts of 60 KiB", Some(|_| text(60 << 10))),
         ("texts of 500 KiB", Some(|_| text(500 << 10))),
         ("texts of 15 MiB", Some(|_| text(15 << 20))),
-        ("gossip of 500 KB", Some(|_| Content::Pool(PoolContent::Gossip(vec![vec![7; 300].into(); 1_600])))),
+        (
+            "gossip of 500 KB",
+            Some(|_| Content::Pool(PoolContent::Gossip(vec![vec![7; 300].into(); 1_600]))),
+        ),
     ];
     for (name, content) in floods {
         let [median, most] = votes_take(content).await;

@@ -62,7 +62,8 @@ async fn connection_flood_from_many_hosts_keeps_no_enrolled_node_out() {
     let mut late = hang(&network, 100).await;
     refused(&victim, "handshakes-full", 1).await;
     closed(&mut late).await;
-    // Node 0 is at 127.0.0.1. It connects several times. At the last time, another connection from there is half open.
+    // Node 0 is at 127.0.0.1. It connects several times. At the last time, another connection from
+    // there is half open.
     for _ in 0..3 {
         still_serving(&network, &mut victim).await;
     }

@@ -1,4 +1,5 @@
-//! Invalid connections and messages. Each must be refused and counted under its reason, and the node must serve on.
+//! Invalid connections and messages. Each must be refused and counted under its reason, and the
+//! node must serve on.
 
 use std::pin::Pin;
 
@@ -48,7 +49,13 @@ async fn handshake_without_tls_is_refused() {
 async fn handshake_without_any_message_times_out() {
     // The usual limit, because the honest node must be done within it, too.
     let (network, mut victim) = victim().await;
-    let mut raw = Raw::connect(network.address(1), &network.credentials(0), &network.authority(), network.id()).await;
+    let mut raw = Raw::connect(
+        network.address(1),
+        &network.credentials(0),
+        &network.authority(),
+        network.id(),
+    )
+    .await;
     raw.closed().await;
     victim.refused_connection("handshake-timeout").await;
     still_serving(&network, &mut victim).await;
@@ -68,7 +75,9 @@ async fn handshake_with_an_invalid_certificate_is_refused() {
         (network.credentials(1), "wrong-side"),
     ];
     for (credentials, reason) in cases {
-        let mut raw = Raw::connect(network.address(1), &credentials, &network.authority(), network.id()).await;
+        let mut raw =
+            Raw::connect(network.address(1), &credentials, &network.authority(), network.id())
+                .await;
         raw.closed().await;
         victim.refused_connection(reason).await;
     }
@@ -100,22 +109,51 @@ async fn handshake_with_an_invalid_message_is_refused() {
     type Make<'a> = Box<dyn Fn(Hash) -> Vec<u8> + 'a>;
     let (me, to) = (&me, &to);
     let cases: Vec<(&str, Make)> = vec![
-        ("other-network", Box::new(move |b| stamped(other, me.clone(), to.clone(), &alive(other, Some(b)), &key(0)))),
-        ("other-network", Box::new(move |b| stamped(id, me.clone(), to.clone(), &alive(other, Some(b)), &key(0)))),
-        ("other-binding", Box::new(move |_| stamped(id, me.clone(), to.clone(), &alive(id, None), &key(0)))),
-        ("bad-signature", Box::new(move |b| stamped(id, me.clone(), to.clone(), &alive(id, Some(b)), &key(2)))),
-        ("other-sender", Box::new(move |b| stamped(id, identity(2), to.clone(), &alive(id, Some(b)), &key(2)))),
+        (
+            "other-network",
+            Box::new(move |b| {
+                stamped(other, me.clone(), to.clone(), &alive(other, Some(b)), &key(0))
+            }),
+        ),
+        (
+            "other-network",
+            Box::new(move |b| stamped(id, me.clone(), to.clone(), &alive(other, Some(b)), &key(0))),
+        ),
+        (
+            "other-binding",
+            Box::new(move |_| stamped(id, me.clone(), to.clone(), &alive(id, None), &key(0))),
+        ),
+        (
+            "bad-signature",
+            Box::new(move |b| stamped(id, me.clone(), to.clone(), &alive(id, Some(b)), &key(2))),
+        ),
+        (
+            "other-sender",
+            Box::new(move |b| stamped(id, identity(2), to.clone(), &alive(id, Some(b)), &key(2))),
+        ),
         (
             "other-recipient",
-            Box::new(move |b| stamped(id, me.clone(), Recipient::One(identity(2)), &alive(id, Some(b)), &key(0))),
+            Box::new(move |b| {
+                stamped(id, me.clone(), Recipient::One(identity(2)), &alive(id, Some(b)), &key(0))
+            }),
         ),
-        ("time-window", Box::new(move |b| stamped_at(id, me.clone(), to.clone(), &alive(id, Some(b)), &key(0), late))),
-        ("not-alive", Box::new(move |_| stamped(id, me.clone(), to.clone(), &gossip(b"early"), &key(0)))),
+        (
+            "time-window",
+            Box::new(move |b| {
+                stamped_at(id, me.clone(), to.clone(), &alive(id, Some(b)), &key(0), late)
+            }),
+        ),
+        (
+            "not-alive",
+            Box::new(move |_| stamped(id, me.clone(), to.clone(), &gossip(b"early"), &key(0))),
+        ),
         ("malformed", Box::new(|_| vec![0xff; 100])),
         ("oversized-frame", Box::new(|_| vec![0; 65 << 10])),
     ];
     for (reason, make) in cases {
-        let mut raw = Raw::connect(network.address(1), &network.credentials(0), &network.authority(), id).await;
+        let mut raw =
+            Raw::connect(network.address(1), &network.credentials(0), &network.authority(), id)
+                .await;
         let frame = make(raw.binding);
         raw.send(&frame).await;
         raw.closed().await;
@@ -126,8 +164,8 @@ async fn handshake_with_an_invalid_message_is_refused() {
 
 #[actix_rt::test]
 async fn handshake_through_a_man_in_the_middle_is_refused() {
-    // Mallory is between node 0, which dials, and node 1. She has certificates in the names of both, issued by their
-    // own CAs. She lacks only the signing keys of the nodes.
+    // Mallory is between node 0, which dials, and node 1. She has certificates in the names of
+    // both, issued by their own CAs. She lacks only the signing keys of the nodes.
     let mut network = Network::new(2);
     let middle = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let real = network.address(1).to_owned();
@@ -162,7 +200,15 @@ async fn handshake_through_a_man_in_the_middle_is_refused() {
     // Without her in between, the nodes connect.
     let mut honest = Raw::connect(&real, &network.credentials(0), &authority, id).await;
     let binding = honest.binding;
-    honest.send(&stamped(id, identity(0), Recipient::One(identity(1)), &alive(id, Some(binding)), &key(0))).await;
+    honest
+        .send(&stamped(
+            id,
+            identity(0),
+            Recipient::One(identity(1)),
+            &alive(id, Some(binding)),
+            &key(0),
+        ))
+        .await;
     one.hear_change(0, true).await;
 }
 

@@ -53,7 +53,9 @@ async fn nodes_connect_and_exchange_messages() {
     }
     nodes[2].sign_message(Recipient::All, Class::Vote, vote(network.id(), 2, &key(2))).await;
     for n in [0, 1, 3] {
-        let Delivery::Consensus(peer, _) = nodes[n].hear(|heard| matches!(heard, Delivery::Consensus(..))).await else {
+        let Delivery::Consensus(peer, _) =
+            nodes[n].hear(|heard| matches!(heard, Delivery::Consensus(..))).await
+        else {
             unreachable!()
         };
         assert_eq!(peer, identity(2));
@@ -88,7 +90,11 @@ async fn nodes_connect_again_after_either_was_stopped() {
     zero.hear_change(1, true).await;
     one.hear_change(0, true).await;
     let view = zero.view(1).await;
-    assert_eq!((view.state, view.last_error), (PeerState::Connected, None), "old errors say nothing any more");
+    assert_eq!(
+        (view.state, view.last_error),
+        (PeerState::Connected, None),
+        "old errors say nothing any more"
+    );
 
     zero.close().await;
     one.hear_change(0, false).await;
@@ -109,7 +115,8 @@ async fn newer_connection_replaces_the_older_one() {
     older.closed().await;
     one.ended_session("replaced").await;
     assert_eq!(count_of(&one.metrics.connections_refused, "replaced"), 0);
-    one.sign_message(Recipient::One(identity(0)), Class::Sync, Content::Text("still there".into())).await;
+    one.sign_message(Recipient::One(identity(0)), Class::Sync, Content::Text("still there".into()))
+        .await;
     newer.receive().await.unwrap();
     assert_eq!(one.metrics.peers_connected.get(), 1);
 }
@@ -124,7 +131,12 @@ async fn answers_of_one_organisation_have_a_share_of_the_memory() {
     zero.hear_change(1, true).await;
     two.hear_change(1, true).await;
     for (node, size) in [(0, 100_001), (0, 1_000), (2, 100_001)] {
-        one.sign_message(Recipient::One(identity(node)), Class::Transactions, gossip(&vec![7; size])).await;
+        one.sign_message(
+            Recipient::One(identity(node)),
+            Class::Transactions,
+            gossip(&vec![7; size]),
+        )
+        .await;
     }
     for (node, size) in [(&mut zero, 1_000), (&mut two, 100_001)] {
         let expected = Delivery::Pool(identity(1), PoolContent::Gossip(vec![vec![7; size].into()]));
@@ -145,7 +157,8 @@ async fn votes_overtake_other_frames_and_dropped_frames_are_counted() {
         one.sign_message(Recipient::All, Class::Transactions, gossip(&vec![0; EACH])).await;
     }
     one.sign_message(Recipient::All, Class::Vote, vote(network.id(), 1, &key(1))).await;
-    // The Listener takes messages in order. When it answers this one, it has queued the frames before.
+    // The Listener takes messages in order. When it answers this one, it has queued the frames
+    // before.
     one.listener.send(GetPeers).await.unwrap();
     cluster::counted(&one.metrics.frames_dropped, "transactions", 1).await;
     let mut before = 0;

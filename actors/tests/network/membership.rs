@@ -63,7 +63,11 @@ fn introduction_at(network: &Network, block: u64, zero: PublicKey) -> Membership
         minidlt_introduction: MEMBERSHIP_PROOF_VERSION,
         network: id,
         voter_changes: vec![],
-        header: CertifiedHeader { hash: block, header, certificate: Certificate { height, round, block, signatures } },
+        header: CertifiedHeader {
+            hash: block,
+            header,
+            certificate: Certificate { height, round, block, signatures },
+        },
         members: vec![proven("organisation/Org0".into()), proven(format!("node/{}", identity(0)))],
     }
 }
@@ -106,14 +110,20 @@ async fn membership_proof_makes_a_new_key_known() {
     let mut network = Network::new(3);
     let mut one = network.start(1, limits()).await;
     let mut zero = Zero::dial(&network).await;
-    assert_eq!(zero.hear().await, Content::Sync(SyncContent::GetMembershipProof { from: Height::GENESIS }));
+    assert_eq!(
+        zero.hear().await,
+        Content::Sync(SyncContent::GetMembershipProof { from: Height::GENESIS })
+    );
     // What node 0 sends before the proof, in its session, is ignored.
     zero.say(&gossip(b"before")).await;
     zero.introduce(membership_proof(&network)).await;
     one.hear_change(0, true).await;
     zero.say(&gossip(b"after")).await;
     let first = one.hear(|heard| matches!(heard, Delivery::Pool(..))).await;
-    assert_eq!(first, Delivery::Pool(identity(0), PoolContent::Gossip(vec![b"after".to_vec().into()])));
+    assert_eq!(
+        first,
+        Delivery::Pool(identity(0), PoolContent::Gossip(vec![b"after".to_vec().into()]))
+    );
 
     // Its key is known now, so it need not be proven again. Its former key is no longer valid.
     drop(zero);
@@ -141,7 +151,10 @@ async fn membership_proof_that_is_invalid_is_refused() {
     ];
     for (refused, lie) in (1..).zip(lies) {
         let mut zero = Zero::dial(&network).await;
-        assert_eq!(zero.hear().await, Content::Sync(SyncContent::GetMembershipProof { from: Height::GENESIS }));
+        assert_eq!(
+            zero.hear().await,
+            Content::Sync(SyncContent::GetMembershipProof { from: Height::GENESIS })
+        );
         let mut membership_proof = whole.clone();
         lie(&mut membership_proof);
         zero.introduce(membership_proof).await;
@@ -198,7 +211,8 @@ async fn membership_proof_is_asked_only_of_nodes_that_are_ahead() {
     nine.close().await;
 }
 
-/// The newest entry of each member counts, whoever proved it, until the ledger has reached its height.
+/// The newest entry of each member counts, whoever proved it, until the ledger has reached its
+/// height.
 #[test]
 fn membership_proof_does_not_replace_newer_entries() {
     let network = Network::new(3);

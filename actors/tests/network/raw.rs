@@ -34,7 +34,12 @@ pub struct Raw {
 
 impl Raw {
     /// Makes the TLS connection, and nothing else.
-    pub async fn connect(address: &str, credentials: &Credentials, authority: &Arc<Authority>, network: Hash) -> Self {
+    pub async fn connect(
+        address: &str,
+        credentials: &Credentials,
+        authority: &Arc<Authority>,
+        network: Hash,
+    ) -> Self {
         let tcp = TcpStream::connect(address).await.unwrap();
         tcp.set_nodelay(true).unwrap();
         let context = tls::peer_context(credentials, authority).unwrap();
@@ -57,9 +62,15 @@ impl Raw {
     }
 
     /// The same, with any certificate.
-    pub async fn join_by(network: &Network, n: usize, credentials: &Credentials, with: usize) -> Self {
+    pub async fn join_by(
+        network: &Network,
+        n: usize,
+        credentials: &Credentials,
+        with: usize,
+    ) -> Self {
         let id = network.id();
-        let mut raw = Self::connect(network.address(with), credentials, &network.authority(), id).await;
+        let mut raw =
+            Self::connect(network.address(with), credentials, &network.authority(), id).await;
         let alive = alive(id, Some(raw.binding));
         raw.send(&stamped(id, identity(n), Recipient::One(identity(with)), &alive, &key(n))).await;
         raw.receive().await.expect("the other's Alive");
@@ -99,7 +110,13 @@ pub fn alive(network: Hash, binding: Option<Hash>) -> Content {
     Content::Sync(SyncContent::Alive(alive))
 }
 
-pub fn stamped(network: Hash, sender: Identity, to: Recipient, content: &Content, key: &SecretKey) -> Vec<u8> {
+pub fn stamped(
+    network: Hash,
+    sender: Identity,
+    to: Recipient,
+    content: &Content,
+    key: &SecretKey,
+) -> Vec<u8> {
     stamped_at(network, sender, to, content, key, clock::now())
 }
 

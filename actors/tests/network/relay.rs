@@ -1,5 +1,5 @@
-//! A relay between two nodes, which a test cuts, slows down and heals. What it holds back is not lost, because TCP
-//! would send it again. Connections that are made during a cut lose their SYNs.
+//! A relay between two nodes, which a test cuts, slows down and heals. What it holds back is not
+//! lost, because TCP would send it again. Connections that are made during a cut lose their SYNs.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -30,8 +30,8 @@ pub enum Link {
     },
     /// Connections are closed, and new ones are refused.
     Refused,
-    /// New connections are accepted, but never served, not even later. What was sent on them is lost: TCP repeats it
-    /// too late.
+    /// New connections are accepted, but never served, not even later. What was sent on them is
+    /// lost: TCP repeats it too late.
     Lost,
 }
 
@@ -67,8 +67,10 @@ impl Relay {
     pub fn to(target: &str) -> Self {
         let socket = listen(SocketAddr::from(([127, 0, 0, 1], 0)));
         let address = socket.local_addr().unwrap();
-        let (target, link, taken) = (target.to_owned(), watch::Sender::new(Link::Good), Arc::new(Notify::new()));
-        let serving = Some(actix_rt::spawn(serve(socket, target.clone(), link.subscribe(), taken.clone())));
+        let (target, link, taken) =
+            (target.to_owned(), watch::Sender::new(Link::Good), Arc::new(Notify::new()));
+        let serving =
+            Some(actix_rt::spawn(serve(socket, target.clone(), link.subscribe(), taken.clone())));
         Self { address, target, link, serving, taken, filler: None }
     }
 
@@ -90,8 +92,12 @@ impl Relay {
             let _aborted = serving.await;
         } else if was == Link::Refused {
             let socket = listen(self.address);
-            self.serving =
-                Some(actix_rt::spawn(serve(socket, self.target.clone(), self.link.subscribe(), self.taken.clone())));
+            self.serving = Some(actix_rt::spawn(serve(
+                socket,
+                self.target.clone(),
+                self.link.subscribe(),
+                self.taken.clone(),
+            )));
         }
     }
 }
@@ -107,7 +113,12 @@ fn listen(address: SocketAddr) -> TcpListener {
     TcpListener::from_std(socket.into()).unwrap()
 }
 
-async fn serve(socket: TcpListener, target: String, mut link: watch::Receiver<Link>, taken: Arc<Notify>) {
+async fn serve(
+    socket: TcpListener,
+    target: String,
+    mut link: watch::Receiver<Link>,
+    taken: Arc<Notify>,
+) {
     let mut lost = Vec::new();
     loop {
         link.wait_for(|link| matches!(link, Link::Good | Link::Slow | Link::Lost)).await.unwrap();
@@ -149,7 +160,8 @@ async fn forward(near: TcpStream, far: TcpStream, link: watch::Receiver<Link>) {
     }
 }
 
-/// Passes on the bytes, and the end of the stream. What comes while the link is cut waits until it is healed.
+/// Passes on the bytes, and the end of the stream. What comes while the link is cut waits until it
+/// is healed.
 async fn pump(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
@@ -159,7 +171,9 @@ async fn pump(
     let mut buffer = [0; SLOW_BYTES];
     loop {
         let read = from.read(&mut buffer).await.unwrap_or(0);
-        let Ok(now) = link.wait_for(|link| link.passes(way)).await.map(|link| *link) else { return };
+        let Ok(now) = link.wait_for(|link| link.passes(way)).await.map(|link| *link) else {
+            return;
+        };
         if read == 0 || to.write_all(&buffer[..read]).await.is_err() {
             let _either_end = to.shutdown().await;
             return;

@@ -56,7 +56,9 @@ async fn renewed_certificate_is_shown_on_new_connections() {
     assert_eq!(two.view(1).await.certificate, validity(&renewed));
     one.sign_message(Recipient::One(identity(0)), Class::Transactions, gossip(b"a")).await;
     let expected = Delivery::Pool(identity(1), PoolContent::Gossip(vec![b"a".to_vec().into()]));
-    let heard = zero.hear(|heard| *heard == expected || *heard == Delivery::Changed(identity(1), false)).await;
+    let heard = zero
+        .hear(|heard| *heard == expected || *heard == Delivery::Changed(identity(1), false))
+        .await;
     assert_eq!(heard, expected, "the session went on");
     assert_eq!(zero.view(1).await.certificate, before, "it still is the one of its handshake");
     zero.close().await;
@@ -68,7 +70,8 @@ async fn renewed_certificate_is_shown_on_new_connections() {
     };
     assert_eq!(Some(gauge(&one.metrics, "own")), validity(&renewed).map(Validity::seconds));
     zero.hear_change(2, true).await;
-    let first = [zero.view(1).await, zero.view(2).await].iter().filter_map(|peer| peer.certificate).min();
+    let first =
+        [zero.view(1).await, zero.view(2).await].iter().filter_map(|peer| peer.certificate).min();
     assert_eq!(Some(gauge(&zero.metrics, "peer")), first.map(Validity::seconds));
 }
 
@@ -84,7 +87,8 @@ async fn expired_certificate_is_refused_until_it_is_renewed() {
         node.refused_connection("untrusted-certificate").await;
     }
     let view = zero.view(1).await;
-    let expected = "the certificate for node1@Org1 that it shows was refused: certificate has expired";
+    let expected =
+        "the certificate for node1@Org1 that it shows was refused: certificate has expired";
     assert_eq!((view.state, view.last_error.as_deref()), (PeerState::Disconnected, Some(expected)));
     one.tls.renew(network.credentials(1)).unwrap();
     for node in [&mut zero, &mut two] {
@@ -100,8 +104,11 @@ async fn replaced_ca_is_trusted_until_the_overlap_ends() {
     let mut organisations = network.genesis.organisations.clone();
     // Both CAs have the same subject, and nothing in a certificate tells which of them signed it.
     let next = Ca::new("Org0");
-    let replaced =
-        Organisation { former_ca: Some(organisations[0].ca.clone()), ca: next.pem(), ..organisations[0].clone() };
+    let replaced = Organisation {
+        former_ca: Some(organisations[0].ca.clone()),
+        ca: next.pem(),
+        ..organisations[0].clone()
+    };
     organisations[0] = replaced.clone();
     one.tls.set_authority(&organisations).unwrap();
     for ca in [&network.cas[0], &next] {
@@ -111,7 +118,8 @@ async fn replaced_ca_is_trusted_until_the_overlap_ends() {
         one.hear_change(0, false).await;
     }
     let refused = |credentials: Credentials| {
-        let (address, authority, id) = (network.address(1).to_owned(), network.authority(), network.id());
+        let (address, authority, id) =
+            (network.address(1).to_owned(), network.authority(), network.id());
         async move { Raw::connect(&address, &credentials, &authority, id).await.closed().await }
     };
     refused(Ca::new("Org0").issue("node0", "Org0")).await;
@@ -128,8 +136,8 @@ async fn replaced_ca_is_trusted_until_the_overlap_ends() {
     one.hear_change(0, true).await;
 }
 
-/// Connects like a client of the API, with or without the server's name in the first message. Returns the serial number
-/// of the server's certificate, and the protocol that was chosen.
+/// Connects like a client of the API, with or without the server's name in the first message.
+/// Returns the serial number of the server's certificate, and the protocol that was chosen.
 async fn call(
     tls: &Arc<Live>,
     acceptor: &openssl::ssl::SslAcceptor,
@@ -145,10 +153,14 @@ async fn call(
     }
     let mut client = SslStream::new(client, near).unwrap();
     let mut server = SslStream::new(Ssl::new(acceptor.context()).unwrap(), far).unwrap();
-    let (connected, accepted) = tokio::join!(Pin::new(&mut client).connect(), Pin::new(&mut server).accept());
+    let (connected, accepted) =
+        tokio::join!(Pin::new(&mut client).connect(), Pin::new(&mut server).accept());
     connected.and(accepted).unwrap();
     assert_eq!(tls.now().authority.identify(server.ssl()).unwrap().to_string(), "trader@Org0");
-    (serial(client.ssl().peer_certificate()), client.ssl().selected_alpn_protocol().unwrap().to_vec())
+    (
+        serial(client.ssl().peer_certificate()),
+        client.ssl().selected_alpn_protocol().unwrap().to_vec(),
+    )
 }
 
 #[actix_rt::test]
@@ -161,7 +173,11 @@ async fn renewed_certificate_is_shown_by_the_api() {
         live.renew(renewed.clone()).unwrap();
         let expected = (serial(Some(renewed.chain[0].clone())), b"http/1.1".to_vec());
         for name in [true, false] {
-            assert_eq!(call(&live, &acceptor, &network, name).await, expected, "with a name: {name}");
+            assert_eq!(
+                call(&live, &acceptor, &network, name).await,
+                expected,
+                "with a name: {name}"
+            );
         }
     }
     // The trusted CAs change, too.
@@ -169,10 +185,12 @@ async fn renewed_certificate_is_shown_by_the_api() {
     organisations[0].ca = Ca::new("Org0").pem();
     live.set_authority(&organisations).unwrap();
     let (near, far) = tokio::io::duplex(1 << 16);
-    let trader = tls::peer_context(&network.cas[0].issue("trader", "Org0"), &network.authority()).unwrap();
+    let trader =
+        tls::peer_context(&network.cas[0].issue("trader", "Org0"), &network.authority()).unwrap();
     let mut client = SslStream::new(Ssl::new(&trader).unwrap(), near).unwrap();
     let mut server = SslStream::new(Ssl::new(acceptor.context()).unwrap(), far).unwrap();
-    let (_, accepted) = tokio::join!(Pin::new(&mut client).connect(), Pin::new(&mut server).accept());
+    let (_, accepted) =
+        tokio::join!(Pin::new(&mut client).connect(), Pin::new(&mut server).accept());
     assert!(accepted.is_err());
 }
 
@@ -187,7 +205,10 @@ fn expiring_certificate_is_logged_once_a_day() {
         let said = renewal.say(start + Duration::from_secs(hours * 3_600));
         said.contains(&"own")
     };
-    assert!(!said(0, 90) && said(1, 10) && !said(2, 10) && !said(24, 9) && said(25, 9), "once a day");
+    assert!(
+        !said(0, 90) && said(1, 10) && !said(2, 10) && !said(24, 9) && said(25, 9),
+        "once a day"
+    );
     assert!(said(26, -1) && !said(27, -1) && said(50, -1), "an error at once");
     assert!(!said(51, 90) && said(52, 10), "renewed, it begins anew");
 }
@@ -202,7 +223,12 @@ impl Files {
     fn new() -> Self {
         let directory = TempDir::new().unwrap();
         let [certificate, key] = ["tls.crt", "tls.key"].map(|name| directory.path().join(name));
-        let files = TlsFiles { identity: identity(1), directory: directory.path().to_owned(), certificate, key };
+        let files = TlsFiles {
+            identity: identity(1),
+            directory: directory.path().to_owned(),
+            certificate,
+            key,
+        };
         Self { directory, files }
     }
 
@@ -221,7 +247,10 @@ fn renewed_certificate_is_used_only_if_it_is_valid() {
     let shown = || live.now().certificate().map(|own| own.to_der().unwrap());
     let first = network.credentials(1);
     files.write(&first);
-    assert_eq!((renewal.look(false), renewal.look(true)), (RenewalOutcome::Renewed, RenewalOutcome::Same));
+    assert_eq!(
+        (renewal.look(false), renewal.look(true)),
+        (RenewalOutcome::Renewed, RenewalOutcome::Same)
+    );
     let in_use = shown();
     assert_eq!(in_use, Some(first.chain[0].to_der().unwrap()));
 
@@ -232,16 +261,27 @@ fn renewed_certificate_is_used_only_if_it_is_valid() {
         (ca.issue_for("node1", "Org1", -9..-1), "expired on "),
         (ca.issue_for("node1", "Org1", 2..9), "is not valid before "),
         (ca.issue("node2", "Org1"), "names the subject "),
-        (network.cas[0].issue("node1", "Org1"), "the CA of Org1 does not vouch for the certificate of node1@Org1"),
+        (
+            network.cas[0].issue("node1", "Org1"),
+            "the CA of Org1 does not vouch for the certificate of node1@Org1",
+        ),
     ];
     for (credentials, expected) in cases {
         files.write(&credentials);
-        let RenewalOutcome::Refused(why) = renewal.look(false) else { panic!("refused: {expected}") };
-        assert!(why.contains(expected) && why.contains(files.directory.path().to_str().unwrap()), "{why}");
+        let RenewalOutcome::Refused(why) = renewal.look(false) else {
+            panic!("refused: {expected}")
+        };
+        assert!(
+            why.contains(expected) && why.contains(files.directory.path().to_str().unwrap()),
+            "{why}"
+        );
         assert_eq!(shown(), in_use, "the old one stays: {why}");
     }
     fs::remove_file(&files.files.certificate).unwrap();
-    assert!(matches!(renewal.look(false), RenewalOutcome::Refused(why) if why.contains("cannot be read")));
+    assert!(matches!(
+        renewal.look(false),
+        RenewalOutcome::Refused(why) if why.contains("cannot be read")
+    ));
 
     // A certificate that was refused is used when the ledger has its CA.
     let next = Ca::new("Org1");
@@ -252,7 +292,8 @@ fn renewed_certificate_is_used_only_if_it_is_valid() {
     live.set_authority(&organisations).unwrap();
     assert_eq!(renewal.look(false), RenewalOutcome::Renewed);
 
-    // It is also used if the certificate in use is invalid: a node that nobody connects with cannot learn of a new CA.
+    // It is also used if the certificate in use is invalid: a node that nobody connects with cannot
+    // learn of a new CA.
     let unheard = Ca::new("Org1");
     files.write(&unheard.issue("node1", "Org1"));
     assert!(matches!(renewal.look(false), RenewalOutcome::Refused(_)));
@@ -266,7 +307,9 @@ fn expiring_certificate_is_logged_with_the_command_to_renew_it() {
     let network = Network::new(2);
     let (live, files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
     let renewal = Renewal::new(files.files.clone(), live.clone());
-    let of = |which: &str| renewal.lapses().into_iter().find_map(|(found, lapse)| (found == which).then_some(lapse));
+    let of = |which: &str| {
+        renewal.lapses().into_iter().find_map(|(found, lapse)| (found == which).then_some(lapse))
+    };
     live.renew(network.cas[1].issue_for("node1", "Org1", 0..90)).unwrap();
     assert_eq!(of("own"), None);
     let command = format!("minidlt renew {} --ca ", files.directory.path().display());
@@ -275,16 +318,25 @@ fn expiring_certificate_is_logged_with_the_command_to_renew_it() {
     assert!(said.contains("tls.crt runs out in ") && said.contains(&command), "{said}");
     live.renew(network.cas[1].issue_for("node1", "Org1", -9..-1)).unwrap();
     let Some(ExpiryNotice::Over(said)) = of("own") else { panic!("an error") };
-    assert!(said.contains("has run out: no node and no client connects") && said.contains(&command), "{said}");
+    assert!(
+        said.contains("has run out: no node and no client connects") && said.contains(&command),
+        "{said}"
+    );
     assert_eq!(of("issuer"), None, "its CA is the right one");
     live.renew(network.cas[0].issue("node1", "Org1")).unwrap();
-    let Some(ExpiryNotice::Soon(said)) = of("issuer") else { panic!("a warning: the ledger may be old") };
+    let Some(ExpiryNotice::Soon(said)) = of("issuer") else {
+        panic!("a warning: the ledger may be old")
+    };
     assert!(said.contains("by the ledger as this node has it"), "{said}");
     live.set_turned_away(true);
     let Some(ExpiryNotice::Over(said)) = of("issuer") else { panic!("an error") };
     assert!(said.contains("the CA of Org1 does not vouch for"), "{said}");
     // The CAs of these tests are valid for one day.
-    assert!(matches!(of("ca"), Some(ExpiryNotice::Soon(said)) if said.starts_with("the CA of Org1 runs out in ")));
+    assert!(matches!(
+        of("ca"),
+        Some(ExpiryNotice::Soon(said))
+            if said.starts_with("the CA of Org1 runs out in ")
+    ));
     assert_eq!(of("former_ca"), None);
 }
 
@@ -300,20 +352,27 @@ fn node_that_others_turn_away_uses_a_certificate_of_a_ca_that_it_does_not_know()
     assert_eq!(renewal.look(false), RenewalOutcome::Renewed);
 }
 
-/// The directory that `minidlt init` made still has the CA before. A certificate that it issues would be refused.
+/// The directory that `minidlt init` made still has the CA before. A certificate that it issues
+/// would be refused.
 #[test]
 fn renewal_names_no_directory_of_a_ca_that_was_replaced() {
     let network = Network::new(2);
     let (live, mut files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
-    let (above, directory) = (files.directory.path().to_owned(), files.directory.path().join("organisations/Org1"));
+    let (above, directory) =
+        (files.directory.path().to_owned(), files.directory.path().join("organisations/Org1"));
     files.files.directory = above.join("node1");
     fs::create_dir_all(&directory).unwrap();
     fs::write(directory.join("ca.crt"), network.cas[1].pem()).unwrap();
     fs::write(directory.join("ca.key"), "a key").unwrap();
     let renewal = Renewal::new(files.files.clone(), live.clone());
     live.renew(network.cas[1].issue_for("node1", "Org1", 0..10)).unwrap();
-    let said =
-        || renewal.lapses().into_iter().find(|(which, _)| *which == "own").map(|(_, lapse)| format!("{lapse:?}"));
+    let said = || {
+        renewal
+            .lapses()
+            .into_iter()
+            .find(|(which, _)| *which == "own")
+            .map(|(_, lapse)| format!("{lapse:?}"))
+    };
     let (directory, before) = (directory.display().to_string(), said().unwrap());
     assert!(before.contains(&format!("--ca {directory}")), "{before}");
 
@@ -322,5 +381,8 @@ fn renewal_names_no_directory_of_a_ca_that_was_replaced() {
     organisations[1].former_ca = Some(std::mem::replace(&mut organisations[1].ca, next.pem()));
     live.set_authority(&organisations).unwrap();
     let after = said().unwrap();
-    assert!(!after.contains(&directory) && after.contains("the CA that the ledger has for Org1"), "{after}");
+    assert!(
+        !after.contains(&directory) && after.contains("the CA that the ledger has for Org1"),
+        "{after}"
+    );
 }

@@ -1,5 +1,6 @@
-//! Random sequences of valid and invalid messages, compared with a model. The model knows what must happen with each
-//! message: it is received once and in order, or counted once under its reason. It also knows when a session ends.
+//! Random sequences of valid and invalid messages, compared with a model. The model knows what must
+//! happen with each message: it is received once and in order, or counted once under its reason. It
+//! also knows when a session ends.
 
 use std::{collections::BTreeMap, pin::Pin};
 
@@ -20,7 +21,10 @@ use tokio::{
 use tokio_openssl::SslStream;
 
 use crate::{
-    cluster::{Delivery, Network, PATIENCE, TestNode, count_of, counted, gossip, identity, key, limits, vote},
+    cluster::{
+        Delivery, Network, PATIENCE, TestNode, count_of, counted, gossip, identity, key, limits,
+        vote,
+    },
     random::Random,
     raw::{Stream, alive, stamped, stamped_at},
     seed::{self, sequences},
@@ -153,7 +157,8 @@ impl Course {
         let mut network = Network::new(3);
         let victim = network.start(VICTIM, limits()).await;
         let connection = Connection::open(&network).await;
-        let mut course = Self { network, victim, random, model: Model::default(), connection, number: 0 };
+        let mut course =
+            Self { network, victim, random, model: Model::default(), connection, number: 0 };
         course.greet().await;
         course
     }
@@ -189,13 +194,18 @@ impl Course {
             Frame::Alive => Some(alive_later(id, self.number)),
             Frame::Vote => Some(said.clone()),
             Frame::Gossip => Some(gossip(&self.number.to_be_bytes())),
-            Frame::Get => Some(Content::Pool(PoolContent::Get { block: Hash::ZERO, leaves: vec![Hash::ZERO; 3] })),
+            Frame::Get => Some(Content::Pool(PoolContent::Get {
+                block: Hash::ZERO,
+                leaves: vec![Hash::ZERO; 3],
+            })),
             Frame::Answers => {
                 let verdict = Verdict::Refused(Reason::new("operator", &self.number.to_string()));
                 let answers = vec![Answer { id: Hash::ZERO, verdict }];
                 Some(Content::Endorsement(EndorsementContent::Answers(answers)))
             }
-            Frame::Synchronise => Some(Content::Sync(SyncContent::Synchronise { at: Some(Height::new(self.number)) })),
+            Frame::Synchronise => {
+                Some(Content::Sync(SyncContent::Synchronise { at: Some(Height::new(self.number)) }))
+            }
             _ => None,
         };
         if let Some(content) = content {
@@ -209,13 +219,15 @@ impl Course {
             Frame::Replay => match self.model.sent.is_empty() {
                 true => refused(vec![0xff], "malformed"),
                 false => {
-                    let (bytes, heard) = self.model.sent[self.random.below(self.model.sent.len())].clone();
+                    let (bytes, heard) =
+                        self.model.sent[self.random.below(self.model.sent.len())].clone();
                     (bytes, Fate::Heard(Box::new(heard)))
                 }
             },
             Frame::Garbage => {
                 let length = 1 + self.random.below(3_000);
-                let mut bytes: Vec<u8> = (0..length).map(|_| self.random.below(256) as u8).collect();
+                let mut bytes: Vec<u8> =
+                    (0..length).map(|_| self.random.below(256) as u8).collect();
                 // A message is a map, and no map begins with this byte.
                 bytes[0] = 0xff;
                 refused(bytes, "malformed")
@@ -239,26 +251,39 @@ impl Course {
                 refused(changed(&move |message| message.payload.content[at] ^= 1), "bad-signature")
             }
             Frame::WrongSize => refused(changed(&|message| message.payload.size += 1), "size"),
-            Frame::OtherSender => refused(stamped(id, identity(OTHER), to.clone(), &said, &key(OTHER)), "other-sender"),
+            Frame::OtherSender => refused(
+                stamped(id, identity(OTHER), to.clone(), &said, &key(OTHER)),
+                "other-sender",
+            ),
             Frame::OtherRecipient => {
                 let other = Recipient::One(identity(OTHER));
                 refused(stamped(id, me.clone(), other, &said, &key(PEER)), "other-recipient")
             }
             Frame::Early => {
                 let at = now.plus_millis(40_000);
-                refused(stamped_at(id, me.clone(), to.clone(), &said, &key(PEER), at), "time-window")
+                refused(
+                    stamped_at(id, me.clone(), to.clone(), &said, &key(PEER), at),
+                    "time-window",
+                )
             }
             Frame::Late => {
                 let at = now.minus_millis(40_000);
-                refused(stamped_at(id, me.clone(), to.clone(), &said, &key(PEER), at), "time-window")
+                refused(
+                    stamped_at(id, me.clone(), to.clone(), &said, &key(PEER), at),
+                    "time-window",
+                )
             }
-            Frame::OtherKey => refused(stamped(id, me.clone(), to.clone(), &said, &key(OTHER)), "bad-signature"),
-            Frame::OtherNetwork => {
-                refused(stamped(Hash::ZERO, me.clone(), to.clone(), &said, &key(PEER)), "bad-signature")
+            Frame::OtherKey => {
+                refused(stamped(id, me.clone(), to.clone(), &said, &key(OTHER)), "bad-signature")
             }
-            Frame::EmptyProposal => {
-                refused(sound(&Content::Endorsement(EndorsementContent::Propose(vec![]))), "bad-content")
-            }
+            Frame::OtherNetwork => refused(
+                stamped(Hash::ZERO, me.clone(), to.clone(), &said, &key(PEER)),
+                "bad-signature",
+            ),
+            Frame::EmptyProposal => refused(
+                sound(&Content::Endorsement(EndorsementContent::Propose(vec![]))),
+                "bad-content",
+            ),
             Frame::ForgedVote => refused(sound(&vote(id, OTHER, &key(PEER))), "bad-content"),
             // An empty frame, which shows that its sender is alive.
             _ => (Vec::new(), Fate::Nothing),
@@ -269,7 +294,8 @@ impl Course {
         match self.random.below(24) {
             0 => {
                 // A length above the limit, with nothing behind it.
-                let length = (MAX_FRAME_BYTES as u32 + 1 + self.random.below(1 << 30) as u32).to_be_bytes();
+                let length =
+                    (MAX_FRAME_BYTES as u32 + 1 + self.random.below(1 << 30) as u32).to_be_bytes();
                 self.connection.write(&length).await;
                 self.ends("oversized-frame").await;
             }
@@ -300,7 +326,8 @@ impl Course {
         }
     }
 
-    /// Sends a frame, and records in the model what must happen. Returns whether it ended the session.
+    /// Sends a frame, and records in the model what must happen. Returns whether it ended the
+    /// session.
     async fn send(&mut self, frame: Frame) -> bool {
         let (bytes, fate) = self.make(frame);
         self.connection.send(&bytes).await;
@@ -355,21 +382,25 @@ impl Course {
         let refused = self.victim.metrics.clone();
         let before = count_of(&refused.connections_refused, "other-binding");
         let mut stranger = Connection::open(&self.network).await;
-        stranger.send(&stamped(id, identity(PEER), to, &alive(id, Some(Hash::ZERO)), &key(PEER))).await;
+        stranger
+            .send(&stamped(id, identity(PEER), to, &alive(id, Some(Hash::ZERO)), &key(PEER)))
+            .await;
         stranger.closed().await;
         counted(&refused.connections_refused, "other-binding", before + 1).await;
     }
 
-    /// Checks that all valid messages were received in order, and that all invalid ones were counted once.
+    /// Checks that all valid messages were received in order, and that all invalid ones were
+    /// counted once.
     async fn check(&mut self) {
         for expected in std::mem::take(&mut self.model.heard) {
             let heard = self.victim.hear(|heard| !matches!(heard, Delivery::Changed(..))).await;
             assert_eq!(heard, expected);
         }
         let metrics = &self.victim.metrics;
-        for (family, expected) in
-            [(&metrics.messages_refused, &self.model.refused), (&metrics.sessions_ended, &self.model.ended)]
-        {
+        for (family, expected) in [
+            (&metrics.messages_refused, &self.model.refused),
+            (&metrics.sessions_ended, &self.model.ended),
+        ] {
             for (reason, count) in expected {
                 counted(family, reason, *count).await;
                 assert_eq!(count_of(family, reason), *count, "{reason}");
@@ -380,12 +411,19 @@ impl Course {
     /// Checks that nothing was counted under any other reason.
     fn assert_nothing_else_is_counted(&self) {
         let mut text = String::new();
-        prometheus_client::encoding::text::encode(&mut text, &self.victim.metrics.registry).unwrap();
-        for (family, expected) in [("messages_refused", &self.model.refused), ("sessions_ended", &self.model.ended)] {
+        prometheus_client::encoding::text::encode(&mut text, &self.victim.metrics.registry)
+            .unwrap();
+        for (family, expected) in
+            [("messages_refused", &self.model.refused), ("sessions_ended", &self.model.ended)]
+        {
             let begin = format!("minidlt_{family}_total{{");
             let lines = text.lines().filter(|line| line.starts_with(&begin));
             let counts = lines.filter_map(|line| line.rsplit_once(' ')?.1.parse::<u64>().ok());
-            assert_eq!(counts.sum::<u64>(), expected.values().sum::<u64>(), "{family}: {expected:?}\n{text}");
+            assert_eq!(
+                counts.sum::<u64>(),
+                expected.values().sum::<u64>(),
+                "{family}: {expected:?}\n{text}"
+            );
         }
     }
 }
@@ -428,7 +466,10 @@ async fn random_messages_are_received_or_counted_once() {
         }
         course.leave("closed").await;
         course.assert_nothing_else_is_counted();
-        println!("sequence {sequence}: refused {:?}, ended {:?}", course.model.refused, course.model.ended);
+        println!(
+            "sequence {sequence}: refused {:?}, ended {:?}",
+            course.model.refused, course.model.ended
+        );
         // Messages that are sent again must not be too old.
         course.model.sent.clear();
     }

@@ -15,7 +15,9 @@ use minidlt_actors::{
     members::Members,
     messages::{
         network::{Class, OutgoingFrame},
-        signer::{Entries, Publish, ReadLog, SignEvidence, SignFrame, SignMessage, SignProposal, SignVote},
+        signer::{
+            Entries, Publish, ReadLog, SignEvidence, SignFrame, SignMessage, SignProposal, SignVote,
+        },
     },
     programs::Program,
     signer::{HeldKeys, Keys, Signer},
@@ -41,7 +43,8 @@ use crate::cluster::{head, identity, key, new_node, node};
 
 const NETWORK: Hash = Hash::from_bytes([9; 32]);
 
-/// Stands for the Listener. With each message, it keeps a copy of the disk at the moment when the message left.
+/// Stands for the Listener. With each message, it keeps a copy of the disk at the moment when the
+/// message left.
 struct Outbox {
     directory: PathBuf,
     sent: mpsc::UnboundedSender<(OutgoingFrame, TempDir)>,
@@ -79,7 +82,8 @@ struct Ledger {
 impl Ledger {
     /// Makes a ledger that has only node 0, a validator.
     fn new() -> Self {
-        let registry = Registry::new(ConsensusMode::Bft, [Entry::Node(node(0, "127.0.0.1:1".into()))]);
+        let registry =
+            Registry::new(ConsensusMode::Bft, [Entry::Node(node(0, "127.0.0.1:1".into()))]);
         let (registries, registry) = watch::channel(Arc::new(registry));
         let (heads, head) = watch::channel(head(0));
         let members = Members::new(head, registry);
@@ -91,7 +95,8 @@ impl Ledger {
         self.registries.send_modify(|registry| {
             let registry = Arc::make_mut(registry);
             let before = registry.nodes[&identity(0)].clone();
-            let former_key = former_until.map(|until| FormerKey { public_key: before.public_key, until });
+            let former_key =
+                former_until.map(|until| FormerKey { public_key: before.public_key, until });
             registry.put(Entry::Node(Node { public_key, former_key, ..before }));
             registry.update_validators(Height::new(height));
         });
@@ -121,7 +126,8 @@ fn open_fixture_beside(ledger: Ledger, directory: TempDir) -> Fixture {
     let first = KeyFiles::read(files.current()).unwrap().unwrap_or_else(|| key(0));
     let keys = Keys::new(identity(0), first, files, ledger.members.clone());
     let held = keys.held();
-    let signer = Signer::open(identity(0), NETWORK, keys, directory.path(), outgoing).unwrap().start();
+    let signer =
+        Signer::open(identity(0), NETWORK, keys, directory.path(), outgoing).unwrap().start();
     Fixture { signer, sent, directory, as_sent: None, logged: Cell::default(), held, ledger }
 }
 
@@ -135,7 +141,13 @@ fn copy(directory: &Path) -> TempDir {
 }
 
 impl Fixture {
-    async fn vote(&self, height: u64, round: u32, phase: Phase, block: Option<u8>) -> Option<Signature> {
+    async fn vote(
+        &self,
+        height: u64,
+        round: u32,
+        phase: Phase,
+        block: Option<u8>,
+    ) -> Option<Signature> {
         let (height, round) = (Height::new(height), Round::new(round));
         let block = block.map(|byte| Hash::from_bytes([byte; 32]));
         let vote = Vote { phase, height, round, block };
@@ -143,29 +155,45 @@ impl Fixture {
     }
 
     async fn propose(&self, height: u64, round: u32, block: u8) -> Option<Signature> {
-        let (height, round, block) = (Height::new(height), Round::new(round), Hash::from_bytes([block; 32]));
+        let (height, round, block) =
+            (Height::new(height), Round::new(round), Hash::from_bytes([block; 32]));
         let proposal = Proposal { height, round, polka_round: None, block };
         self.signer.send(SignProposal { before: self.logged.take(), proposal }).await.unwrap()
     }
 
     /// Adds an entry for the vote log, which goes with the next request.
     fn log(&self, height: u64, entry: &str) {
-        self.logged.set(Entries { height: Height::new(height), entries: vec![entry.as_bytes().to_vec()] });
+        self.logged
+            .set(Entries { height: Height::new(height), entries: vec![entry.as_bytes().to_vec()] });
     }
 
-    /// Sends a message that must leave only when everything before it is on disk. Returns whether it has a signature of
-    /// its own.
+    /// Sends a message that must leave only when everything before it is on disk. Returns whether
+    /// it has a signature of its own.
     async fn publish(&mut self) -> bool {
-        let vote = Vote { phase: Phase::Prevote, height: Height::new(1), round: Round::new(0), block: None };
-        let signed = SignedVote { voter: identity(0), signature: key(0).sign(&vote.statement(&NETWORK)), vote };
-        let content = Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(signed)));
+        let vote = Vote {
+            phase: Phase::Prevote,
+            height: Height::new(1),
+            round: Round::new(0),
+            block: None,
+        };
+        let signed = SignedVote {
+            voter: identity(0),
+            signature: key(0).sign(&vote.statement(&NETWORK)),
+            vote,
+        };
+        let content =
+            Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(signed)));
         let sign_message = SignMessage { recipient: Recipient::All, class: Class::Vote, content };
         let publish = Publish { before: self.logged.take(), to_sign: vec![sign_message] };
         self.signer.send(publish).await.unwrap();
         let (outgoing, as_sent) = self.sent.recv().await.unwrap();
         assert_eq!(outgoing.class, Class::Vote);
         self.as_sent = Some(as_sent);
-        codec::decode::<Message>(&outgoing.frame, MAX_FRAME_BYTES).unwrap().payload.signature.is_some()
+        codec::decode::<Message>(&outgoing.frame, MAX_FRAME_BYTES)
+            .unwrap()
+            .payload
+            .signature
+            .is_some()
     }
 
     async fn read_log(&self, height: u64) -> Vec<String> {
@@ -174,14 +202,23 @@ impl Fixture {
         entries.into_iter().map(|entry| String::from_utf8(entry).unwrap()).collect()
     }
 
-    /// Restarts the Signer with the files as they were when the last message left, as after a crash at that moment.
+    /// Restarts the Signer with the files as they were when the last message left, as after a crash
+    /// at that moment.
     fn restart(self) -> Self {
-        open_fixture_beside(self.ledger, self.as_sent.unwrap_or_else(|| copy(self.directory.path())))
+        open_fixture_beside(
+            self.ledger,
+            self.as_sent.unwrap_or_else(|| copy(self.directory.path())),
+        )
     }
 
     /// Whether a vote of this height is signed, and valid with this key.
     async fn votes_by(&self, height: u64, key: PublicKey) -> bool {
-        let vote = Vote { phase: Phase::Prevote, height: Height::new(height), round: Round::ZERO, block: None };
+        let vote = Vote {
+            phase: Phase::Prevote,
+            height: Height::new(height),
+            round: Round::ZERO,
+            block: None,
+        };
         let signature = self.vote(height, 0, Phase::Prevote, None).await;
         signature.is_some_and(|signature| key.verify(&vote.statement(&NETWORK), &signature).is_ok())
     }
@@ -189,11 +226,20 @@ impl Fixture {
     /// Whether a message to peers is valid with this key alone.
     async fn speaks_by(&self, key: PublicKey) -> bool {
         let content = Content::Text("hello".into());
-        let frame = self.signer.send(SignFrame { recipient: Recipient::All, content }).await.unwrap();
+        let frame =
+            self.signer.send(SignFrame { recipient: Recipient::All, content }).await.unwrap();
         let entry = Node { public_key: key, ..node(0, "127.0.0.1:1".into()) };
         let registry = Registry::new(ConsensusMode::Bft, [Entry::Node(entry)]);
         let (me, sender) = (identity(1), identity(0));
-        Message::open(&frame.unwrap(), &NETWORK, (&registry, Height::new(1)), &me, &sender, clock::now()).is_ok()
+        Message::open(
+            &frame.unwrap(),
+            &NETWORK,
+            (&registry, Height::new(1)),
+            &me,
+            &sender,
+            clock::now(),
+        )
+        .is_ok()
     }
 
     /// Waits until the Signer has loaded this key.
@@ -236,7 +282,8 @@ async fn signer_uses_a_new_key_from_the_height_on_the_ledger() {
     let until = clock::now().plus_millis(3_600_000);
     fixture.ledger.replace_key(5, next, Some(until));
     fixture.holds(next).await;
-    // At the next height, votes still need the former key. Messages are signed with it as long as it is valid.
+    // At the next height, votes still need the former key. Messages are signed with it as long as
+    // it is valid.
     assert!(fixture.votes_by(6, before).await);
     assert!(fixture.votes_by(7, next).await);
     assert!(fixture.speaks_by(before).await);
@@ -261,7 +308,8 @@ async fn signer_uses_the_key_that_the_other_nodes_know() {
     // The clocks of other nodes may be ahead, up to the tolerated difference.
     fixture.ledger.former_key_until(clock::now().plus_millis(CLOCK_WINDOW_MILLIS / 2));
     assert!(fixture.speaks_by(next).await);
-    // The node was wiped, so its ledger has the key of the genesis again. The others know only the new key.
+    // The node was wiped, so its ledger has the key of the genesis again. The others know only the
+    // new key.
     let fresh = Ledger::new();
     fresh.replace_key(0, before, None);
     let fixture = open_fixture_beside(fresh, copy(fixture.directory.path()));
@@ -309,8 +357,8 @@ async fn signer_refuses_conflicting_votes_also_after_a_restart() {
     let proposal = fixture.propose(5, 1, 3).await.unwrap();
     fixture.publish().await;
     for _ in 0..2 {
-        // The conflicting vote comes first: when the original one is signed again, the Signer would know it from then
-        // on.
+        // The conflicting vote comes first: when the original one is signed again, the Signer would
+        // know it from then on.
         assert_eq!(fixture.vote(5, 0, Prevote, Some(2)).await, None);
         assert_eq!(fixture.vote(5, 0, Prevote, None).await, None);
         assert_eq!(fixture.vote(5, 0, Prevote, Some(1)).await, Some(prevote));
@@ -333,7 +381,8 @@ async fn signer_refuses_votes_of_finished_heights() {
     assert!(fixture.vote(6, 0, Prevote, Some(1)).await.is_some());
     assert_eq!(fixture.vote(5, 0, Prevote, Some(1)).await, None);
     assert_eq!(fixture.vote(5, 3, Prevote, Some(1)).await, None);
-    // Nothing of height 6 is on disk yet. So the log is still that of height 5, and nothing is forgotten.
+    // Nothing of height 6 is on disk yet. So the log is still that of height 5, and nothing is
+    // forgotten.
     let mut fixture = fixture.restart();
     assert_eq!(fixture.vote(5, 0, Prevote, Some(2)).await, None);
     fixture.vote(6, 0, Prevote, Some(2)).await.unwrap();
@@ -343,7 +392,8 @@ async fn signer_refuses_votes_of_finished_heights() {
     assert_eq!(fixture.vote(6, 0, Prevote, Some(3)).await, None);
 }
 
-/// The directory of a network that was founded anew: with such a log, no node would vote below its height.
+/// The directory of a network that was founded anew: with such a log, no node would vote below its
+/// height.
 #[actix_rt::test]
 async fn signer_refuses_a_vote_log_of_another_network() {
     let mut fixture = open_fixture(new_node());
@@ -360,9 +410,13 @@ async fn signer_refuses_a_vote_log_of_another_network() {
     };
     let other = Hash::from_bytes([8; 32]);
     let refused = open(other).unwrap_err().to_string();
-    assert!(refused.contains("are of another network") && refused.contains("--vote-from 1"), "{refused}");
+    assert!(
+        refused.contains("are of another network") && refused.contains("--vote-from 1"),
+        "{refused}"
+    );
     open(NETWORK).unwrap();
-    // The node never votes at decided heights, whatever it signed there. The key of that time may be destroyed.
+    // The node never votes at decided heights, whatever it signed there. The key of that time may
+    // be destroyed.
     ledger.heads.send_replace(head(5));
     open(other).unwrap();
 }
@@ -384,7 +438,8 @@ async fn signer_returns_the_vote_log_in_order_after_a_restart() {
 async fn signer_signs_no_transactions_except_its_own_evidence() {
     let fixture = open_fixture(new_node());
     let prevote = |block| {
-        let vote = Vote { phase: Phase::Prevote, height: Height::new(3), round: Round::ZERO, block };
+        let vote =
+            Vote { phase: Phase::Prevote, height: Height::new(3), round: Round::ZERO, block };
         SignedVote { voter: identity(1), signature: key(1).sign(&vote.statement(&NETWORK)), vote }
     };
     let evidence = Evidence::Votes { first: prevote(None), second: prevote(Some(Hash::ZERO)) };
@@ -392,7 +447,13 @@ async fn signer_signs_no_transactions_except_its_own_evidence() {
     let request = SignEvidence { evidence: evidence.clone(), created, expires };
     let signed = fixture.signer.send(request).await.unwrap().unwrap();
     let (_, body) = open(TransactionBytes::from(&signed).as_slice()).unwrap();
-    assert_eq!((body.network, body.author, body.created, body.expires), (NETWORK, identity(0), created, expires));
+    assert_eq!(
+        (body.network, body.author, body.created, body.expires),
+        (NETWORK, identity(0), created, expires)
+    );
     assert_eq!(body.operation, Operation::Evidence(evidence.into()));
-    assert_eq!(key(0).public_key().verify(&statement_of(&NETWORK, &signed.body), &signed.signature), Ok(()));
+    assert_eq!(
+        key(0).public_key().verify(&statement_of(&NETWORK, &signed.body), &signed.signature),
+        Ok(())
+    );
 }

@@ -16,5 +16,6 @@ pub fn random() -> Random {
 
 /// Returns how many sequences to try: `TEST_SEQUENCES`, or else `ordinary`.
 pub fn sequences(ordinary: usize) -> usize {
-    std::env::var("TEST_SEQUENCES").map_or(ordinary, |text| text.parse().expect("TEST_SEQUENCES is a number"))
+    std::env::var("TEST_SEQUENCES")
+        .map_or(ordinary, |text| text.parse().expect("TEST_SEQUENCES is a number"))
 }

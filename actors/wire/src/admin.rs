@@ -8,27 +8,44 @@ use crate::{Endpoint, ProblemKind, limits::MESSAGE_BYTES, tag, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
-        Endpoint::new("stop", "POST /v1/admin/stop", "Stop this node").answers::<StopAnswer>(202, "It stops."),
-        Endpoint::new("sendMessage", "POST /v1/admin/message", "Send a text to all nodes, which log it")
-            .takes::<Text>()
-            .answers::<MessageAnswer>(202, "It is on its way."),
+        Endpoint::new("stop", "POST /v1/admin/stop", "Stop this node")
+            .answers::<StopAnswer>(202, "It stops."),
+        Endpoint::new(
+            "sendMessage",
+            "POST /v1/admin/message",
+            "Send a text to all nodes, which log it",
+        )
+        .takes::<Text>()
+        .answers::<MessageAnswer>(202, "It is on its way."),
         Endpoint::new("getLogLevel", "GET /v1/admin/log-level", "How much this node logs")
             .answers::<LogLevel>(200, "The level."),
         Endpoint::new("setLogLevel", "PUT /v1/admin/log-level", "Set how much this node logs")
             .takes::<LogLevel>()
             .answers::<LogLevel>(200, "The level now."),
-        Endpoint::new("verifyChain", "POST /v1/admin/verify", "Check the whole chain that this node keeps")
-            .answers::<Verification>(200, "What was found.")
-            .problems([ProblemKind::Busy]),
-        Endpoint::new("compare", "POST /v1/admin/compare", "The hash of one block, to compare nodes by")
-            .details("Two nodes with the same hash at a height have the same chain up to it.")
-            .takes::<WhichBlock>()
-            .answers::<BlockHash>(200, "The hash."),
-        Endpoint::new("backup", "POST /v1/admin/backup", "A consistent copy of the ledger, made while the node runs")
-            .details("It is under `backups/` in the node's data directory. `minidlt restore` takes it.")
-            .takes::<BackupDirectory>()
-            .answers::<Backup>(200, "The copy is on disk.")
-            .problems([ProblemKind::Busy, ProblemKind::BackupExists]),
+        Endpoint::new(
+            "verifyChain",
+            "POST /v1/admin/verify",
+            "Check the whole chain that this node keeps",
+        )
+        .answers::<Verification>(200, "What was found.")
+        .problems([ProblemKind::Busy]),
+        Endpoint::new(
+            "compare",
+            "POST /v1/admin/compare",
+            "The hash of one block, to compare nodes by",
+        )
+        .details("Two nodes with the same hash at a height have the same chain up to it.")
+        .takes::<WhichBlock>()
+        .answers::<BlockHash>(200, "The hash."),
+        Endpoint::new(
+            "backup",
+            "POST /v1/admin/backup",
+            "A consistent copy of the ledger, made while the node runs",
+        )
+        .details("It is under `backups/` in the node's data directory. `minidlt restore` takes it.")
+        .takes::<BackupDirectory>()
+        .answers::<Backup>(200, "The copy is on disk.")
+        .problems([ProblemKind::Busy, ProblemKind::BackupExists]),
     ];
     tagged("admin", endpoints)
 }

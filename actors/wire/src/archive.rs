@@ -1,4 +1,5 @@
-//! What an archive needs besides the chain: `/v1/archive`. The node encrypts whatever the caller may not read.
+//! What an archive needs besides the chain: `/v1/archive`. The node encrypts whatever the caller
+//! may not read.
 
 use minidlt_protocol::{private::PrivateContent, types::Hash};
 use schemars::JsonSchema;
@@ -9,23 +10,36 @@ use crate::{CBOR, Endpoint, OCTETS, ProblemKind, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
-        Endpoint::new("getArchivedContents", "GET /v1/archive/contents", "Private contents, for an archive")
-            .details(
-                "Secrets, and the contents of hosted members for their host, are encrypted to the certificate. That \
-                 must be the node's `private.archive_to`, unless the caller is an admin of a hosted member.",
-            )
-            .query::<ArchivedContentsQuery>()
-            .answers_bytes(CBOR, "`{contents, encrypted}`, for as many of the ids as fit into a page.")
-            .problems([ProblemKind::Forbidden]),
-        Endpoint::new("getArchivedAttachment", "GET /v1/archive/attachments/{id}", "An attachment, for an archive")
-            .variable::<Hash>("The id of its private record.")
-            .query::<ArchivedAttachmentQuery>()
-            .answers_bytes(OCTETS, "One part of the file, in a CMS message.")
-            .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
-        Endpoint::new("getArchivedLogins", "GET /v1/archive/logins", "The node's logins, for an archive")
-            .query::<ArchivedLoginsQuery>()
-            .answers_bytes(CBOR, "`{buckets, list}`, encrypted to the node's `private.archive_to`.")
-            .problems([ProblemKind::Forbidden]),
+        Endpoint::new(
+            "getArchivedContents",
+            "GET /v1/archive/contents",
+            "Private contents, for an archive",
+        )
+        .details(
+            "Secrets, and the contents of hosted members for their host, are encrypted to the \
+             certificate. That must be the node's `private.archive_to`, unless the caller is an \
+             admin of a hosted member.",
+        )
+        .query::<ArchivedContentsQuery>()
+        .answers_bytes(CBOR, "`{contents, encrypted}`, for as many of the ids as fit into a page.")
+        .problems([ProblemKind::Forbidden]),
+        Endpoint::new(
+            "getArchivedAttachment",
+            "GET /v1/archive/attachments/{id}",
+            "An attachment, for an archive",
+        )
+        .variable::<Hash>("The id of its private record.")
+        .query::<ArchivedAttachmentQuery>()
+        .answers_bytes(OCTETS, "One part of the file, in a CMS message.")
+        .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
+        Endpoint::new(
+            "getArchivedLogins",
+            "GET /v1/archive/logins",
+            "The node's logins, for an archive",
+        )
+        .query::<ArchivedLoginsQuery>()
+        .answers_bytes(CBOR, "`{buckets, list}`, encrypted to the node's `private.archive_to`.")
+        .problems([ProblemKind::Forbidden]),
     ];
     tagged("transactions", endpoints)
 }
@@ -67,7 +81,8 @@ pub struct ArchivedLoginsQuery {
 pub struct ArchivedContents {
     /// In the order of the ids.
     pub contents: Vec<ArchivedContent>,
-    /// A CMS message with the id and content of each [`ArchivedContent::Encrypted`], as a CBOR sequence.
+    /// A CMS message with the id and content of each [`ArchivedContent::Encrypted`], as a CBOR
+    /// sequence.
     pub encrypted: ByteBuf,
 }
 

@@ -20,23 +20,34 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
         Endpoint::new("listBlocks", "GET /v1/blocks", "A page of blocks, the oldest first")
             .query::<BlocksQuery>()
-            .answers::<Blocks>(200, "Blocks, and where the next page begins. A page of large blocks ends early."),
+            .answers::<Blocks>(
+                200,
+                "Blocks, and where the next page begins. A page of large blocks ends early.",
+            ),
         Endpoint::new("getBlock", "GET /v1/blocks/{at}", "One block")
             .details(
-                "Asked for by its hash, it may be kept for a day. By its height, it may be kept, but must be asked \
-                 about each time. With private records, it must not be kept.",
+                "Asked for by its hash, it may be kept for a day. By its height, it may be kept, \
+                 but must be asked about each time. With private records, it must not be kept.",
             )
             .variable::<String>("A height, a block's hash, or `latest`.")
             .query::<BlockQuery>()
             .answers::<AnyBlock>(200, "The block.")
             .cacheable(),
-        Endpoint::new("listCertifiedBlocks", "GET /v1/certified-blocks", "Blocks as they were signed, to be verified")
-            .details(
-                "Each item is a map of `block`, `certificate` and `results`, in the ledger's one encoding. The header \
-                 of the next block certifies the results. Private records come without their contents.",
-            )
-            .query::<CertifiedBlocksQuery>()
-            .answers_bytes(CBOR_SEQUENCE, "Blocks in order; none beyond the last. A page of large blocks ends early."),
+        Endpoint::new(
+            "listCertifiedBlocks",
+            "GET /v1/certified-blocks",
+            "Blocks as they were signed, to be verified",
+        )
+        .details(
+            "Each item is a map of `block`, `certificate` and `results`, in the ledger's one \
+             encoding. The header of the next block certifies the results. Private records come \
+             without their contents.",
+        )
+        .query::<CertifiedBlocksQuery>()
+        .answers_bytes(
+            CBOR_SEQUENCE,
+            "Blocks in order; none beyond the last. A page of large blocks ends early.",
+        ),
     ];
     tagged("ledger", endpoints)
 }

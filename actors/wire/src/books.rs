@@ -3,8 +3,8 @@
 pub use minidlt_protocol::statement::AccountMovement;
 use minidlt_protocol::{
     bookkeeping::{
-        BlockedAccounts, Finding, FindingProof, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision,
-        Worksheet,
+        BlockedAccounts, Finding, FindingProof, RestatedAccounts, SkippedChecks, SkippedRoots,
+        UncheckedDecision, Worksheet,
     },
     books::{Balance, BalanceId, Controls},
     day::Day,
@@ -17,44 +17,63 @@ use minidlt_protocol::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{Endpoint, NamedEntry, ProblemKind, limits::PAGE_BALANCES, registry::collection, tagged};
+use crate::{
+    Endpoint, NamedEntry, ProblemKind, limits::PAGE_BALANCES, registry::collection, tagged,
+};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let of_book =
-        |id, path, summary| {
-            Endpoint::new(id, &format!("GET /v1/books/{{book}}/{path}"), summary).variable::<Name>("A book.").problems(
-                [ProblemKind::Forbidden, ProblemKind::NotFound, ProblemKind::AmbiguousKey, ProblemKind::NotReady],
-            )
-        };
+    let of_book = |id, path, summary| {
+        Endpoint::new(id, &format!("GET /v1/books/{{book}}/{path}"), summary)
+            .variable::<Name>("A book.")
+            .problems([
+                ProblemKind::Forbidden,
+                ProblemKind::NotFound,
+                ProblemKind::AmbiguousKey,
+                ProblemKind::NotReady,
+            ])
+    };
     let endpoints = [
         of_book("listBalances", "balances", "Balances, as they are or as they were")
             .query::<BalancesQuery>()
             .answers::<Balances>(
                 200,
-                "By account, then by asset; those with only a credit limit come first. A page may be short or empty, \
-                 and still have `next`.",
+                "By account, then by asset; those with only a credit limit come first. A page may \
+                 be short or empty, and still have `next`.",
             ),
         of_book("listMovements", "movements", "The statement of an account, for one asset")
             .query::<MovementsQuery>()
             .answers::<Movements>(
-            200,
-            "In the order of commits. Within a transaction, credits come first. By value date, a page may be short \
-                 or empty, and still have `next`.",
-        ),
+                200,
+                "In the order of commits. Within a transaction, credits come first. By value date, \
+                 a page may be short or empty, and still have `next`.",
+            ),
         of_book("getBookGaps", "gaps", "What this node lacks of a private book")
             .answers::<BookGaps>(200, "For the accounts that the caller's organisation sees."),
-        of_book("listFindings", "findings", "The transactions that the keeper of a private book should have refused")
-            .answers::<BookFindings>(200, "For the records that the caller's organisation sees."),
+        of_book(
+            "listFindings",
+            "findings",
+            "The transactions that the keeper of a private book should have refused",
+        )
+        .answers::<BookFindings>(200, "For the records that the caller's organisation sees."),
         of_book("getFindingProof", "findings/{id}", "The proof of a finding, for a third party")
             .variable::<Hash>("The finding's transaction.")
-            .answers::<FindingProof>(200, "It discloses the whole record, and its previous revision."),
-        of_book("getWorksheet", "worksheet", "What the keeper still knows of lost extracts, for a restatement")
-            .query::<WorksheetQuery>()
-            .answers::<Worksheet>(200, "The oldest extracts, as many as one restatement holds."),
+            .answers::<FindingProof>(
+                200,
+                "It discloses the whole record, and its previous revision.",
+            ),
+        of_book(
+            "getWorksheet",
+            "worksheet",
+            "What the keeper still knows of lost extracts, for a restatement",
+        )
+        .query::<WorksheetQuery>()
+        .answers::<Worksheet>(200, "The oldest extracts, as many as one restatement holds."),
     ];
     tagged(
         "books",
-        collection::<Books, Book>(["Book", "Books"], "books/{book}", "Its name.").into_iter().chain(endpoints),
+        collection::<Books, Book>(["Book", "Books"], "books/{book}", "Its name.")
+            .into_iter()
+            .chain(endpoints),
     )
 }
 
@@ -74,14 +93,16 @@ pub struct BalancesQuery {
     pub at: Option<String>,
     /// As they were after this block. Not with `at`.
     pub height: Option<Height>,
-    /// In a dated book: count only movements with a value date up to this day, and no reservations, limits or freezes.
+    /// In a dated book: count only movements with a value date up to this day, and no reservations,
+    /// limits or freezes.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_date: Option<Day>,
     /// List the amount outstanding of each asset. Not with `account`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub outstanding: bool,
-    /// Include balances of zero. Those with a reservation, a credit limit or a freeze are always included.
+    /// Include balances of zero. Those with a reservation, a credit limit or a freeze are always
+    /// included.
     #[serde(default, skip_serializing_if = "is_false")]
     pub zero: bool,
     /// `next` of the previous page.
@@ -101,7 +122,8 @@ pub struct PageDates {
     /// That of the query.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_date: Option<Day>,
-    /// With `value_date`: whether that day was closed as of this page, so that its figures never change.
+    /// With `value_date`: whether that day was closed as of this page, so that its figures never
+    /// change.
     #[serde(default, rename = "final", skip_serializing_if = "Option::is_none")]
     pub is_final: Option<bool>,
 }
@@ -124,7 +146,8 @@ pub struct Balances {
     pub height: Height,
     /// Those of the book.
     pub decimals: u32,
-    /// In a private book of which this node has only one organisation's accounts: that organisation.
+    /// In a private book of which this node has only one organisation's accounts: that
+    /// organisation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts_of: Option<Name>,
     #[cfg(feature = "unstable-types")]
@@ -161,7 +184,11 @@ impl AccountBalance {
         Self::with_controls(id, of, Controls::default())
     }
 
-    pub fn with_controls(BalanceId { account, asset, .. }: BalanceId, of: Balance, controls: Controls) -> Self {
+    pub fn with_controls(
+        BalanceId { account, asset, .. }: BalanceId,
+        of: Balance,
+        controls: Controls,
+    ) -> Self {
         Self {
             account,
             asset,
@@ -188,12 +215,13 @@ pub struct MovementsQuery {
     pub since: Option<String>,
     /// Up to and including this time or date.
     pub until: Option<String>,
-    /// In a dated book: only movements with a value date up to this day, and no reservations. `since` is then a value
-    /// date, too, and all balances are by value date.
+    /// In a dated book: only movements with a value date up to this day, and no reservations.
+    /// `since` is then a value date, too, and all balances are by value date.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_date: Option<Day>,
-    /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with `value_date`.
+    /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with
+    /// `value_date`.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control: Option<minidlt_protocol::books::Control>,
@@ -213,8 +241,8 @@ pub struct Movements {
     #[cfg(feature = "unstable-types")]
     #[serde(flatten)]
     pub dates: PageDates,
-    /// Only by value date, for a very busy account: `opening` and `closing` are not known yet, and given as zero. Skip
-    /// this page, which has no movements.
+    /// Only by value date, for a very busy account: `opening` and `closing` are not known yet, and
+    /// given as zero. Skip this page, which has no movements.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "is_false")]
     pub summing: bool,
@@ -261,7 +289,8 @@ pub struct BookGaps {
 pub struct WorksheetQuery {
     /// Whose accounts are restated.
     pub organisation: Name,
-    /// Instead of replacing extracts, release what this purged record reserves: the private id of its last revision.
+    /// Instead of replacing extracts, release what this purged record reserves: the private id of
+    /// its last revision.
     pub release: Option<Hash>,
 }
 

@@ -14,7 +14,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Changes, Contracts, Endpoint, HistoryQuery, Objection,
-    ProblemKind::{ContractFailed, ContractNotActive, NotAnInvoker, NotFound, NothingCertified, UnknownFunction},
+    ProblemKind::{
+        ContractFailed, ContractNotActive, NotAnInvoker, NotFound, NothingCertified,
+        UnknownFunction,
+    },
     limits::PAGE_KEYS,
     registry::{PROOF, collection},
     tagged,
@@ -23,43 +26,76 @@ use crate::{
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_one = |id, method, path, summary| {
         let route = format!("{method} /v1/contracts/{{contract}}/{path}");
-        Endpoint::new(id, &route, summary).variable::<String>("The contract's name.").problems([NotFound])
+        Endpoint::new(id, &route, summary)
+            .variable::<String>("The contract's name.")
+            .problems([NotFound])
     };
     let key = "1 to 128 visible ASCII characters. A slash is written `%2F`.";
-    let function = "One of the module's functions. The body has its arguments; without one, they are null.";
+    let function =
+        "One of the module's functions. The body has its arguments; without one, they are null.";
     let endpoints = [
         of_one("getContractModule", "GET", "module", "Its module, byte for byte")
             .query::<ModuleQuery>()
             .answers_bytes("application/wasm", "WebAssembly."),
-        of_one("listContractState", "GET", "state", "A page of its keys and values, in the order of the keys")
-            .details("For pages of one moment, give the `height` of the first one in the others.")
-            .query::<StateQuery>()
-            .answers::<StatePage>(200, "Entries, and where the next page begins. A page of large values ends early."),
+        of_one(
+            "listContractState",
+            "GET",
+            "state",
+            "A page of its keys and values, in the order of the keys",
+        )
+        .details("For pages of one moment, give the `height` of the first one in the others.")
+        .query::<StateQuery>()
+        .answers::<StatePage>(
+            200,
+            "Entries, and where the next page begins. A page of large values ends early.",
+        ),
         of_one("getContractKey", "GET", "state/{key}", "The value of one key, or the proof of it")
             .variable::<String>(key)
             .query::<KeyQuery>()
             .answers::<ContractValue>(200, "The value.")
             .answers::<StateProof>(200, PROOF)
             .problems([NothingCertified]),
-        of_one("getContractKeyHistory", "GET", "state/{key}/history", "Which transactions wrote or removed a key")
-            .variable::<String>(key)
-            .query::<HistoryQuery>()
-            .answers::<Changes>(200, "The transactions, the oldest first, and the value after each block."),
-        of_one("queryContract", "POST", "query/{function}", "Ask one of its functions, which can read and not write")
-            .details("Any member may. Only this node runs it.")
-            .variable::<String>(function)
-            .may_take::<Content>()
-            .answers::<QueryAnswer>(200, "What it answered.")
-            .problems([ContractNotActive, UnknownFunction, ContractFailed]),
-        of_one("simulate", "POST", "simulate/{function}", "What a call by the caller would do, without doing it")
-            .details("For a signed transaction, use `POST /v1/transactions?simulate=true`.")
-            .variable::<String>(function)
-            .query::<SimulationQuery>()
-            .may_take::<Content>()
-            .answers::<Simulation>(200, "What would come of it in the next block.")
-            .problems([NotAnInvoker, ContractNotActive, UnknownFunction]),
+        of_one(
+            "getContractKeyHistory",
+            "GET",
+            "state/{key}/history",
+            "Which transactions wrote or removed a key",
+        )
+        .variable::<String>(key)
+        .query::<HistoryQuery>()
+        .answers::<Changes>(
+            200,
+            "The transactions, the oldest first, and the value after each block.",
+        ),
+        of_one(
+            "queryContract",
+            "POST",
+            "query/{function}",
+            "Ask one of its functions, which can read and not write",
+        )
+        .details("Any member may. Only this node runs it.")
+        .variable::<String>(function)
+        .may_take::<Content>()
+        .answers::<QueryAnswer>(200, "What it answered.")
+        .problems([ContractNotActive, UnknownFunction, ContractFailed]),
+        of_one(
+            "simulate",
+            "POST",
+            "simulate/{function}",
+            "What a call by the caller would do, without doing it",
+        )
+        .details("For a signed transaction, use `POST /v1/transactions?simulate=true`.")
+        .variable::<String>(function)
+        .query::<SimulationQuery>()
+        .may_take::<Content>()
+        .answers::<Simulation>(200, "What would come of it in the next block.")
+        .problems([NotAnInvoker, ContractNotActive, UnknownFunction]),
     ];
-    let entries = collection::<Contracts, Contract>(["Contract", "Contracts"], "contracts/{contract}", "Its name.");
+    let entries = collection::<Contracts, Contract>(
+        ["Contract", "Contracts"],
+        "contracts/{contract}",
+        "Its name.",
+    );
     tagged("contracts", entries.into_iter().chain(endpoints))
 }
 
@@ -79,7 +115,8 @@ pub struct StateQuery {
     pub from: String,
     /// Only keys before this one.
     pub to: Option<String>,
-    /// Most keys that are read. Removed ones count, too, so a page may have fewer entries and yet a `next`.
+    /// Most keys that are read. Removed ones count, too, so a page may have fewer entries and yet a
+    /// `next`.
     #[schemars(range(min = 1, max = PAGE_KEYS), extend("default" = PAGE_KEYS))]
     pub limit: Option<usize>,
     /// As it was after this block, and not after the last one.
@@ -89,7 +126,8 @@ pub struct StateQuery {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KeyQuery {
-    /// Answer with the proof of it, or that there is none, as the last header certifies it. Not with `height`.
+    /// Answer with the proof of it, or that there is none, as the last header certifies it. Not
+    /// with `height`.
     #[serde(default)]
     pub proof: bool,
     /// As it was after this block, and not after the last one.
@@ -186,7 +224,9 @@ mod tests {
 
     #[test]
     fn contract_value_is_shown_as_text_or_base64() {
-        let shown = |value: Option<&[u8]>| json!(StateEntry { key: "k".into(), value: value.map(Vec::from).into() });
+        let shown = |value: Option<&[u8]>| {
+            json!(StateEntry { key: "k".into(), value: value.map(Vec::from).into() })
+        };
         assert_eq!(shown(Some(br#"{"a":1}"#)), json!({"key": "k", "text": "{\"a\":1}"}));
         assert_eq!(shown(Some(&[0xff, 0])), json!({"key": "k", "base64": "/wA="}));
         assert_eq!(shown(None), json!({"key": "k", "removed": true}));

@@ -9,14 +9,21 @@ use crate::{Endpoint, ProblemKind, tagged};
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
         Endpoint::new("listDisplayNames", "GET /v1/display-names", "What users are called")
-            .details("Names are not on the chain, and nothing proves them. Show each beside its identity.")
+            .details(
+                "Names are not on the chain, and nothing proves them. Show each beside its \
+                 identity.",
+            )
             .answers::<DisplayNames>(200, "The users of all organisations who have one."),
-        Endpoint::new("setDisplayName", "PUT /v1/users/{user}/display-name", "Set or erase a user's display name")
-            .details("For the user and the admins of its organisation, at a node of that organisation.")
-            .variable::<String>("`NAME@ORGANISATION`.")
-            .takes::<NewDisplayName>()
-            .answers::<NewDisplayName>(200, "It is on this node's disk, and on its way to the others.")
-            .problems([ProblemKind::NotFound, ProblemKind::RulesTooOld]),
+        Endpoint::new(
+            "setDisplayName",
+            "PUT /v1/users/{user}/display-name",
+            "Set or erase a user's display name",
+        )
+        .details("For the user and the admins of its organisation, at a node of that organisation.")
+        .variable::<String>("`NAME@ORGANISATION`.")
+        .takes::<NewDisplayName>()
+        .answers::<NewDisplayName>(200, "It is on this node's disk, and on its way to the others.")
+        .problems([ProblemKind::NotFound, ProblemKind::RulesTooOld]),
     ];
     tagged("registry", endpoints)
 }
@@ -46,6 +53,7 @@ impl DisplayNames {
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewDisplayName {
-    /// Up to 100 characters of any script, without `@` and without control or invisible ones. Empty to erase it.
+    /// Up to 100 characters of any script, without `@` and without control or invisible ones. Empty
+    /// to erase it.
     pub display_name: String,
 }

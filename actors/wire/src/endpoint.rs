@@ -49,8 +49,17 @@ impl Endpoint {
     /// `route` is a method and a path, such as `GET /v1/status`.
     pub(crate) fn new(id: impl Into<String>, route: &str, summary: impl Into<String>) -> Self {
         let (method, path) = route.split_once(' ').expect("a method and a path");
-        let method = ["GET", "POST", "PUT"].into_iter().find(|known| *known == method).expect("a known method");
-        Self { id: id.into(), method, path: path.into(), summary: summary.into(), ..Self::default() }
+        let method = ["GET", "POST", "PUT"]
+            .into_iter()
+            .find(|known| *known == method)
+            .expect("a known method");
+        Self {
+            id: id.into(),
+            method,
+            path: path.into(),
+            summary: summary.into(),
+            ..Self::default()
+        }
     }
 
     pub(crate) fn details(self, details: &'static str) -> Self {
@@ -83,11 +92,19 @@ impl Endpoint {
 
     /// Several answers of one status are alternatives.
     pub(crate) fn answers<T: JsonSchema>(mut self, status: u16, meaning: &'static str) -> Self {
-        self.answers.push((status, meaning, Some(Payload::Json(SchemaGenerator::subschema_for::<T>))));
+        self.answers.push((
+            status,
+            meaning,
+            Some(Payload::Json(SchemaGenerator::subschema_for::<T>)),
+        ));
         self
     }
 
-    pub(crate) fn answers_bytes(mut self, content_type: &'static str, meaning: &'static str) -> Self {
+    pub(crate) fn answers_bytes(
+        mut self,
+        content_type: &'static str,
+        meaning: &'static str,
+    ) -> Self {
         self.answers.push((200, "", Some(Payload::Bytes(content_type, meaning))));
         self
     }
@@ -98,7 +115,8 @@ impl Endpoint {
     }
 
     pub(crate) fn cacheable(self) -> Self {
-        Self { is_cacheable: true, ..self }.answers_nothing(304, "The answer is the one that the caller has kept.")
+        Self { is_cacheable: true, ..self }
+            .answers_nothing(304, "The answer is the one that the caller has kept.")
     }
 
     pub(crate) fn problems(mut self, kinds: impl IntoIterator<Item = ProblemKind>) -> Self {
@@ -108,6 +126,9 @@ impl Endpoint {
 }
 
 /// Puts endpoints into the group of this name.
-pub(crate) fn tagged(tag: &'static str, endpoints: impl IntoIterator<Item = Endpoint>) -> Vec<Endpoint> {
+pub(crate) fn tagged(
+    tag: &'static str,
+    endpoints: impl IntoIterator<Item = Endpoint>,
+) -> Vec<Endpoint> {
     endpoints.into_iter().map(|endpoint| Endpoint { tag, ..endpoint }).collect()
 }

@@ -21,15 +21,17 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         "Blocks, a contract's events or revisions as they come, by websocket",
     )
     .details(
-        "A frame of a large block has many megabytes, and one with `view=ids` up to 700 kB: most libraries must be \
-             told to take more than 1 MiB. A reader that is too slow, suspended or revoked is closed with code 1008 \
-             and the height to resume from. One that sends anything but control frames is closed with code 1003.",
+        "A frame of a large block has many megabytes, and one with `view=ids` up to 700 kB: most \
+         libraries must be told to take more than 1 MiB. A reader that is too slow, suspended or \
+         revoked is closed with code 1008 and the height to resume from. One that sends anything \
+         but control frames is closed with code 1003.",
     )
     .query::<EventsQuery>()
     .answers_nothing(
         101,
-        "Text frames in order, from the height asked for and then live, none left out and none twice: a `Block` \
-             or `GenesisBlock`, `BlockIds`, `ContractEvents`, `RecordEvents`, or a `ProposalsNotice`.",
+        "Text frames in order, from the height asked for and then live, none left out and none \
+         twice: a `Block` or `GenesisBlock`, `BlockIds`, `ContractEvents`, `RecordEvents`, or a \
+         `ProposalsNotice`.",
     )
     .problems([ProblemKind::TooManySubscribers]);
     tagged("ledger", [stream])
@@ -46,21 +48,24 @@ pub struct EventsQuery {
     pub contract: Option<Name>,
     /// Only its events of this name.
     pub event: Option<Name>,
-    /// Only the revisions of the records of this keyed type, as `RecordEvents`. With no other parameter but `from`,
-    /// `where` and `private`.
+    /// Only the revisions of the records of this keyed type, as `RecordEvents`. With no other
+    /// parameter but `from`, `where` and `private`.
     pub revisions: Option<Name>,
-    /// Each block still comes, but only with the transactions that took effect and have a record of this type. Shares and
-    /// purges name no type, and are all kept. Not with `view=ids` or `contract`.
+    /// Each block still comes, but only with the transactions that took effect and have a record of
+    /// this type. Shares and purges name no type, and are all kept. Not with `view=ids` or
+    /// `contract`.
     #[serde(rename = "type")]
     pub record_type: Option<Name>,
-    /// The same for a record that meets these conditions, written as in `GET /v1/transactions`. A private record whose
-    /// content the frame does not show is kept, whatever it holds.
+    /// The same for a record that meets these conditions, written as in `GET /v1/transactions`. A
+    /// private record whose content the frame does not show is kept, whatever it holds.
     #[serde(rename = "where")]
     #[schemars(length(max = CONDITIONS))]
     pub conditions: Option<Vec<String>>,
-    /// Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`.
+    /// Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with
+    /// `contract`.
     pub proposals: Option<bool>,
-    /// With `revisions`: whether private ones come, too. By default only in a type that has always been private.
+    /// With `revisions`: whether private ones come, too. By default only in a type that has always
+    /// been private.
     pub private: Option<bool>,
 }
 
@@ -91,8 +96,9 @@ pub struct BlockIds {
     pub ids: Vec<Hash>,
 }
 
-/// A frame with a contract's events of one block. One without events says that there are no more up to its height: it
-/// comes when the stream first reaches the last block, and later in place of a ping.
+/// A frame with a contract's events of one block. One without events says that there are no more up
+/// to its height: it comes when the stream first reaches the last block, and later in place of a
+/// ping.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct ContractEvents {
     pub height: Height,
@@ -112,8 +118,8 @@ pub struct ContractEvent {
     pub event: Event,
 }
 
-/// A frame with the revisions that one block made of the records of a type. One without revisions says that there are no
-/// more up to its height, as in `ContractEvents`.
+/// A frame with the revisions that one block made of the records of a type. One without revisions
+/// says that there are no more up to its height, as in `ContractEvents`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct RecordEvents {
     pub height: Height,
@@ -122,9 +128,9 @@ pub struct RecordEvents {
     #[serde(rename = "type")]
     pub record_type: Name,
     pub revisions: Vec<RecordEvent>,
-    /// The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation
-    /// only reads them and has not got them within a minute, or has written them off.
-    /// Ask `GET /v1/transactions/{id}/private` for each.
+    /// The private ids of revisions that are left out, whatever the conditions: the frame is full,
+    /// or your organisation only reads them and has not got them within a minute, or has written
+    /// them off. Ask `GET /v1/transactions/{id}/private` for each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub omitted: Vec<Hash>,
 }
@@ -163,7 +169,11 @@ pub struct RecordEvent {
 
 impl RecordEvent {
     /// What an edit did, if it took effect. `None` for one that no ledger would take.
-    pub fn of(edit: &Edit, rules: &KeyRules, (transaction, position, body): (Hash, u64, &Body)) -> Option<Self> {
+    pub fn of(
+        edit: &Edit,
+        rules: &KeyRules,
+        (transaction, position, body): (Hash, u64, &Body),
+    ) -> Option<Self> {
         let (own, json) = (&body.author.organisation, |content: &Content| content.to_json().ok());
         let id = edit.id(rules, own).ok()?;
         let changes = match edit.before.as_ref().zip(edit.content.as_ref()) {
@@ -190,7 +200,12 @@ impl RecordEvent {
 
     /// Marks it as a revision of a private record.
     pub fn with_private(self, id: Hash, private: &PrivateRecord) -> Self {
-        Self { holders: private.holders_after(), readers: private.readers.clone(), private_id: Some(id), ..self }
+        Self {
+            holders: private.holders_after(),
+            readers: private.readers.clone(),
+            private_id: Some(id),
+            ..self
+        }
     }
 }
 

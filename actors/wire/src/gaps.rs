@@ -8,16 +8,23 @@ use serde::{Deserialize, Serialize};
 use crate::{Endpoint, ProblemKind, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let write_off =
-        Endpoint::new("writeOffPrivate", "POST /v1/private/write-offs", "Accept the loss of private records")
-            .details(
-                "For admins, at each node that serves their organisation. Answers then count as complete without these \
-             records, and nothing waits for them. The node still keeps one that arrives. It takes any id of \
-             `GET /v1/private/missing`, but what needs a lost secret, extract or file still fails.",
-            )
-            .takes::<WriteOff>()
-            .answers::<WriteOff>(200, "Those that are written off. The node has the others, or they are deleted.")
-            .problems([ProblemKind::NotFound, ProblemKind::Forbidden, ProblemKind::NotReady]);
+    let write_off = Endpoint::new(
+        "writeOffPrivate",
+        "POST /v1/private/write-offs",
+        "Accept the loss of private records",
+    )
+    .details(
+        "For admins, at each node that serves their organisation. Answers then count as complete \
+         without these records, and nothing waits for them. The node still keeps one that arrives. \
+         It takes any id of `GET /v1/private/missing`, but what needs a lost secret, extract or \
+         file still fails.",
+    )
+    .takes::<WriteOff>()
+    .answers::<WriteOff>(
+        200,
+        "Those that are written off. The node has the others, or they are deleted.",
+    )
+    .problems([ProblemKind::NotFound, ProblemKind::Forbidden, ProblemKind::NotReady]);
     tagged("transactions", [write_off])
 }
 
@@ -36,7 +43,8 @@ impl WriteOff {
     }
 }
 
-// An answer, and what it lacks. Programs build the released types of answers, so those cannot get a field.
+// An answer, and what it lacks. Programs build the released types of answers, so those cannot get a
+// field.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "{T}")]
 #[non_exhaustive]
@@ -64,6 +72,7 @@ impl<T> WithGaps<T> {
 pub(crate) struct WithComplete<Q> {
     #[serde(flatten)]
     query: Q,
-    /// Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does.
+    /// Whether to fail rather than return an incomplete answer with `gaps`. By default only a
+    /// history does.
     complete: Option<bool>,
 }

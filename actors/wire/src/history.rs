@@ -32,8 +32,8 @@ pub struct Changes<O = HistoricOperation> {
     pub next: Option<String>,
 }
 
-/// A transaction that changed an entry. For a contract's key, the last change in a block has the value after that
-/// block: the state between two transactions is not stored.
+/// A transaction that changed an entry. For a contract's key, the last change in a block has the
+/// value after that block: the state between two transactions is not stored.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "HistoricChange")]
 pub struct HistoricChange<O = HistoricOperation> {

@@ -9,16 +9,27 @@ use crate::{Endpoint, ProblemKind, Record, WithComplete, WithGaps, limits::INBOX
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
         Endpoint::new("getInbox", "GET /v1/inbox", "What waits for the caller")
-            .details("Proposals and breaks that ask for the caller's signature, and records whose next step names it.")
+            .details(
+                "Proposals and breaks that ask for the caller's signature, and records whose next \
+                 step names it.",
+            )
             .query::<WithComplete<InboxQuery>>()
             .answers::<WithGaps<Inbox>>(200, "Of what was found, the oldest comes first."),
-        Endpoint::new("getMail", "GET /v1/inbox/mail", "The caller's subscription to mail about its inbox")
-            .answers::<MailStatus>(200, "As this node has it."),
-        Endpoint::new("setMail", "PUT /v1/inbox/mail", "Subscribe to mail about the inbox, or unsubscribe")
-            .details("At a node of the user's organisation or host. Only that node stores the address.")
-            .takes::<MailRequest>()
-            .answers::<MailStatus>(200, "It is on this node's disk.")
-            .problems([ProblemKind::NotFound]),
+        Endpoint::new(
+            "getMail",
+            "GET /v1/inbox/mail",
+            "The caller's subscription to mail about its inbox",
+        )
+        .answers::<MailStatus>(200, "As this node has it."),
+        Endpoint::new(
+            "setMail",
+            "PUT /v1/inbox/mail",
+            "Subscribe to mail about the inbox, or unsubscribe",
+        )
+        .details("At a node of the user's organisation or host. Only that node stores the address.")
+        .takes::<MailRequest>()
+        .answers::<MailStatus>(200, "It is on this node's disk.")
+        .problems([ProblemKind::NotFound]),
     ];
     tagged("proposals", endpoints)
 }
@@ -47,7 +58,8 @@ pub struct Inbox {
     pub steps: Vec<WaitingStep>,
 }
 
-/// A record for which the user can take or propose a step. Checks and balances are judged only then.
+/// A record for which the user can take or propose a step. Checks and balances are judged only
+/// then.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct WaitingStep {
@@ -83,6 +95,7 @@ pub struct MailStatus {
     /// Empty without a subscription.
     pub address: String,
     pub daily: bool,
-    /// Whether the last message could not be sent. It is tried again, and the node's log has the cause.
+    /// Whether the last message could not be sent. It is tried again, and the node's log has the
+    /// cause.
     pub failing: bool,
 }

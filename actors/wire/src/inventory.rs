@@ -1,4 +1,5 @@
-//! What a node has and lacks of the private contents that the ledger gives to the organisations that it serves.
+//! What a node has and lacks of the private contents that the ledger gives to the organisations
+//! that it serves.
 
 use minidlt_protocol::{
     inventory::ContentKind,
@@ -25,9 +26,19 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "GET /v1/private/missing",
             "The private contents and documents that this node lacks",
         )
-        .details("Those of your organisation. A host's admin also gets those of the members that it hosts."),
-        list("listStoredContents", "GET /v1/private/stored", "The private contents on this node's disk")
-            .details("For admins of the node's organisation. Each is decrypted first, so a damaged one is not listed."),
+        .details(
+            "Those of your organisation. A host's admin also gets those of the members that it \
+             hosts.",
+        ),
+        list(
+            "listStoredContents",
+            "GET /v1/private/stored",
+            "The private contents on this node's disk",
+        )
+        .details(
+            "For admins of the node's organisation. Each is decrypted first, so a damaged one is \
+             not listed.",
+        ),
     ];
     tagged("node", endpoints)
 }
@@ -68,11 +79,13 @@ pub struct InventoryItem {
     pub record_type: Option<Name>,
     /// The block that committed it.
     pub height: Height,
-    /// Those for which the node keeps it. Empty for documents, and if they have moved to another host.
+    /// Those for which the node keeps it. Empty for documents, and if they have moved to another
+    /// host.
     pub organisations: Vec<Name>,
     /// The other organisations whose nodes have had it. Empty for documents, which all nodes have.
     pub sources: Vec<Name>,
-    /// Whether it is missing, and your organisation or all of `organisations` have accepted its loss.
+    /// Whether it is missing, and your organisation or all of `organisations` have accepted its
+    /// loss.
     pub written_off: bool,
 }
 

@@ -1,20 +1,23 @@
-//! A node's HTTP API, described once: each request, answer, kind of problem and limit. The server and the Rust client
-//! use these types. `node/generate.sh` makes everything else from them: `openapi.json`, the types and errors of Python
-//! and TypeScript, and the reference pages. Doc comments of types and fields become their descriptions.
+//! A node's HTTP API, described once: each request, answer, kind of problem and limit. The server
+//! and the Rust client use these types. `node/generate.sh` makes everything else from them:
+//! `openapi.json`, the types and errors of Python and TypeScript, and the reference pages. Doc
+//! comments of types and fields become their descriptions.
 //!
 //! What a transaction, a block or a proof holds is described by the protocol's own types.
 //!
 //! # Add a route
 //!
-//! 1. In the file of its resource here, write its types, and add an [`Endpoint`] to that file's `endpoints`.
+//! 1. In the file of its resource here, write its types, and add an [`Endpoint`] to that file's
+//!    `endpoints`.
 //! 2. In `actors/api/src/routes`, write its handler, and name it in `handler` of `mod.rs`.
 //! 3. Run `node/generate.sh`, and give each client a function that calls it.
 //!
 //! # Older and newer nodes
 //!
-//! A node refuses unknown members in a request. A client ignores them in an answer. A member that an earlier release did
-//! not send has `#[serde(default)]`. A type with a parameter, such as [`Blocks`], can be read with
-//! `serde_json::Value` in its place, to pass on what a newer node says.
+//! A node refuses unknown members in a request. A client ignores them in an answer. A member that
+//! an earlier release did not send has `#[serde(default)]`. A type with a parameter, such as
+//! [`Blocks`], can be read with `serde_json::Value` in its place, to pass on what a newer node
+//! says.
 
 #![forbid(unsafe_code)]
 
@@ -48,9 +51,10 @@ mod transactions;
 pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transaction};
 
 pub use self::{
-    admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, gaps::*,
-    history::*, inbox::*, inventory::*, node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*,
-    records::*, registry::*, sign_in::*, statements::*, submission::*, transactions::*,
+    admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*,
+    events::*, gaps::*, history::*, inbox::*, inventory::*, node::*, problem::*, problem_kind::*,
+    proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*, statements::*,
+    submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -86,7 +90,9 @@ pub fn endpoints() -> Vec<Endpoint> {
 /// Defines a type with one value, which is this text. It tells the shapes of an answer apart.
 macro_rules! tag {
     ($name:ident = $text:literal) => {
-        #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+        #[derive(
+            Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema,
+        )]
         #[schemars(inline)]
         pub enum $name {
             #[default]

@@ -24,12 +24,19 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
         Endpoint::new("getStatus", "GET /v1/status", "This node's status")
             .answers::<Status>(200, "The node, its network, its peers."),
-        Endpoint::new("getActivity", "GET /v1/activity", "What this node saw in the last six hours")
-            .answers::<Activity>(200, "The samples, the oldest first."),
+        Endpoint::new(
+            "getActivity",
+            "GET /v1/activity",
+            "What this node saw in the last six hours",
+        )
+        .answers::<Activity>(200, "The samples, the oldest first."),
         Endpoint::new("getMe", "GET /v1/me", "Who the caller is, by its certificate")
             .answers::<Caller>(200, "The caller."),
         Endpoint::new("getGenesis", "GET /v1/genesis", "The genesis, by which proofs are checked")
-            .answers::<Genesis>(200, "The same as in the members' file. Compare them: a node could give another.")
+            .answers::<Genesis>(
+                200,
+                "The same as in the members' file. Compare them: a node could give another.",
+            )
             .cacheable(),
         Endpoint::new("getOpenApi", "GET /v1/openapi.json", "The description of this API")
             .answers::<Map<String, Value>>(200, "OpenAPI 3.1."),
@@ -46,7 +53,8 @@ pub struct PrivateBook {
     pub keeper_connected: bool,
     /// Whether this node has all accounts. Otherwise it has and checks those of its organisation.
     pub whole: bool,
-    /// The keeper's decisions that this node has yet to follow, or cannot check for lack of a record or an extract.
+    /// The keeper's decisions that this node has yet to follow, or cannot check for lack of a
+    /// record or an extract.
     pub behind: u64,
     /// The decisions on this book that it has checked against their records.
     pub checked: u64,
@@ -83,9 +91,11 @@ pub struct Status {
     pub certificates: Certificates,
     pub mempool: MempoolStatus,
     pub indexes: Indexes,
-    /// The equivocations of validators that the ledger has recorded: of each the first 16, the oldest first.
+    /// The equivocations of validators that the ledger has recorded: of each the first 16, the
+    /// oldest first.
     pub evidence: Vec<RecordedEvidence>,
-    /// Private records that the node should hold and has not got yet, unless written off, counted up to 10,000.
+    /// Private records that the node should hold and has not got yet, unless written off, counted
+    /// up to 10,000.
     #[serde(default)]
     pub private_lacking: u64,
     /// The private books. Left out if there are none.
@@ -118,8 +128,15 @@ impl fmt::Display for Disk {
         };
         let (free, total) = (size(self.free_bytes), size(self.total_bytes));
         match self.short {
-            true => write!(f, "only {free} of {total} are free; make room, or the node stops when it is full"),
-            false => write!(f, "{free} of {total} are free, the node's data takes {}", size(self.data_bytes)),
+            true => write!(
+                f,
+                "only {free} of {total} are free; make room, or the node stops when it is full"
+            ),
+            false => write!(
+                f,
+                "{free} of {total} are free, the node's data takes {}",
+                size(self.data_bytes)
+            ),
         }
     }
 }
@@ -144,8 +161,8 @@ pub struct ConsensusStatus {
     pub accepted_by: Vec<Identity>,
     /// The validators that have not accepted it. While no block is proposed, these are all.
     pub missing: Vec<Identity>,
-    /// Whom the round waits for, as far as this node knows: the proposer until it proposes a block, then those that do
-    /// not vote.
+    /// Whom the round waits for, as far as this node knows: the proposer until it proposes a block,
+    /// then those that do not vote.
     #[serde(default)]
     #[schemars(with = "Vec<Identity>")]
     pub waits_for: Option<Vec<Identity>>,
@@ -177,7 +194,8 @@ pub enum VotingState {
     Voting,
     /// It is not a validator.
     Following,
-    /// Too few other validators have shown a block of its chain since it started, or it still fetches blocks.
+    /// Too few other validators have shown a block of its chain since it started, or it still
+    /// fetches blocks.
     Waiting,
     /// Its vote log was lost.
     Abstaining,
@@ -220,7 +238,8 @@ pub struct Peer {
     pub route: Option<PeerRoute>,
     /// Why it is not connected.
     pub last_error: Option<String>,
-    /// How far its clock is ahead of this node's; negative if it is behind. Null if too little was heard of it.
+    /// How far its clock is ahead of this node's; negative if it is behind. Null if too little was
+    /// heard of it.
     pub clock_ahead_ms: Option<i64>,
     /// The version of its program, if it is connected and reports it.
     #[schemars(with = "Option<String>")]
@@ -237,7 +256,8 @@ pub enum PeerState {
     Disconnected,
 }
 
-/// `inbound`: it has dialled this node. `direct`, `proxy`: this node has dialled it, without or through a proxy.
+/// `inbound`: it has dialled this node. `direct`, `proxy`: this node has dialled it, without or
+/// through a proxy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
@@ -247,7 +267,8 @@ pub enum PeerRoute {
     Proxy,
 }
 
-/// The version of the rules in force, and who keeps the newest one that this node knows from coming in force.
+/// The version of the rules in force, and who keeps the newest one that this node knows from coming
+/// in force.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct RulesStatus {
     /// The one in force.
@@ -270,7 +291,8 @@ pub struct Certificates {
     pub ca: Option<Validity>,
     /// The CA that its organisation had before, while that is still trusted.
     pub former_ca: Option<Validity>,
-    /// The next expiry among all CAs, and all nodes seen since this one started. An urgent one takes precedence.
+    /// The next expiry among all CAs, and all nodes seen since this one started. An urgent one
+    /// takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextExpiry>,
     /// Left out unless the node renews its certificate automatically.
@@ -318,7 +340,8 @@ pub struct MempoolStatus {
 /// The indexes by which transactions are found.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Indexes {
-    /// The last block whose transactions are found by author, organisation, operation, type and time.
+    /// The last block whose transactions are found by author, organisation, operation, type and
+    /// time.
     pub height: Height,
     pub state: IndexState,
     pub fields: Vec<IndexedField>,
@@ -331,7 +354,8 @@ pub struct Indexes {
 pub enum IndexState {
     #[default]
     Ready,
-    /// It is being made of old blocks. Until then, answers cover the blocks up to `height`, and are `partial`.
+    /// It is being made of old blocks. Until then, answers cover the blocks up to `height`, and are
+    /// `partial`.
     BeingMade,
 }
 
@@ -365,8 +389,8 @@ pub struct ActivitySample {
     pub height: Height,
     /// Committed in this time.
     pub transactions: u64,
-    /// The time from the proposal of a block to its commit at this node: the median, and what one of a hundred blocks
-    /// exceeded. Null if no block had transactions.
+    /// The time from the proposal of a block to its commit at this node: the median, and what one
+    /// of a hundred blocks exceeded. Null if no block had transactions.
     pub commit_ms: Option<[u64; 2]>,
     /// Other nodes that were connected.
     pub peers: i64,

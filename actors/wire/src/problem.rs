@@ -31,13 +31,15 @@ pub struct Problem {
     /// The same as data, if it is about a record, a change or a contract.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub errors: Vec<ErrorDetail>,
-    /// With `policy-not-met` and `private-not-held`: some of the nodes that could have endorsed it and did not.
+    /// With `policy-not-met` and `private-not-held`: some of the nodes that could have endorsed it
+    /// and did not.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub endorsers: Vec<EndorserRefusal>,
     /// With `not-indexed`: the fields of which one must be indexed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fields: Option<Vec<String>>,
-    /// With `not-found`: as of which block it is not there. With `receipt-not-ready`: the transaction's block.
+    /// With `not-found`: as of which block it is not there. With `receipt-not-ready`: the
+    /// transaction's block.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub height: Option<Height>,
     /// With `payload-too-large`: the most that is accepted.
@@ -46,7 +48,8 @@ pub struct Problem {
     /// With `contract-failed`: the fuel that the function used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fuel: Option<u64>,
-    /// If nothing of a sequence was taken, and all of it may be later: the problem of each transaction.
+    /// If nothing of a sequence was taken, and all of it may be later: the problem of each
+    /// transaction.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub transactions: Vec<RefusedTransaction>,
     /// With `transactions`: 0.
@@ -71,7 +74,8 @@ impl Problem {
         Self { uri: "about:blank".into(), title: title.into(), status, ..Self::default() }
     }
 
-    /// The name of its kind, such as `mempool-full`. A newer node may have kinds that [`ProblemKind`] lacks.
+    /// The name of its kind, such as `mempool-full`. A newer node may have kinds that
+    /// [`ProblemKind`] lacks.
     pub fn kind(&self) -> &str {
         self.uri.rsplit(':').next().unwrap_or_default()
     }
@@ -109,7 +113,8 @@ pub struct RefusedTransaction {
 pub struct EndorserRefusal {
     #[serde(flatten)]
     pub node: Identity,
-    /// The node's own kind of refusal, or `not-connected`, `lost`, `no-answer`, `former-key` or `bad-endorsement`.
+    /// The node's own kind of refusal, or `not-connected`, `lost`, `no-answer`, `former-key` or
+    /// `bad-endorsement`.
     pub kind: String,
     pub reason: String,
 }
@@ -130,7 +135,10 @@ mod tests {
                        "detail":"trader@Org01 has its whole share of the mempool waiting","extra":1}"#;
         let problem: Problem = serde_json::from_str(text).unwrap();
         assert!(problem.is(ProblemKind::UserShareFull) && problem.is_transient());
-        assert_eq!(problem.to_string(), "Share full: trader@Org01 has its whole share of the mempool waiting");
+        assert_eq!(
+            problem.to_string(),
+            "Share full: trader@Org01 has its whole share of the mempool waiting"
+        );
         assert!(!Problem::of_status(403, "Forbidden").is_transient());
         assert_eq!(Problem::of_status(403, "Forbidden").to_string(), "Forbidden (status 403)");
     }

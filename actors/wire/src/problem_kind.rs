@@ -7,7 +7,8 @@ const REFUSED: &str = "The transaction was refused";
 
 macro_rules! kinds {
     ($($(#[doc = $meaning:literal])+ $kind:ident($name:literal, $status:literal, $title:expr) => $advice:literal,)+) => {
-        /// What went wrong, for programs. Each has a class in the clients for Python and TypeScript.
+        /// What went wrong, for programs. Each has a class in the clients for Python and
+        /// TypeScript.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum ProblemKind {
             $($(#[doc = $meaning])+ $kind,)+
@@ -35,13 +36,17 @@ struct KindDescription {
 
 kinds! {
     /// A parameter or the body is wrong.
-    BadRequest("bad-request", 400, "The request is not understood") => "Correct the request: the detail says how.",
+    BadRequest("bad-request", 400, "The request is not understood") =>
+        "Correct the request: the detail says how.",
     /// The caller presented no client certificate.
-    CertificateRequired("certificate-required", 401, "Who asks is not known") => "Present a member's certificate.",
+    CertificateRequired("certificate-required", 401, "Who asks is not known") =>
+        "Present a member's certificate.",
     /// The caller has no session or valid token for the sign-in address.
-    SignInRequired("sign-in-required", 401, "Nobody is signed in") => "Sign in, or get a new token from the provider.",
+    SignInRequired("sign-in-required", 401, "Nobody is signed in") =>
+        "Sign in, or get a new token from the provider.",
     /// The passkey, link, invitation or provider's response is invalid.
-    SignInRefused("sign-in-refused", 403, "The sign-in was refused") => "Start again, or ask for a new invitation.",
+    SignInRefused("sign-in-refused", 403, "The sign-in was refused") =>
+        "Start again, or ask for a new invitation.",
     /// A signed-in user requested an unsigned change without confirming it.
     ConfirmationRequired("confirmation-required", 403, "The signing key must confirm this")
         => "Send the header `minidlt-confirmation`, or use a certificate.",
@@ -49,14 +54,17 @@ kinds! {
     Forbidden("forbidden", 403, "The caller may not do this")
         => "Check the caller's roles, or add the site to `api_origins`.",
     /// This node has no such path, block, transaction or entry.
-    NotFound("not-found", 404, "There is no such thing") => "Check the name, and whether the node has the block yet.",
+    NotFound("not-found", 404, "There is no such thing") =>
+        "Check the name, and whether the node has the block yet.",
     /// The path exists, but not with this method.
     MethodNotAllowed("method-not-allowed", 405, "The path does not take this method")
         => "Use a method listed in the `Allow` header.",
     /// The body did not arrive in time.
-    RequestTimeout("request-timeout", 408, "The request took too long to come") => "Check the caller's connection.",
+    RequestTimeout("request-timeout", 408, "The request took too long to come") =>
+        "Check the caller's connection.",
     /// The transaction is committed, but the next block, which certifies its result, is not.
-    ReceiptNotReady("receipt-not-ready", 409, "The receipt is not ready") => "Try again in a moment.",
+    ReceiptNotReady("receipt-not-ready", 409, "The receipt is not ready") =>
+        "Try again in a moment.",
     /// A proof was requested before the first block, or a statement for a time after the last one.
     NothingCertified("nothing-certified", 409, "There is nothing to prove it by yet")
         => "Try again when a block is committed.",
@@ -64,11 +72,15 @@ kinds! {
     Busy("busy", 409, "This is already under way") => "Wait for its outcome.",
     /// The query would have to read too many transactions without an index.
     NotIndexed("not-indexed", 409, "The node has no index for the question")
-        => "Add one of `fields` to the setting `indexes`, try another node, or search fewer blocks.",
+        =>
+            "Add one of `fields` to the setting `indexes`, try another node, or search fewer \
+             blocks.",
     /// Several organisations have a record with this key, and the caller's has none.
-    AmbiguousKey("ambiguous-key", 409, "The key names several records") => "Name the owner, as in `KEY@OWNER`, or the holders.",
+    AmbiguousKey("ambiguous-key", 409, "The key names several records") =>
+        "Name the owner, as in `KEY@OWNER`, or the holders.",
     /// A backup with this name already exists.
-    BackupExists("backup-exists", 409, "There is a backup of this name") => "Choose another name, or remove it.",
+    BackupExists("backup-exists", 409, "There is a backup of this name") =>
+        "Choose another name, or remove it.",
     /// The body is larger, or a sequence longer, than this route accepts.
     PayloadTooLarge("payload-too-large", 413, "The request is too large") => "Send less at once.",
     /// The route does not accept this content type.
@@ -77,7 +89,8 @@ kinds! {
     /// The file is not the one that the private record names.
     BadAttachment("bad-attachment", 422, "The attachment was refused")
         => "The file changed after signing: submit the record again.",
-    /// A decline, a remark or a replacement is too long, is not signed, or is not permitted for its author.
+    /// A decline, a remark or a replacement is too long, is not signed, or is not permitted for its
+    /// author.
     BadNote("bad-note", 422, "The note was refused") => "The detail says what is permitted.",
     /// A queried function failed, wrote, trapped or exceeded a limit.
     ContractFailed("contract-failed", 422, "The contract's function gave no answer")
@@ -87,14 +100,16 @@ kinds! {
         => "Ask with `depth=1`, and again for each record that is found, all as of one `height`.",
     /// The node, or the caller's organisation there, is at a limit that the detail names.
     TooManyRequests("too-many-requests", 429, "The node is busy")
-        => "Try again later, or use more nodes. For requests, raise `limits.requests`; for proposals, have old \
-            ones withdrawn.",
-    /// One caller uses its whole share of a limit. Others are still served. For a stream of events, the status is
-    /// 503.
+        =>
+            "Try again later, or use more nodes. For requests, raise `limits.requests`; for \
+             proposals, have old ones withdrawn.",
+    /// One caller uses its whole share of a limit. Others are still served. For a stream of events,
+    /// the status is 503.
     CallerShareFull("caller-share-full", 429, "The caller has its whole share in use")
         => "Send fewer requests at once, and read the answers.",
     /// The node failed.
-    Internal("internal", 500, "The node failed; its log says more") => "Ask its operator to check the log.",
+    Internal("internal", 500, "The node failed; its log says more") =>
+        "Ask its operator to check the log.",
     /// The node is catching up, is stopping, is overloaded, or is still fetching a private record.
     NotReady("not-ready", 503, "The node cannot answer now")
         => "Try another node, or try again later. See `/readyz` and `minidlt status`.",
@@ -106,16 +121,19 @@ kinds! {
         => "Submit the same transaction again.",
 
     /// The transaction is malformed or not canonically encoded.
-    MalformedTransaction("malformed-transaction", 400, REFUSED) => "Correct the program that made it.",
+    MalformedTransaction("malformed-transaction", 400, REFUSED) =>
+        "Correct the program that made it.",
     /// The transaction exceeds the size limit.
-    OversizedTransaction("oversized-transaction", 413, REFUSED) => "Put fewer or smaller records into it.",
+    OversizedTransaction("oversized-transaction", 413, REFUSED) =>
+        "Put fewer or smaller records into it.",
     /// It was signed for another network.
     WrongNetwork("wrong-network", 422, REFUSED) => "Check the genesis that the program uses.",
     /// The transaction has expired.
     ExpiredTransaction("expired-transaction", 422, REFUSED)
         => "Check the author's clock. Unless it is committed, sign it again.",
     /// The transaction is dated in the future.
-    FarFutureTransaction("far-future-transaction", 422, REFUSED) => "Check the author's clock, or submit it later.",
+    FarFutureTransaction("far-future-transaction", 422, REFUSED) =>
+        "Check the author's clock, or submit it later.",
     /// The author's signature is invalid.
     BadSignature("bad-signature", 422, REFUSED) => "Check the key, and what is signed.",
     /// Its ECDSA signature has a high S.
@@ -154,19 +172,22 @@ kinds! {
     /// It is waiting for a block. Submitting it again returns its status instead of this error.
     AlreadyPending("already-pending", 409, REFUSED) => "Nothing.",
     /// Too many transactions are waiting for a block.
-    MempoolFull("mempool-full", 429, REFUSED) => "Submit more slowly. Check whether blocks are committed.",
+    MempoolFull("mempool-full", 429, REFUSED) =>
+        "Submit more slowly. Check whether blocks are committed.",
     /// Too many transactions of this author or its organisation are waiting for a block.
     UserShareFull("user-share-full", 429, REFUSED) => "Submit more slowly.",
     /// Too many transactions are waiting for endorsements from peers.
-    CollectingFull("collecting-full", 429, REFUSED) => "Submit more slowly. Check whether the peers answer.",
+    CollectingFull("collecting-full", 429, REFUSED) =>
+        "Submit more slowly. Check whether the peers answer.",
     /// Too many transactions of this caller are waiting for endorsements from peers.
     CollectingShareFull("collecting-share-full", 429, REFUSED) => "Submit more slowly.",
     /// There is no such record type.
     UnknownRecordType("unknown-record-type", 422, REFUSED) => "See `minidlt record-type list`.",
     /// The record type is suspended.
-    RecordTypeSuspended("record-type-suspended", 409, REFUSED) => "See `minidlt record-type show NAME`.",
-    /// A record does not match the schema of its type, or fails a check. The detail names the record, the place and
-    /// the reason.
+    RecordTypeSuspended("record-type-suspended", 409, REFUSED) =>
+        "See `minidlt record-type show NAME`.",
+    /// A record does not match the schema of its type, or fails a check. The detail names the
+    /// record, the place and the reason.
     RecordDoesNotFit("record-does-not-fit", 422, REFUSED)
         => "Correct the record, or compare the program with the current type.",
     /// The operation `revise` is required for keyed records, and not allowed for others.
@@ -181,14 +202,18 @@ kinds! {
     EarlierRevision("earlier-revision", 409, REFUSED)
         => "Use a newer sheet, or force the load (`--force`; `insist` in the clients).",
     /// A row would be public, and its organisation holds a private record with its key.
-    HeldPrivately("held-privately", 409, REFUSED) => "Name the holders. To publish it permanently, force the load.",
+    HeldPrivately("held-privately", 409, REFUSED) =>
+        "Name the holders. To publish it permanently, force the load.",
     /// A row's new key looks like another key, or like one that a spreadsheet has damaged.
-    SuspiciousKey("suspicious-key", 409, REFUSED) => "Correct the key. If it is intended, set accept_keys.",
+    SuspiciousKey("suspicious-key", 409, REFUSED) =>
+        "Correct the key. If it is intended, set accept_keys.",
     /// An amendment changes a field that the type declares as fixed.
-    FixedField("fixed-field", 422, REFUSED) => "Leave it as it is, or cancel the record and make a new one.",
+    FixedField("fixed-field", 422, REFUSED) =>
+        "Leave it as it is, or cancel the record and make a new one.",
     /// The type's states do not allow this value, or this step.
     BadStep("bad-step", 422, REFUSED) => "The detail says what they allow.",
-    /// A reference names a record that is missing or cancelled, or a key that several organisations have.
+    /// A reference names a record that is missing or cancelled, or a key that several organisations
+    /// have.
     BadReference("bad-reference", 409, REFUSED) => "Correct it, or submit that record first.",
     /// The key, references, states or indexes of a record type are not accepted.
     BadRecordType("bad-record-type", 422, REFUSED) => "Correct it: the detail says how.",
@@ -199,7 +224,8 @@ kinds! {
     /// An amount, account or asset that a record moves is missing or invalid.
     BadMove("bad-move", 422, REFUSED) => "Correct the record.",
     /// The `consent` of an edit does not fit its moves, or its author is not a party.
-    BadConsent("bad-consent", 422, REFUSED) => "Compare the row, and copy `consent` from the answer.",
+    BadConsent("bad-consent", 422, REFUSED) =>
+        "Compare the row, and copy `consent` from the answer.",
     /// An account has less available than the transaction needs.
     Shortfall("shortfall", 409, REFUSED) => "Lower the amount, or fund the account first.",
     /// The name is taken. Names cannot be reused.
@@ -247,7 +273,8 @@ kinds! {
     /// The contract has no such function.
     UnknownFunction("unknown-function", 422, REFUSED) => "See `minidlt contract show NAME`.",
     /// The author may not call this contract.
-    NotAnInvoker("not-an-invoker", 403, REFUSED) => "See `invokers` in `minidlt contract show NAME`.",
+    NotAnInvoker("not-an-invoker", 403, REFUSED) =>
+        "See `invokers` in `minidlt contract show NAME`.",
     /// What it approves or withdraws is not proposed any more.
     NotProposed("not-proposed", 409, REFUSED) => "Review the current state, and sign again.",
     /// The contract's module is not accepted. The detail says why.
@@ -255,7 +282,8 @@ kinds! {
     /// An update asks for a migration, and the module has no function `migrate`.
     NoMigration("no-migration", 422, REFUSED) => "Add the function, or leave the migration out.",
     /// The rules in force do not support this yet.
-    RulesTooOld("rules-too-old", 409, REFUSED) => "Have the members agree on newer ones: `minidlt rules`.",
+    RulesTooOld("rules-too-old", 409, REFUSED) =>
+        "Have the members agree on newer ones: `minidlt rules`.",
     /// An organisation cannot hold the private record. The detail says why.
     UnfitHolder("unfit-holder", 409, REFUSED) => "Name other holders.",
     /// The author's organisation is not one of the holders.
@@ -266,7 +294,8 @@ kinds! {
     /// The policy of the record type cannot be met for a private record with these holders.
     TypeNotPrivate("type-not-private", 409, REFUSED) => "The detail says what it needs.",
     /// The record would be public, and its type is private.
-    TypeIsPrivate("type-is-private", 409, REFUSED) => "Use a current client, and a node of your organisation.",
+    TypeIsPrivate("type-is-private", 409, REFUSED) =>
+        "Use a current client, and a node of your organisation.",
     /// The holders are not those that the type and the content name.
     WrongHolders("wrong-holders", 409, REFUSED) => "Leave the choice of holders to the type.",
     /// The readers are not those that the type gives for these holders.
@@ -276,18 +305,21 @@ kinds! {
     /// The content is not the one that the transaction names, or has another tag or other `needs`.
     BadPrivateContent("bad-private-content", 422, REFUSED) => "Correct the program that made it.",
     /// A holder has not confirmed that it has the content, or people have not agreed to destroy it.
-    PrivateNotHeld("private-not-held", 403, REFUSED) => "Check whether the holders' nodes are connected.",
-    /// The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced.
+    PrivateNotHeld("private-not-held", 403, REFUSED) =>
+        "Check whether the holders' nodes are connected.",
+    /// The node lacks the holders' secret for the keys of private records, or the revision that is
+    /// to be replaced.
     PrivateNotHere("private-not-here", 503, REFUSED)
         => "Try again in a moment. Otherwise check whether any holder has it.",
     /// A share or purge does not match its private record.
     BadCustody("bad-custody", 409, REFUSED) => "The detail says why.",
-    /// The private records and documents of the author's organisation have reached their quota, or the disk is nearly
-    /// full.
+    /// The private records and documents of the author's organisation have reached their quota, or
+    /// the disk is nearly full.
     PrivateShareFull("private-share-full", 429, REFUSED)
         => "Raise `limits.private.organisation_bytes`, have old ones purged, or free disk space.",
     /// The node lacks the attachments that `missing` names.
-    AttachmentMissing("attachment-missing", 409, REFUSED) => "Send them, and submit the same transaction again.",
+    AttachmentMissing("attachment-missing", 409, REFUSED) =>
+        "Send them, and submit the same transaction again.",
     /// An attachment, or the total of a record's attachments, exceeds this node's limit.
     AttachmentTooLarge("attachment-too-large", 413, REFUSED)
         => "Raise `limits.private.attachment_bytes`, or send less.",
@@ -366,7 +398,10 @@ mod tests {
                 name.ends_with("Refused") || name.ends_with("Refusal")
             };
             for block in text.split("\nimpl ").skip(1).filter(is_of_refusal) {
-                let Some((_, body)) = block.split("\n}").next().unwrap().split_once("fn kind(") else { continue };
+                let Some((_, body)) = block.split("\n}").next().unwrap().split_once("fn kind(")
+                else {
+                    continue;
+                };
                 let body = body.split("\n    }").next().unwrap();
                 names.extend(body.split('"').skip(1).step_by(2).map(str::to_owned));
             }
@@ -385,7 +420,8 @@ mod tests {
         names_in(Path::new("../../protocol/rules/src"), &mut names);
         // A failing token says nothing about the transaction.
         names.remove(ProblemKind::NotReady.name());
-        let kinds = ProblemKind::all().filter(|kind| kind.is_refusal()).map(|kind| kind.name().to_owned());
+        let kinds =
+            ProblemKind::all().filter(|kind| kind.is_refusal()).map(|kind| kind.name().to_owned());
         assert_eq!(kinds.collect::<BTreeSet<_>>(), names);
     }
 }

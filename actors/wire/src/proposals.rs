@@ -13,55 +13,83 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CBOR, ContractChangeSummary, Endpoint, NeededPolicy, OCTETS, Objection, ProblemKind, SignedTransaction, WithGaps,
-    gaps::WithComplete, limits::LISTED_PROPOSALS, tag, tagged,
+    CBOR, ContractChangeSummary, Endpoint, NeededPolicy, OCTETS, Objection, ProblemKind,
+    SignedTransaction, WithGaps, gaps::WithComplete, limits::LISTED_PROPOSALS, tag, tagged,
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_one = |id, route, summary| {
-        Endpoint::new(id, route, summary).variable::<Hash>("The proposal's id, which is that of its transaction.")
+        Endpoint::new(id, route, summary)
+            .variable::<Hash>("The proposal's id, which is that of its transaction.")
     };
     let endpoints = [
-        Endpoint::new("getProposals", "GET /v1/proposals", "Transactions that wait for the signatures of people")
-            .details("Private ones are shown to those who may read private records here.")
-            .query::<WithComplete<ProposalsQuery>>()
-            .answers::<WithGaps<WaitingProposals>>(200, "Those that wait, the oldest first; ended ones, the last first."),
-        Endpoint::new("propose", "POST /v1/proposals", "Propose a signed transaction, or endorse a proposal")
-            .details(
-                "The nodes pass it on, a private one among its holders. Its endorsements are added to those that are \
-                 there, if a policy still asks for them. When nobody is missing, the author's gateways submit it. \
-                 Attachments are sent as for a submission: after the problem `attachment-missing`.",
-            )
-            .query::<ProposeQuery>()
-            .takes::<SignedTransaction>()
-            .takes_bytes(CBOR, "One signed transaction; a new private one with its content, as for a submission.")
-            .answers::<WholeProposal>(202, "The proposal, with all endorsements that it has now.")
-            .problems([
-                ProblemKind::PayloadTooLarge,
-                ProblemKind::BadEndorsement,
-                ProblemKind::BadMove,
-                ProblemKind::AttachmentMissing,
-                ProblemKind::Forbidden,
-            ]),
+        Endpoint::new(
+            "getProposals",
+            "GET /v1/proposals",
+            "Transactions that wait for the signatures of people",
+        )
+        .details("Private ones are shown to those who may read private records here.")
+        .query::<WithComplete<ProposalsQuery>>()
+        .answers::<WithGaps<WaitingProposals>>(
+            200,
+            "Those that wait, the oldest first; ended ones, the last first.",
+        ),
+        Endpoint::new(
+            "propose",
+            "POST /v1/proposals",
+            "Propose a signed transaction, or endorse a proposal",
+        )
+        .details(
+            "The nodes pass it on, a private one among its holders. Its endorsements are added to \
+             those that are there, if a policy still asks for them. When nobody is missing, the \
+             author's gateways submit it. Attachments are sent as for a submission: after the \
+             problem `attachment-missing`.",
+        )
+        .query::<ProposeQuery>()
+        .takes::<SignedTransaction>()
+        .takes_bytes(
+            CBOR,
+            "One signed transaction; a new private one with its content, as for a submission.",
+        )
+        .answers::<WholeProposal>(202, "The proposal, with all endorsements that it has now.")
+        .problems([
+            ProblemKind::PayloadTooLarge,
+            ProblemKind::BadEndorsement,
+            ProblemKind::BadMove,
+            ProblemKind::AttachmentMissing,
+            ProblemKind::Forbidden,
+        ]),
         of_one("getProposal", "GET /v1/proposals/{id}", "A proposal, with what is signed")
             .query::<ProposalQuery>()
             .answers::<WholeProposal>(200, "The proposal."),
-        of_one("getProposalAttachment", "GET /v1/proposals/{id}/attachments/{name}", "A file of a proposal")
-.details("In a batch, `id` is the `private_id` of the record that has the file.")
-            .variable::<String>("The attachment's name.")
-            .answers_bytes(OCTETS, "The file.")
-            .problems([ProblemKind::NotFound]),
-        of_one("addNote", "POST /v1/proposals/{id}/notes", "Decline a proposal, comment on it, or replace it")
-            .details(
-                "To replace one, sign the corrected transaction, add the note that names it, from version 4 of the \
-                 rules on commit a `withdraw` with `replaced`, and only then propose it. So both are never open at once.",
-            )
-            .takes::<GivenNote>()
-            .answers::<WholeProposal>(200, "The proposal, with the note.")
-            .problems([ProblemKind::BadNote, ProblemKind::Busy, ProblemKind::Forbidden]),
+        of_one(
+            "getProposalAttachment",
+            "GET /v1/proposals/{id}/attachments/{name}",
+            "A file of a proposal",
+        )
+        .details("In a batch, `id` is the `private_id` of the record that has the file.")
+        .variable::<String>("The attachment's name.")
+        .answers_bytes(OCTETS, "The file.")
+        .problems([ProblemKind::NotFound]),
+        of_one(
+            "addNote",
+            "POST /v1/proposals/{id}/notes",
+            "Decline a proposal, comment on it, or replace it",
+        )
+        .details(
+            "To replace one, sign the corrected transaction, add the note that names it, from \
+             version 4 of the rules on commit a `withdraw` with `replaced`, and only then propose \
+             it. So both are never open at once.",
+        )
+        .takes::<GivenNote>()
+        .answers::<WholeProposal>(200, "The proposal, with the note.")
+        .problems([ProblemKind::BadNote, ProblemKind::Busy, ProblemKind::Forbidden]),
         of_one("withdrawProposal", "POST /v1/proposals/{id}/withdraw", "Withdraw a proposal")
-            .details("For its author, and for admins of the author's organisation, at one of its nodes. This does not \
-                 bind whoever has a copy: from version 4 of the rules on, submit the operation `withdraw` instead.")
+            .details(
+                "For its author, and for admins of the author's organisation, at one of its nodes. \
+                 This does not bind whoever has a copy: from version 4 of the rules on, submit the \
+                 operation `withdraw` instead.",
+            )
             .answers::<WithdrawnProposal>(200, "It is withdrawn. The other nodes will learn it."),
     ];
     tagged("transactions", endpoints)
@@ -84,8 +112,9 @@ pub struct ProposalsQuery {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ProposeQuery {
-    /// Whether the client shows payments by each record's own version. Without this, another's proposal is refused if a
-    /// record pays otherwise than the current version of its type says, or has a move with an option of rules 5.
+    /// Whether the client shows payments by each record's own version. Without this, another's
+    /// proposal is refused if a record pays otherwise than the current version of its type says, or
+    /// has a move with an option of rules 5.
     pub knows_versions: Option<bool>,
 }
 
@@ -143,8 +172,8 @@ pub struct WaitingProposal<O = ProposedOperation> {
     pub expires: Timestamp,
     /// In a list, null if the transaction has more than 4 KiB.
     pub operation: Option<O>,
-    /// Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it
-    /// against the root in the signed bytes.
+    /// Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB.
+    /// Before you sign, check it against the root in the signed bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<PrivateContent>,
     /// The same for a batch, in the order of its private records.
@@ -154,19 +183,22 @@ pub struct WaitingProposal<O = ProposedOperation> {
     pub endorsers: Vec<Identity>,
     /// Empty if it has ended.
     pub policies: Vec<NeededPolicy>,
-    /// The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended.
+    /// The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it
+    /// has ended.
     #[serde(default)]
     pub waits_for: String,
     /// Whether no signature of a person is missing.
     pub complete: bool,
-    /// Why it would be refused now, whoever else signs it. It keeps waiting, because that may change.
+    /// Why it would be refused now, whoever else signs it. It keeps waiting, because that may
+    /// change.
     pub refusal: Option<Objection>,
     /// Whether a policy asks for the caller's signature, and the caller has not declined.
     pub asks_you: bool,
     /// The oldest first. Only parties see comments, at their own nodes. A list has the last four.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<SignedNote>,
-    /// The proposal that this one corrects. From rules version 4 on, it is named only once it is withdrawn on the ledger.
+    /// The proposal that this one corrects. From rules version 4 on, it is named only once it is
+    /// withdrawn on the ledger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<Hash>,
     /// What became of it, if it waits no more.
@@ -193,9 +225,10 @@ pub struct WholeProposal<O = ProposedOperation> {
 #[serde(deny_unknown_fields)]
 pub struct GivenNote {
     pub note: Note,
-    /// In the same forms as that of a transaction. The message is `minidlt/note/v1`, a zero byte, the network's id, and
-    /// then, each after its length in 8 bytes: the proposal's id, `by` as `name@organisation`, `created` in 8 bytes,
-    /// `kind`, `text`, and `replacement` or nothing. Ids are bytes, numbers big-endian, texts UTF-8.
+    /// In the same forms as that of a transaction. The message is `minidlt/note/v1`, a zero byte,
+    /// the network's id, and then, each after its length in 8 bytes: the proposal's id, `by` as
+    /// `name@organisation`, `created` in 8 bytes, `kind`, `text`, and `replacement` or nothing. Ids
+    /// are bytes, numbers big-endian, texts UTF-8.
     #[schemars(extend("contentEncoding" = "base64"))]
     pub signature: String,
 }

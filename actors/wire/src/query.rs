@@ -18,13 +18,17 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let summary = "Find transactions by what they hold, who made them, and when";
     let search = Endpoint::new("findTransactions", "GET /v1/transactions", summary)
         .details(
-            "All that is asked for must hold. Fields with an index (`indexes` in `/v1/status`) are found at once; with \
-             `type`, so are its key, `references` and `indexes`. For others, a limited number of transactions is read: those \
-             of the blocks, author, organisation, operation, type or contract asked for. What a node has called \
-             committed, it finds; but `where` and `type` find no transaction that failed.",
+            "All that is asked for must hold. Fields with an index (`indexes` in `/v1/status`) are \
+             found at once; with `type`, so are its key, `references` and `indexes`. For others, a \
+             limited number of transactions is read: those of the blocks, author, organisation, \
+             operation, type or contract asked for. What a node has called committed, it finds; \
+             but `where` and `type` find no transaction that failed.",
         )
         .query::<WithComplete<TransactionsQuery>>()
-        .answers::<WithGaps<FoundTransactions>>(200, "Transactions in the order of the chain. A page may end early.")
+        .answers::<WithGaps<FoundTransactions>>(
+            200,
+            "Transactions in the order of the chain. A page may end early.",
+        )
         .problems([ProblemKind::BadRequest, ProblemKind::NotIndexed, ProblemKind::NotReady]);
     tagged("transactions", [search])
 }
@@ -32,13 +36,15 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TransactionsQuery {
-    /// `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all. FIELD is a name at
-    /// the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`,
-    /// `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with
-    /// `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other
-    /// operators, a number is compared with numbers and decimal text, and anything else with text, by code points. Times
-    /// with an offset are compared in UTC. With a type, its fields of `format: decimal` are always compared by value. In
-    /// a list, any item may match; the bounds on one field must hold for one item.
+    /// `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all.
+    /// FIELD is a name at the top level, or else a path of names with dots; it ends before the
+    /// first operator between colons. OP is `eq`, `ge`, `gt`, `le` or `lt`. A VALUE in quotation
+    /// marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`,
+    /// `false` or `null` matches both the equal value and the same text. With the other operators,
+    /// a number is compared with numbers and decimal text, and anything else with text, by code
+    /// points. Times with an offset are compared in UTC. With a type, its fields of
+    /// `format: decimal` are always compared by value. In a list, any item may match; the bounds on
+    /// one field must hold for one item.
     #[serde(rename = "where")]
     #[schemars(length(max = CONDITIONS))]
     pub conditions: Option<Vec<String>>,
@@ -51,8 +57,9 @@ pub struct TransactionsQuery {
     pub author: Option<String>,
     /// That of its author.
     pub organisation: Option<Name>,
-    /// `record`, `revise`, `private`, `batch`, `custody`, `evidence`, `change`, `contract`, `invoke` or `withdraw`; or one kind of
-    /// change, such as `enrol_user` or `contract.deploy`. `revise` and `private` also find batches with such parts.
+    /// `record`, `revise`, `private`, `batch`, `custody`, `evidence`, `change`, `contract`,
+    /// `invoke` or `withdraw`; or one kind of change, such as `enrol_user` or `contract.deploy`.
+    /// `revise` and `private` also find batches with such parts.
     pub operation: Option<String>,
     /// The type of its records.
     #[serde(rename = "type")]
@@ -70,7 +77,10 @@ pub struct TransactionsQuery {
     #[schemars(extend("default" = Order::default()))]
     pub order: Option<Order>,
     /// Most transactions of a page.
-    #[schemars(range(min = 1, max = PAGE_TRANSACTIONS), extend("default" = DEFAULT_PAGE_TRANSACTIONS))]
+    #[schemars(
+        range(min = 1, max = PAGE_TRANSACTIONS),
+        extend("default" = DEFAULT_PAGE_TRANSACTIONS)
+    )]
     pub limit: Option<usize>,
     /// The `next` of the page before, with the same query. It stays good while blocks come.
     pub after: Option<String>,
@@ -117,8 +127,9 @@ pub struct FoundTransaction<T = Transaction> {
     pub result: ExecutionResult,
     /// The time of its block.
     pub created: Timestamp,
-    /// The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those
-    /// of its edits, by their `content`, or a cancellation's `before`. For `batch`, its rows: edits, then private records.
+    /// The places of the records that meet the conditions, from 0. Empty without conditions. For
+    /// `revise`, those of its edits, by their `content`, or a cancellation's `before`. For `batch`,
+    /// its rows: edits, then private records.
     pub matches: Vec<usize>,
     /// For `revise`: the revision that each of `matches` made, and whether it is still current.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

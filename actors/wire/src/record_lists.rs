@@ -19,26 +19,47 @@ use crate::{
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
-        Endpoint::new("listRecords", "GET /v1/records/{type}", "The records of a type, as they are or as they were")
-            .details(
-                "The fields of the type's key, `references` and `indexes` are found at once. For others, each page reads \
-                 a limited number of records.",
-            )
-            .variable::<Name>(TYPE)
-            .query::<WithComplete<RecordsQuery>>()
-            .answers::<WithGaps<RecordPage>>(200, "Records in the order of their keys. A page may end early.")
-            .problems([NotFound, WrongOperation, NotReady, Forbidden]),
-        Endpoint::new("getRecordLinks", "GET /v1/records/{type}/{name}/links", "What a record names, and what names it")
-            .details(
-                "Each record comes once for a direction, at its least depth. Cancelled ones are included and followed. \
-                 An answer is never cut short: a walk that is too large is refused, and so is one for which the index \
-                 is not ready. `depth=1` has no bound.",
-            )
-            .variable::<Name>(TYPE)
-            .variable::<String>(NAME)
-            .query::<WithComplete<LinksQuery>>()
-            .answers::<WithGaps<RecordLinks>>(200, "Those of `out`, then those of `in`, the nearest first. A page may end early.")
-            .problems([NotFound, AmbiguousKey, WrongOperation, TooManyLinks, NotReady, Forbidden]),
+        Endpoint::new(
+            "listRecords",
+            "GET /v1/records/{type}",
+            "The records of a type, as they are or as they were",
+        )
+        .details(
+            "The fields of the type's key, `references` and `indexes` are found at once. For \
+             others, each page reads a limited number of records.",
+        )
+        .variable::<Name>(TYPE)
+        .query::<WithComplete<RecordsQuery>>()
+        .answers::<WithGaps<RecordPage>>(
+            200,
+            "Records in the order of their keys. A page may end early.",
+        )
+        .problems([NotFound, WrongOperation, NotReady, Forbidden]),
+        Endpoint::new(
+            "getRecordLinks",
+            "GET /v1/records/{type}/{name}/links",
+            "What a record names, and what names it",
+        )
+        .details(
+            "Each record comes once for a direction, at its least depth. Cancelled ones are \
+             included and followed. An answer is never cut short: a walk that is too large is \
+             refused, and so is one for which the index is not ready. `depth=1` has no bound.",
+        )
+        .variable::<Name>(TYPE)
+        .variable::<String>(NAME)
+        .query::<WithComplete<LinksQuery>>()
+        .answers::<WithGaps<RecordLinks>>(
+            200,
+            "Those of `out`, then those of `in`, the nearest first. A page may end early.",
+        )
+        .problems([
+            NotFound,
+            AmbiguousKey,
+            WrongOperation,
+            TooManyLinks,
+            NotReady,
+            Forbidden,
+        ]),
     ];
     tagged("records", endpoints)
 }
@@ -46,8 +67,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordsQuery {
-    /// `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all. On a reference, `eq` with `KEY` finds
-    /// that key of any owner, and with `KEY@OWNER` that record, however it is written.
+    /// `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all. On a reference,
+    /// `eq` with `KEY` finds that key of any owner, and with `KEY@OWNER` that record, however it is
+    /// written.
     #[serde(rename = "where")]
     #[schemars(length(max = CONDITIONS))]
     pub conditions: Option<Vec<String>>,
@@ -62,10 +84,11 @@ pub struct RecordsQuery {
     /// Most records of a page.
     #[schemars(range(min = 1, max = PAGE_RECORDS), extend("default" = DEFAULT_PAGE_RECORDS))]
     pub limit: Option<usize>,
-    /// The `next` of the page before, with the same query. All pages are of the moment of the first.
+    /// The `next` of the page before, with the same query. All pages are of the moment of the
+    /// first.
     pub after: Option<String>,
-    /// Only private records with these current or first holders, with commas between them. The caller's organisation
-    /// may be left out.
+    /// Only private records with these current or first holders, with commas between them. The
+    /// caller's organisation may be left out.
     pub holders: Option<String>,
     /// Whether private records count, too. By default only in a type that has always been private.
     pub private: Option<bool>,
@@ -103,10 +126,11 @@ pub struct LinksQuery {
     /// Most links of a page.
     #[schemars(range(min = 1, max = PAGE_LINKS), extend("default" = DEFAULT_PAGE_LINKS))]
     pub limit: Option<usize>,
-    /// The `next` of the page before, with the same query. All pages are of the moment of the first.
+    /// The `next` of the page before, with the same query. All pages are of the moment of the
+    /// first.
     pub after: Option<String>,
-    /// Start at the private record with these current or first holders, with commas between them. The caller's
-    /// organisation may be left out.
+    /// Start at the private record with these current or first holders, with commas between them.
+    /// The caller's organisation may be left out.
     pub holders: Option<String>,
     /// Whether private records count, too. By default only in a type that has always been private.
     pub private: Option<bool>,

@@ -13,19 +13,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Endpoint,
-    ProblemKind::{AmbiguousKey, Forbidden, NotFound, NotReady, NothingCertified, PayloadTooLarge, WrongOperation},
+    ProblemKind::{
+        AmbiguousKey, Forbidden, NotFound, NotReady, NothingCertified, PayloadTooLarge,
+        WrongOperation,
+    },
     WithGaps,
     gaps::WithComplete,
     limits::PAGE_REVISIONS,
     tagged,
 };
 
-/// The header of a receipt that says how many of its transaction's revisions later ones have replaced.
+/// The header of a receipt that says how many of its transaction's revisions later ones have
+/// replaced.
 pub const SUPERSEDED_HEADER: &str = "minidlt-superseded";
 
 pub(crate) const TYPE: &str = "A keyed record type.";
-pub(crate) const NAME: &str = "`KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only \
-                    one that has it. The fields of a key have `/` between them, which is written `%2F`.";
+pub(crate) const NAME: &str = "`KEY`, or `KEY@OWNER`. A key alone means the record of the caller's \
+                               organisation, or else of the only one that has it. The fields of a \
+                               key have `/` between them, which is written `%2F`.";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_one = |id, path, summary| {
@@ -38,24 +43,43 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         of_one("getRecord", "", "A record by its key, as it is or as it was")
             .query::<OneRecordQuery>()
             .answers::<Record>(200, "Its revision at that moment. That may be a cancellation."),
-        of_one("getRecordHistory", "/history", "Its revisions, with who signed each and what it changed")
-            .query::<WithComplete<RevisionsQuery>>()
-            .answers::<WithGaps<RecordHistory>>(200, "Revisions, the oldest first. A page may end early."),
-        of_one("getRecordProof", "/proof", "The proof of its current revision, or that there is none, for use offline")
-            .query::<RecordProofQuery>()
-            .answers::<RecordProof>(200, "The proof, to be kept byte for byte.")
-            .problems([NothingCertified]),
-        Endpoint::new("compareRecords", "POST /v1/record-types/{name}/compare", "What would become of these rows")
-            .details(
-                "Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the \
-                 operation `revise`. After a conflict, compare again. So loading is safe to repeat. If the type \
-                 has no key, each row is `new` or `refused`, and this shows who must sign it.",
-            )
-            .variable::<Name>("A record type.")
-            .query::<CompareQuery>()
-            .takes::<Rows>()
-            .answers::<ComparedRows>(200, "The verdict on each row, in their order. Large records end it early.")
-            .problems([NotFound, WrongOperation, PayloadTooLarge]),
+        of_one(
+            "getRecordHistory",
+            "/history",
+            "Its revisions, with who signed each and what it changed",
+        )
+        .query::<WithComplete<RevisionsQuery>>()
+        .answers::<WithGaps<RecordHistory>>(
+            200,
+            "Revisions, the oldest first. A page may end early.",
+        ),
+        of_one(
+            "getRecordProof",
+            "/proof",
+            "The proof of its current revision, or that there is none, for use offline",
+        )
+        .query::<RecordProofQuery>()
+        .answers::<RecordProof>(200, "The proof, to be kept byte for byte.")
+        .problems([NothingCertified]),
+        Endpoint::new(
+            "compareRecords",
+            "POST /v1/record-types/{name}/compare",
+            "What would become of these rows",
+        )
+        .details(
+            "Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and \
+             submit them with the operation `revise`. After a conflict, compare again. So loading \
+             is safe to repeat. If the type has no key, each row is `new` or `refused`, and this \
+             shows who must sign it.",
+        )
+        .variable::<Name>("A record type.")
+        .query::<CompareQuery>()
+        .takes::<Rows>()
+        .answers::<ComparedRows>(
+            200,
+            "The verdict on each row, in their order. Large records end it early.",
+        )
+        .problems([NotFound, WrongOperation, PayloadTooLarge]),
     ];
     tagged("records", endpoints)
 }
@@ -76,8 +100,8 @@ pub struct OneRecordQuery {
     pub height: Option<Height>,
     /// As it was at this time. Not with `height`.
     pub time: Option<Timestamp>,
-    /// Only private records with these current or first holders, with commas between them. The caller's organisation
-    /// may be left out.
+    /// Only private records with these current or first holders, with commas between them. The
+    /// caller's organisation may be left out.
     pub holders: Option<String>,
     /// Whether private records count, too. By default only in a type that has always been private.
     pub private: Option<bool>,
@@ -86,8 +110,8 @@ pub struct OneRecordQuery {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevisionsQuery {
-    /// Only private records with these current or first holders, with commas between them. The caller's organisation
-    /// may be left out.
+    /// Only private records with these current or first holders, with commas between them. The
+    /// caller's organisation may be left out.
     pub holders: Option<String>,
     /// Only revisions after this one.
     pub after: Option<u64>,
@@ -101,12 +125,13 @@ pub struct RevisionsQuery {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordProofQuery {
-    /// Only private records with these current or first holders, with commas between them. The caller's organisation
-    /// may be left out.
+    /// Only private records with these current or first holders, with commas between them. The
+    /// caller's organisation may be left out.
     pub holders: Option<String>,
     /// Whether private records count, too. By default only in a type that has always been private.
     pub private: Option<bool>,
-    /// For a private record: the fields and attachments to show besides its key, as for a statement.
+    /// For a private record: the fields and attachments to show besides its key, as for a
+    /// statement.
     pub disclose: Option<String>,
 }
 
@@ -114,13 +139,14 @@ pub struct RecordProofQuery {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CompareQuery {
-    /// Whether to refuse suspicious keys that the body does not allow. By default from version 4 of the rules on.
+    /// Whether to refuse suspicious keys that the body does not allow. By default from version 4 of
+    /// the rules on.
     pub check_keys: Option<bool>,
-    /// The version of the type under which new rows are created, and to which existing records are upgraded. By default
-    /// new rows get the current one, and records keep theirs.
+    /// The version of the type under which new rows are created, and to which existing records are
+    /// upgraded. By default new rows get the current one, and records keep theirs.
     pub version: Option<u64>,
-    /// Whether the client shows payments by each record's own version. Without this or `version`, a change is refused if
-    /// its record pays otherwise than the current version of the type says.
+    /// Whether the client shows payments by each record's own version. Without this or `version`, a
+    /// change is refused if its record pays otherwise than the current version of the type says.
     pub knows_versions: Option<bool>,
 }
 
@@ -138,7 +164,8 @@ pub struct HistoricRecord {
     pub record: Record,
     /// Who signed it besides its author. Null if its block is from before a recovery.
     pub endorsers: Option<Vec<Identity>>,
-    /// What differs from the revision before. Empty for the first, and if the caller's organisation did not get that one.
+    /// What differs from the revision before. Empty for the first, and if the caller's organisation
+    /// did not get that one.
     pub changes: Vec<FieldChange>,
 }
 

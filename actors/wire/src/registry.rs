@@ -1,5 +1,5 @@
-//! The registry: users, nodes, organisations, policies, record types and contracts, each as a list, by itself, with its
-//! proof, and with its history.
+//! The registry: users, nodes, organisations, policies, record types and contracts, each as a list,
+//! by itself, with its proof, and with its history.
 
 use std::{borrow::Cow, mem};
 
@@ -7,7 +7,10 @@ use minidlt_protocol::{
     contract::Contract,
     membership::MembershipProof,
     record_type::RecordType,
-    registry::{Check, KeyRules, MemberStatus, Move, Node, Organisation, Policy, PolicyEntry, Registry, User},
+    registry::{
+        Check, KeyRules, MemberStatus, Move, Node, Organisation, Policy, PolicyEntry, Registry,
+        User,
+    },
     rows::TypeVersions,
     state_proof::StateProof,
     types::{Height, Name, Timestamp},
@@ -17,14 +20,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Changes, Endpoint, HistoryQuery, ProblemKind, tagged};
 
-pub(crate) const PROOF: &str = "With `proof=true`: the proof of it, or that there is none, to be kept byte for byte.";
+pub(crate) const PROOF: &str =
+    "With `proof=true`: the proof of it, or that there is none, to be kept byte for byte.";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let (member, name) = ("`NAME@ORGANISATION`.", "Its name.");
-    let introduction = Endpoint::new("getIntroduction", "GET /v1/introduction", "Who is enrolled, proven from genesis")
-        .details("For a node that knows only former members: `minidlt start --membership-proof`.")
-        .answers::<MembershipProof>(200, "To be kept byte for byte. This node and the validators come first.")
-        .problems([ProblemKind::NothingCertified]);
+    let introduction = Endpoint::new(
+        "getIntroduction",
+        "GET /v1/introduction",
+        "Who is enrolled, proven from genesis",
+    )
+    .details("For a node that knows only former members: `minidlt start --membership-proof`.")
+    .answers::<MembershipProof>(
+        200,
+        "To be kept byte for byte. This node and the validators come first.",
+    )
+    .problems([ProblemKind::NothingCertified]);
     let version = Endpoint::new(
         "getRecordTypeVersion",
         "GET /v1/record-types/{record_type}/versions/{at}",
@@ -46,7 +57,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             name,
         ),
         collection::<Policies, PolicyEntry>(["Policy", "Policies"], "policies/{policy}", name),
-        collection::<VersionedTypes, RecordType>(["RecordType", "RecordTypes"], "record-types/{record_type}", name),
+        collection::<VersionedTypes, RecordType>(
+            ["RecordType", "RecordTypes"],
+            "record-types/{record_type}",
+            name,
+        ),
     ];
     tagged("registry", endpoints.into_iter().flatten().chain([version, introduction]))
 }
@@ -59,19 +74,31 @@ pub(crate) fn collection<List: JsonSchema, Entry: JsonSchema>(
 ) -> [Endpoint; 3] {
     let list = path.split('/').next().unwrap_or_default();
     [
-        Endpoint::new(format!("list{many}"), &format!("GET /v1/{list}"), format!("All {}", list.replace('-', " ")))
-            .answers::<List>(200, "Those that are not active, too."),
-        Endpoint::new(format!("get{one}"), &format!("GET /v1/{path}"), "One entry, or the proof of it")
-            .variable::<String>(variable)
-            .query::<EntryQuery>()
-            .answers::<AtHeight<Entry>>(200, "The entry, as the last header certifies it.")
-            .answers::<StateProof>(200, PROOF)
-            .problems([ProblemKind::NotFound, ProblemKind::NothingCertified]),
-        Endpoint::new(format!("get{one}History"), &format!("GET /v1/{path}/history"), "Who changed it since genesis")
-            .variable::<String>(variable)
-            .query::<HistoryQuery>()
-            .answers::<Changes>(200, "The transactions that changed it, the oldest first.")
-            .problems([ProblemKind::NotFound]),
+        Endpoint::new(
+            format!("list{many}"),
+            &format!("GET /v1/{list}"),
+            format!("All {}", list.replace('-', " ")),
+        )
+        .answers::<List>(200, "Those that are not active, too."),
+        Endpoint::new(
+            format!("get{one}"),
+            &format!("GET /v1/{path}"),
+            "One entry, or the proof of it",
+        )
+        .variable::<String>(variable)
+        .query::<EntryQuery>()
+        .answers::<AtHeight<Entry>>(200, "The entry, as the last header certifies it.")
+        .answers::<StateProof>(200, PROOF)
+        .problems([ProblemKind::NotFound, ProblemKind::NothingCertified]),
+        Endpoint::new(
+            format!("get{one}History"),
+            &format!("GET /v1/{path}/history"),
+            "Who changed it since genesis",
+        )
+        .variable::<String>(variable)
+        .query::<HistoryQuery>()
+        .answers::<Changes>(200, "The transactions that changed it, the oldest first.")
+        .problems([ProblemKind::NotFound]),
     ]
 }
 
@@ -179,8 +206,8 @@ pub struct VersionedType {
     /// Left out if a change of the type applies to all its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub versions: Option<TypeVersions>,
-    /// In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would
-    /// otherwise refuse the whole list.
+    /// In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`.
+    /// Libraries of 0.4.0 would otherwise refuse the whole list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<Move>,
     /// The fields that any of its versions computes.
@@ -190,7 +217,8 @@ pub struct VersionedType {
 
 impl VersionedType {
     fn new(mut listed: ListedRecordType, registry: &Registry) -> Self {
-        let with_options = listed.keyed.as_mut().filter(|rules| rules.moves.iter().any(Move::needs_fifth_rules));
+        let with_options =
+            listed.keyed.as_mut().filter(|rules| rules.moves.iter().any(Move::needs_fifth_rules));
         let moves = with_options.map(|rules| mem::take(&mut rules.moves)).unwrap_or_default();
         let computed = Vec::from_iter(registry.computed_fields(&listed.name));
         Self { versions: TypeVersions::of(&listed.name, registry), listed, moves, computed }
@@ -211,7 +239,8 @@ pub struct NamedEntry<T> {
     pub entry: T,
 }
 
-/// Released clients have one type for an entry, in a list or not. So the entry's own schema gets the member.
+/// Released clients have one type for an entry, in a list or not. So the entry's own schema gets
+/// the member.
 impl<T: JsonSchema> JsonSchema for NamedEntry<T> {
     fn inline_schema() -> bool {
         true

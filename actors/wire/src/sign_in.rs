@@ -25,61 +25,114 @@ pub const CONFIRMATION_HEADER: &str = "minidlt-confirmation";
 pub const SIGN_IN: &str = "/v1/sign-in";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let signs_in = |id, route, summary| Endpoint::new(id, route, summary).problems([NotFound, SignInRefused]);
-    let confirmed = |id, route, summary| Endpoint::new(id, route, summary).problems([NotFound, ConfirmationRequired]);
+    let signs_in =
+        |id, route, summary| Endpoint::new(id, route, summary).problems([NotFound, SignInRefused]);
+    let confirmed = |id, route, summary| {
+        Endpoint::new(id, route, summary).problems([NotFound, ConfirmationRequired])
+    };
     let endpoints = [
         Endpoint::new("getSignIn", "GET /v1/sign-in", "How people sign in here, and who has")
             .details(
-                "At the address for signing in, anybody may use the routes below this path. All others need its cookie, or \
-                 a bearer token of the provider. There, a change that is not signed in itself also needs the header \
-                 `minidlt-confirmation: CHALLENGE.SIGNATURE`. The message is `minidlt/request/v1`, a zero byte, the \
-                 network's id, and after its length in 8 bytes the lines `NAME@ORGANISATION`, the challenge, and \
-                 `METHOD /path`. Bytes are base64url here.",
+                "At the address for signing in, anybody may use the routes below this path. All \
+                 others need its cookie, or a bearer token of the provider. There, a change that \
+                 is not signed in itself also needs the header `minidlt-confirmation: \
+                 CHALLENGE.SIGNATURE`. The message is `minidlt/request/v1`, a zero byte, the \
+                 network's id, and after its length in 8 bytes the lines `NAME@ORGANISATION`, the \
+                 challenge, and `METHOD /path`. Bytes are base64url here.",
             )
             .answers::<SignIn>(200, "With a new challenge."),
         signs_in("goToProvider", "GET /v1/sign-in/provider", "Sign in with the company's account")
             .answers_nothing(303, "On to the provider."),
-        signs_in("returnFromProvider", "GET /v1/sign-in/callback", "Where the provider sends people back")
-            .answers_nothing(303, "On to the console, with a session."),
+        signs_in(
+            "returnFromProvider",
+            "GET /v1/sign-in/callback",
+            "Where the provider sends people back",
+        )
+        .answers_nothing(303, "On to the console, with a session."),
         signs_in("signInByPasskey", "POST /v1/sign-in/passkey", "Sign in with a passkey")
             .takes::<Assertion>()
             .answers::<Session>(200, "A cookie holds the session."),
-        signs_in("signInByLink", "POST /v1/sign-in/link", "Sign in with a link, which is then used up")
-            .takes::<LinkToken>()
-            .answers::<OpenedLink>(200, "A cookie holds the session."),
+        signs_in(
+            "signInByLink",
+            "POST /v1/sign-in/link",
+            "Sign in with a link, which is then used up",
+        )
+        .takes::<LinkToken>()
+        .answers::<OpenedLink>(200, "A cookie holds the session."),
         signs_in("readInvitation", "POST /v1/sign-in/invitation", "What an invitation offers")
             .takes::<LinkToken>()
             .answers::<Invitation>(200, "It is not accepted yet."),
-        signs_in("acceptInvitation", "POST /v1/sign-in/acceptance", "Accept an invitation, which is then used up")
-            .details("The new key confirms this request. The login counts once the ledger has that key for the user.")
-            .takes::<Acceptance>()
-            .answers::<Session>(200, "A cookie holds the session.")
-            .problems([ConfirmationRequired]),
-        Endpoint::new("signOut", "POST /v1/sign-in/end", "End the session").answers_nothing(204, "It has ended."),
-        confirmed("makeLink", "POST /v1/sign-in-links", "Make a link that signs the caller in, once")
-            .takes::<NewLink>()
-            .answers::<Link>(200, "Whoever has it reads as the caller."),
+        signs_in(
+            "acceptInvitation",
+            "POST /v1/sign-in/acceptance",
+            "Accept an invitation, which is then used up",
+        )
+        .details(
+            "The new key confirms this request. The login counts once the ledger has that key for \
+             the user.",
+        )
+        .takes::<Acceptance>()
+        .answers::<Session>(200, "A cookie holds the session.")
+        .problems([ConfirmationRequired]),
+        Endpoint::new("signOut", "POST /v1/sign-in/end", "End the session")
+            .answers_nothing(204, "It has ended."),
+        confirmed(
+            "makeLink",
+            "POST /v1/sign-in-links",
+            "Make a link that signs the caller in, once",
+        )
+        .takes::<NewLink>()
+        .answers::<Link>(200, "Whoever has it reads as the caller."),
         Endpoint::new("listLogins", "GET /v1/logins", "The caller's ways to sign in at this node")
             .answers::<Logins>(200, "Those for the key that the ledger has now.")
             .problems([NotFound]),
-        confirmed("addLogin", "POST /v1/logins", "Add a passkey, or carry the session's login over to a new key")
-            .details("A new key confirms this request, too. The header then has both, with a comma between them.")
-            .takes::<NewLogin>()
-            .answers_nothing(204, "It is on this node's disk."),
-        confirmed("removeLogin", "POST /v1/logins/{id}/remove", "Remove a login, and end the user's other sessions")
-            .variable::<String>("The login's `id`.")
-            .answers_nothing(204, "It is removed."),
-        Endpoint::new("listInvitations", "GET /v1/invitations", "The invitations that are open or wait to be confirmed")
-            .details("This and the next two are for admins and userinvokers of the node's organisation. Only admins make \
-                 or withdraw an invitation whose user has or gets another role than `submitter` and `auditor`.")
-            .answers::<Invitations>(200, "The oldest first.")
-            .problems([NotFound]),
-        confirmed("invite", "POST /v1/invitations", "Invite a new user, or one who has lost the key")
-            .takes::<NewInvitation>()
-            .answers::<Link>(200, "The link to pass on. It takes the place of an earlier one for that user."),
-        confirmed("withdrawInvitation", "POST /v1/invitations/{user}/withdraw", "Withdraw an invitation")
-            .variable::<String>("The user's name or, for an organisation, `NAME@ORGANISATION`.")
-            .answers_nothing(204, "It is withdrawn, with the login of whoever accepted it."),
+        confirmed(
+            "addLogin",
+            "POST /v1/logins",
+            "Add a passkey, or carry the session's login over to a new key",
+        )
+        .details(
+            "A new key confirms this request, too. The header then has both, with a comma between \
+             them.",
+        )
+        .takes::<NewLogin>()
+        .answers_nothing(204, "It is on this node's disk."),
+        confirmed(
+            "removeLogin",
+            "POST /v1/logins/{id}/remove",
+            "Remove a login, and end the user's other sessions",
+        )
+        .variable::<String>("The login's `id`.")
+        .answers_nothing(204, "It is removed."),
+        Endpoint::new(
+            "listInvitations",
+            "GET /v1/invitations",
+            "The invitations that are open or wait to be confirmed",
+        )
+        .details(
+            "This and the next two are for admins and userinvokers of the node's organisation. \
+             Only admins make or withdraw an invitation whose user has or gets another role than \
+             `submitter` and `auditor`.",
+        )
+        .answers::<Invitations>(200, "The oldest first.")
+        .problems([NotFound]),
+        confirmed(
+            "invite",
+            "POST /v1/invitations",
+            "Invite a new user, or one who has lost the key",
+        )
+        .takes::<NewInvitation>()
+        .answers::<Link>(
+            200,
+            "The link to pass on. It takes the place of an earlier one for that user.",
+        ),
+        confirmed(
+            "withdrawInvitation",
+            "POST /v1/invitations/{user}/withdraw",
+            "Withdraw an invitation",
+        )
+        .variable::<String>("The user's name or, for an organisation, `NAME@ORGANISATION`.")
+        .answers_nothing(204, "It is withdrawn, with the login of whoever accepted it."),
     ];
     tagged("sign-in", endpoints)
 }
@@ -101,7 +154,8 @@ pub struct SignIn {
     pub challenge: String,
     /// Null if the request has none.
     pub session: Option<Session>,
-    /// Where the browser ends the person's session at the provider; null if there is none, or the provider cannot.
+    /// Where the browser ends the person's session at the provider; null if there is none, or the
+    /// provider cannot.
     #[serde(default)]
     pub sign_out_url: Option<String>,
 }
@@ -122,8 +176,9 @@ pub struct Session {
     pub detail: Option<String>,
 }
 
-/// `unconfirmed`: an invitation is accepted, and the ledger lacks the key. `unknown`: the provider knows the person, and
-/// this node does not. `refused`: the user is suspended or revoked, or has another key now.
+/// `unconfirmed`: an invitation is accepted, and the ledger lacks the key. `unknown`: the provider
+/// knows the person, and this node does not. `refused`: the user is suspended or revoked, or has
+/// another key now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
@@ -134,7 +189,8 @@ pub enum SessionState {
     Refused,
 }
 
-/// What `navigator.credentials.get` answers to the bytes of a challenge. The passkey must have verified its user.
+/// What `navigator.credentials.get` answers to the bytes of a challenge. The passkey must have
+/// verified its user.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Assertion {
@@ -154,7 +210,8 @@ pub struct LinkToken {
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewLink {
-    /// The signing key, encrypted under a secret that the caller adds to the link. The node never sees that.
+    /// The signing key, encrypted under a secret that the caller adds to the link. The node never
+    /// sees that.
     pub sealed_key: Option<String>,
 }
 
@@ -190,7 +247,8 @@ pub struct NewLogin {
     pub passkey: Option<NewPasskey>,
     /// The signing key, encrypted under a secret that only the passkey gives.
     pub sealed_key: Option<String>,
-    /// The id of one of the user's passkeys that has sealed it. That passkey is carried over to this key, too.
+    /// The id of one of the user's passkeys that has sealed it. That passkey is carried over to
+    /// this key, too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed_by: Option<String>,
     /// What the person knows it by, such as `Chrome on Windows`.
@@ -225,7 +283,8 @@ pub struct Login {
 pub struct NewInvitation {
     /// The user's name.
     pub user: Name,
-    /// Invites this organisation as a hosted member, with the user as its admin. By default, the user is of the caller's.
+    /// Invites this organisation as a hosted member, with the user as its admin. By default, the
+    /// user is of the caller's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub organisation: Option<Name>,
     /// For a new user. They count only when an enrolment with them is signed.
@@ -248,12 +307,14 @@ pub struct Invitation {
     pub expires: Timestamp,
     /// The key of whoever has accepted it. Enrol the user with it, or replace the user's key by it.
     pub public_key: Option<PublicKey>,
-    /// The account at the provider with which it was accepted: its e-mail address, user name or subject.
+    /// The account at the provider with which it was accepted: its e-mail address, user name or
+    /// subject.
     pub account: Option<String>,
     /// The request of an organisation that has accepted. Sign it as the change `join`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<Join>,
-    /// Whether it is for an organisation that is a member already, which accepts with its recovery key.
+    /// Whether it is for an organisation that is a member already, which accepts with its recovery
+    /// key.
     #[serde(default, skip_serializing_if = "is_false")]
     pub moves: bool,
 }

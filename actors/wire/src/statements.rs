@@ -16,11 +16,12 @@ use crate::{
     tagged,
 };
 
-const STATEMENT: &str =
-    "The statement, to be kept byte for byte. It is sent while it is made, so verify it: it may break off.";
+const STATEMENT: &str = "The statement, to be kept byte for byte. It is sent while it is made, so \
+                         verify it: it may break off.";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let of_type = "All its records that concern an organisation in a period, with the proof that none is missing";
+    let of_type = "All its records that concern an organisation in a period, with the proof that \
+                   none is missing";
     let of_record = "All its revisions, with the proof that none is missing";
     let endpoints = [
         Endpoint::new("getStatement", "GET /v1/record-types/{name}/statement", of_type)
@@ -32,11 +33,17 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<RecordStatementQuery>()
             .problems([AmbiguousKey]),
     ];
-    let of_balance = Endpoint::new("getBalanceProof", "GET /v1/books/{book}/proof", "The proof of a balance")
-        .variable::<Name>("A book.")
-        .query::<BalanceProofQuery>();
-    let file = |one: Endpoint| one.answers_bytes(OCTETS, STATEMENT).problems([BadRequest, NotFound, NothingCertified]);
-    tagged("records", endpoints.map(file)).into_iter().chain(tagged("books", [file(of_balance)])).collect()
+    let of_balance =
+        Endpoint::new("getBalanceProof", "GET /v1/books/{book}/proof", "The proof of a balance")
+            .variable::<Name>("A book.")
+            .query::<BalanceProofQuery>();
+    let file = |one: Endpoint| {
+        one.answers_bytes(OCTETS, STATEMENT).problems([BadRequest, NotFound, NothingCertified])
+    };
+    tagged("records", endpoints.map(file))
+        .into_iter()
+        .chain(tagged("books", [file(of_balance)]))
+        .collect()
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -49,14 +56,16 @@ pub struct BalanceProofQuery {
     pub asset: String,
     /// Also prove the opening balance, and all movements from this time on.
     pub since: Option<Timestamp>,
-    /// Up to and including this time, which must be before that of the last block. By default the latest state.
+    /// Up to and including this time, which must be before that of the last block. By default the
+    /// latest state.
     pub at: Option<Timestamp>,
-    /// In a dated book: prove the balance by this value date, and whether it is final. `since` is then the start of a
-    /// value date. Not with `at`.
+    /// In a dated book: prove the balance by this value date, and whether it is final. `since` is
+    /// then the start of a value date. Not with `at`.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_date: Option<Day>,
-    /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with `value_date`.
+    /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with
+    /// `value_date`.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control: Option<Control>,
@@ -109,17 +118,19 @@ pub struct StatementQuery {
     pub organisation: Option<Name>,
     /// The period begins at this time, or with the tally if that is later.
     pub since: Option<Timestamp>,
-    /// It ends just before this time, which must not be after that of the last block. That is the default.
+    /// It ends just before this time, which must not be after that of the last block. That is the
+    /// default.
     pub until: Option<Timestamp>,
-    /// The fields and attachments of private records to show, with commas between them; `\,` is a comma in a name.
+    /// The fields and attachments of private records to show, with commas between them; `\,` is a
+    /// comma in a name.
     pub disclose: Option<String>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordStatementQuery {
-    /// Only private records with these current or first holders, with commas between them. The caller's organisation
-    /// may be left out.
+    /// Only private records with these current or first holders, with commas between them. The
+    /// caller's organisation may be left out.
     pub holders: Option<String>,
     /// For a private record: what to show besides its key, as for the statement of a period.
     pub disclose: Option<String>,

@@ -1,4 +1,5 @@
-//! Making, explaining and submitting a transaction: `POST /v1/transactions`, `…/prepare`, `…/explain`.
+//! Making, explaining and submitting a transaction: `POST /v1/transactions`, `…/prepare`,
+//! `…/explain`.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
@@ -17,8 +18,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CBOR, CBOR_SEQUENCE, CommittedStatus, DumpedStatus, Endpoint, Objection, PendingStatus, ProblemKind,
-    RefusedTransaction, RejectedStatus, Simulation, tagged,
+    CBOR, CBOR_SEQUENCE, CommittedStatus, DumpedStatus, Endpoint, Objection, PendingStatus,
+    ProblemKind, RefusedTransaction, RejectedStatus, Simulation, tagged,
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -26,16 +27,22 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let refusals = ProblemKind::all().filter(|kind| kind.is_refusal() && !harmless.contains(kind));
     let endpoints = [
         Endpoint::new("submit", "POST /v1/transactions", "Submit one signed transaction, or many")
-            .details("Submitting the same transaction again is harmless: the response gives its status.")
+            .details(
+                "Submitting the same transaction again is harmless: the response gives its status.",
+            )
             .query::<SubmitQuery>()
             .takes::<SignedTransaction>()
             .takes_bytes(
                 CBOR,
-                "One signed transaction in its one encoding. With a private record: a map of `transaction`, which has \
-                 these bytes, and `content`. That is a map of `author`, of `seed` and `record`, both bytes, and of \
-                 `attachments` if there are any. With several private records, it is a list of these in their order.",
+                "One signed transaction in its one encoding. With a private record: a map of \
+                 `transaction`, which has these bytes, and `content`. That is a map of `author`, \
+                 of `seed` and `record`, both bytes, and of `attachments` if there are any. With \
+                 several private records, it is a list of these in their order.",
             )
-            .takes_bytes(CBOR_SEQUENCE, "Many of these, one after the other. Each is taken or refused by itself.")
+            .takes_bytes(
+                CBOR_SEQUENCE,
+                "Many of these, one after the other. Each is taken or refused by itself.",
+            )
             .answers::<CommittedStatus>(200, "It is committed.")
             .answers::<DumpedStatus>(200, "It expired during the wait.")
             .answers::<RejectedStatus>(200, "It was rejected during the wait.")
@@ -44,20 +51,35 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers::<PendingStatus>(202, "It is taken, and waits.")
             .answers::<SequenceStatus>(202, "Each of a sequence has its own status or problem.")
             .problems(refusals)
-            .problems([ProblemKind::PayloadTooLarge, ProblemKind::AttachmentsOnTheirWay, ProblemKind::NotReady]),
-        Endpoint::new("prepare", "POST /v1/transactions/prepare", "Build a transaction's body for the caller to sign")
-            .details(
-                "Numbers that would be rounded, and names that repeat, are refused. So is all for which submitting it \
-                 would be refused, except missing endorsements.",
-            )
-            .takes::<Operation>()
-            .answers::<PreparedTransaction>(200, "The body, and what to sign.")
-            .problems([ProblemKind::PayloadTooLarge, ProblemKind::OversizedTransaction]),
-        Endpoint::new("explain", "POST /v1/transactions/explain", "Which policies it needs, and what of each is met")
-            .details("Nothing is submitted. A signature that does not hold is refused. If `signature` is empty, none is checked.")
-            .takes::<SignedTransaction>()
-            .answers::<PolicyReport>(200, "The policies; none if it needs no endorsement.")
-            .problems([ProblemKind::PayloadTooLarge]),
+            .problems([
+                ProblemKind::PayloadTooLarge,
+                ProblemKind::AttachmentsOnTheirWay,
+                ProblemKind::NotReady,
+            ]),
+        Endpoint::new(
+            "prepare",
+            "POST /v1/transactions/prepare",
+            "Build a transaction's body for the caller to sign",
+        )
+        .details(
+            "Numbers that would be rounded, and names that repeat, are refused. So is all for \
+             which submitting it would be refused, except missing endorsements.",
+        )
+        .takes::<Operation>()
+        .answers::<PreparedTransaction>(200, "The body, and what to sign.")
+        .problems([ProblemKind::PayloadTooLarge, ProblemKind::OversizedTransaction]),
+        Endpoint::new(
+            "explain",
+            "POST /v1/transactions/explain",
+            "Which policies it needs, and what of each is met",
+        )
+        .details(
+            "Nothing is submitted. A signature that does not hold is refused. If `signature` is \
+             empty, none is checked.",
+        )
+        .takes::<SignedTransaction>()
+        .answers::<PolicyReport>(200, "The policies; none if it needs no endorsement.")
+        .problems([ProblemKind::PayloadTooLarge]),
     ];
     tagged("transactions", endpoints)
 }
@@ -68,7 +90,8 @@ pub struct SubmitQuery {
     /// Answer only when it is committed, or the time is over. A sequence must be shorter then.
     #[schemars(with = "Option<String>", extend("enum" = ["committed"]))]
     pub wait: Option<String>,
-    /// With `wait`: how long, like `5s` (the default) or `500ms`. Endorsements of peers are collected no longer.
+    /// With `wait`: how long, like `5s` (the default) or `500ms`. Endorsements of peers are
+    /// collected no longer.
     #[schemars(regex(pattern = "^[0-9]+(ms|s)?$"))]
     pub timeout: Option<String>,
     /// Submit nothing, and report what this signed invocation would do. Not with `wait`.
@@ -83,8 +106,8 @@ pub struct SignedTransaction {
     /// The body in CBOR, as it was signed.
     #[schemars(extend("contentEncoding" = "base64"))]
     pub body: String,
-    /// The author's: Ed25519 over the message, or ECDSA with SHA-256 over it, which is ECDSA over the digest. 64 bytes;
-    /// for ECDSA R and S, or DER.
+    /// The author's: Ed25519 over the message, or ECDSA with SHA-256 over it, which is ECDSA over
+    /// the digest. 64 bytes; for ECDSA R and S, or DER.
     #[schemars(extend("contentEncoding" = "base64"))]
     pub signature: String,
     #[serde(default)]
@@ -107,7 +130,8 @@ impl From<&transaction::SignedTransaction> for SignedTransaction {
             endorser: one.endorser.clone(),
             signature: STANDARD.encode(one.signature.as_bytes()),
         });
-        let (body, signature) = (STANDARD.encode(&signed.body), STANDARD.encode(signed.signature.as_bytes()));
+        let (body, signature) =
+            (STANDARD.encode(&signed.body), STANDARD.encode(signed.signature.as_bytes()));
         Self { body, signature, endorsements: endorsements.collect() }
     }
 }
@@ -285,7 +309,8 @@ pub struct Explanation {
     /// With `role`: it asks for a signature of this organisation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub organisation: Option<Name>,
-    /// With `role`: it asks for a signature of each organisation that records name there. Those are its parts.
+    /// With `role`: it asks for a signature of each organisation that records name there. Those are
+    /// its parts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub organisation_in: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -310,19 +335,36 @@ pub struct Explanation {
 }
 
 impl From<registry::Explanation> for Explanation {
-    fn from(registry::Explanation { met, rule, asks, by, parts, .. }: registry::Explanation) -> Self {
-        let all = Self { met, rule, by, parts: parts.into_iter().map(Self::from).collect(), ..Self::default() };
+    fn from(
+        registry::Explanation { met, rule, asks, by, parts, .. }: registry::Explanation,
+    ) -> Self {
+        let all = Self {
+            met,
+            rule,
+            by,
+            parts: parts.into_iter().map(Self::from).collect(),
+            ..Self::default()
+        };
         let several = |count| (count > 1).then_some(count);
         match asks {
-            Requirement::Member { organisation, role, count } => {
-                Self { organisation: Some(organisation), role: Some(role), count: several(count), ..all }
-            }
-            Requirement::Majority { majority, at_least, organisations } => {
-                Self { majority: Some(majority), at_least: Some(at_least), organisations: Some(organisations), ..all }
-            }
-            Requirement::Named { organisation_in, role, count } => {
-                Self { organisation_in: Some(organisation_in), role: Some(role), count: several(count), ..all }
-            }
+            Requirement::Member { organisation, role, count } => Self {
+                organisation: Some(organisation),
+                role: Some(role),
+                count: several(count),
+                ..all
+            },
+            Requirement::Majority { majority, at_least, organisations } => Self {
+                majority: Some(majority),
+                at_least: Some(at_least),
+                organisations: Some(organisations),
+                ..all
+            },
+            Requirement::Named { organisation_in, role, count } => Self {
+                organisation_in: Some(organisation_in),
+                role: Some(role),
+                count: several(count),
+                ..all
+            },
             Requirement::Parts { at_least } => Self { at_least: Some(at_least), ..all },
         }
     }

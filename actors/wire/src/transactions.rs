@@ -18,21 +18,34 @@ use crate::{Endpoint, OCTETS, ProblemKind, RevisionStatus, Transaction, WithGaps
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_one = |id, route, summary| {
-        Endpoint::new(id, route, summary)
-            .variable::<Hash>("The transaction's id. For a private record in a batch, its `private_id`.")
+        Endpoint::new(id, route, summary).variable::<Hash>(
+            "The transaction's id. For a private record in a batch, its `private_id`.",
+        )
     };
     let endpoints = [
         of_one("getTransaction", "GET /v1/transactions/{id}", "What became of a transaction")
-            .answers::<TransactionStatus>(200, "Its status; if it is committed or pending, also itself."),
-        of_one("getReceipt", "GET /v1/transactions/{id}/receipt", "The proof that it was committed, for use offline")
-            .details(
-                "If later revisions have replaced some that it made, the header `Minidlt-Superseded` has their number.",
-            )
-            .answers::<Receipt>(200, "The receipt, to be kept byte for byte.")
-            .problems([ProblemKind::ReceiptNotReady]),
-        of_one("getPrivateRecord", "GET /v1/transactions/{id}/private", "Its private record, for members of holders")
-            .answers::<PrivateRecordContent>(200, "The content.")
-            .problems([ProblemKind::Forbidden]),
+            .answers::<TransactionStatus>(
+            200,
+            "Its status; if it is committed or pending, also itself.",
+        ),
+        of_one(
+            "getReceipt",
+            "GET /v1/transactions/{id}/receipt",
+            "The proof that it was committed, for use offline",
+        )
+        .details(
+            "If later revisions have replaced some that it made, the header `Minidlt-Superseded` \
+             has their number.",
+        )
+        .answers::<Receipt>(200, "The receipt, to be kept byte for byte.")
+        .problems([ProblemKind::ReceiptNotReady]),
+        of_one(
+            "getPrivateRecord",
+            "GET /v1/transactions/{id}/private",
+            "Its private record, for members of holders",
+        )
+        .answers::<PrivateRecordContent>(200, "The content.")
+        .problems([ProblemKind::Forbidden]),
         Endpoint::new(
             "getPrivateContents",
             "GET /v1/transactions/{id}/contents",
@@ -42,34 +55,56 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .query::<ContentsQuery>()
         .answers::<WithGaps<ContentsPage>>(200, "A page of contents.")
         .problems([ProblemKind::Forbidden]),
-        Endpoint::new("getKeptRevisions", "GET /v1/transactions/{id}/kept", "The revisions that a purge leaves you")
-            .variable::<Hash>("The id of the purge's transaction.")
-            .query::<KeptQuery>()
-            .answers::<KeptRevisions>(200, "A page of revisions.")
-            .problems([ProblemKind::NotFound]),
-        of_one("getEncryptedSecret", "GET /v1/transactions/{id}/secret", "Its secret for private keys, for an archive")
-            .details("It is encrypted to the certificate that the node's setting `private.archive_to` names.")
-            .query::<SecretQuery>()
-            .answers_bytes(OCTETS, "The content in CBOR, in a message of CMS.")
-            .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
+        Endpoint::new(
+            "getKeptRevisions",
+            "GET /v1/transactions/{id}/kept",
+            "The revisions that a purge leaves you",
+        )
+        .variable::<Hash>("The id of the purge's transaction.")
+        .query::<KeptQuery>()
+        .answers::<KeptRevisions>(200, "A page of revisions.")
+        .problems([ProblemKind::NotFound]),
+        of_one(
+            "getEncryptedSecret",
+            "GET /v1/transactions/{id}/secret",
+            "Its secret for private keys, for an archive",
+        )
+        .details(
+            "It is encrypted to the certificate that the node's setting `private.archive_to` \
+             names.",
+        )
+        .query::<SecretQuery>()
+        .answers_bytes(OCTETS, "The content in CBOR, in a message of CMS.")
+        .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
         of_one(
             "getAttachment",
             "GET /v1/transactions/{id}/attachments/{name}",
             "A file of its private record, or a document",
         )
-        .details("Every member may read a document, at any node. Check it against the digest in the signed body.")
+        .details(
+            "Every member may read a document, at any node. Check it against the digest in the \
+             signed body.",
+        )
         .variable::<String>("The attachment's name.")
         .answers_bytes(OCTETS, "The file.")
         .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
-        of_one("putAttachment", "PUT /v1/transactions/{id}/attachments/{name}", "Send a file that a record waits for")
-            .details(
-                "Submit the record first. The problem `attachment-missing` names what the node lacks. Send that, and \
-                 submit the same transaction again.",
-            )
-            .variable::<String>("The attachment's name.")
-            .takes_bytes(OCTETS, "The file.")
-            .answers_nothing(204, "The node has it.")
-            .problems([ProblemKind::NotFound, ProblemKind::BadAttachment, ProblemKind::PrivateShareFull]),
+        of_one(
+            "putAttachment",
+            "PUT /v1/transactions/{id}/attachments/{name}",
+            "Send a file that a record waits for",
+        )
+        .details(
+            "Submit the record first. The problem `attachment-missing` names what the node lacks. \
+             Send that, and submit the same transaction again.",
+        )
+        .variable::<String>("The attachment's name.")
+        .takes_bytes(OCTETS, "The file.")
+        .answers_nothing(204, "The node has it.")
+        .problems([
+            ProblemKind::NotFound,
+            ProblemKind::BadAttachment,
+            ProblemKind::PrivateShareFull,
+        ]),
     ];
     tagged("transactions", endpoints)
 }
@@ -77,7 +112,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SecretQuery {
-    /// The SHA-256 of the public key, in DER, that the caller expects. If the node has another one, it refuses.
+    /// The SHA-256 of the public key, in DER, that the caller expects. If the node has another one,
+    /// it refuses.
     pub to: Hash,
 }
 
@@ -109,7 +145,8 @@ pub struct CommittedStatus<T = Transaction> {
     /// Why it failed, as data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub errors: Vec<ErrorDetail>,
-    /// With `transaction`: the revisions of records that it made, and whether they are still current.
+    /// With `transaction`: the revisions of records that it made, and whether they are still
+    /// current.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub revisions: Vec<RevisionStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -281,6 +318,14 @@ impl HeldContent {
             _ => (None, Some(self.content.record)),
         };
         let (owner, documents) = (self.owner, self.content.attachments);
-        Some(Edit { record_type, owner, replaces: keyed.replaces(), before, content, documents, consent: None })
+        Some(Edit {
+            record_type,
+            owner,
+            replaces: keyed.replaces(),
+            before,
+            content,
+            documents,
+            consent: None,
+        })
     }
 }

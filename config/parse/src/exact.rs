@@ -1,7 +1,8 @@
 //! Parses JSON exactly or refuses it. Both the client and the API use this.
 //!
-//! JSON allows numbers of any length and repeated names. Other parsers round the numbers and drop all but one of the
-//! values without an error, so the ledger would store something else than was sent.
+//! JSON allows numbers of any length and repeated names. Other parsers round the numbers and drop
+//! all but one of the values without an error, so the ledger would store something else than was
+//! sent.
 
 use std::{fmt, iter, ops::Range};
 
@@ -18,22 +19,29 @@ pub enum ExactError {
     Syntax(#[from] serde_json::Error),
     #[error("the integer {0} does not fit 64 bits and would be rounded; write it as a string")]
     Integer(String),
-    #[error("the number {0} has more digits than a 64-bit float keeps and would be rounded; write it as a string")]
+    #[error(
+        "the number {0} has more digits than a 64-bit float keeps and would be rounded; write it \
+         as a string"
+    )]
     Float(String),
 }
 
 /// Most characters of a number that an error shows.
 const SHOWN_DIGITS: usize = 48;
 
-/// The integer of 64 bits that a float stands for, if it is one. A large one has the fewest digits that stand for the float.
+/// The integer of 64 bits that a float stands for, if it is one. A large one has the fewest digits
+/// that stand for the float.
 pub fn whole(float: f64) -> Option<Number> {
     let digits = float.to_string();
-    let whole = digits.parse::<i64>().map(Number::from).or_else(|_| digits.parse::<u64>().map(Number::from));
+    let whole = digits
+        .parse::<i64>()
+        .map(Number::from)
+        .or_else(|_| digits.parse::<u64>().map(Number::from));
     whole.ok()
 }
 
-/// Parses JSON. Refuses numbers that would be rounded, and repeated names. Accepts a byte order mark and UTF-16,
-/// because some programs write them.
+/// Parses JSON. Refuses numbers that would be rounded, and repeated names. Accepts a byte order
+/// mark and UTF-16, because some programs write them.
 pub fn parse(bytes: &[u8]) -> Result<Value, ExactError> {
     let text = as_utf_8(bytes);
     number_spans(&text).try_for_each(|span| check_number(&String::from_utf8_lossy(&text[span])))?;
@@ -41,10 +49,11 @@ pub fn parse(bytes: &[u8]) -> Result<Value, ExactError> {
     Ok(value)
 }
 
-/// Parses a text as a number, if it is a JSON number that is kept exactly. `39.10` is one, because it equals `39.1`.
-/// `007`, `1e400` and an account number of 30 digits are not.
+/// Parses a text as a number, if it is a JSON number that is kept exactly. `39.10` is one, because
+/// it equals `39.1`. `007`, `1e400` and an account number of 30 digits are not.
 pub fn number(text: &str) -> Option<Number> {
-    // The parser also accepts surrounding spaces, and is slow for the many texts that are no numbers.
+    // The parser also accepts surrounding spaces, and is slow for the many texts that are no
+    // numbers.
     let may_be = text.starts_with(|first: char| first == '-' || first.is_ascii_digit())
         && text.ends_with(|last: char| last.is_ascii_digit());
     // A float keeps any number with so few digits.
@@ -102,7 +111,8 @@ fn is_of_number(byte: u8) -> bool {
     byte.is_ascii_digit() || matches!(byte, b'-' | b'+' | b'.' | b'e' | b'E')
 }
 
-/// Checks that an integer fits 64 bits, and that any other number equals the float that it is stored as.
+/// Checks that an integer fits 64 bits, and that any other number equals the float that it is
+/// stored as.
 pub fn check_number(number: &str) -> Result<(), ExactError> {
     let shown = || number.chars().take(SHOWN_DIGITS).collect::<String>();
     // A float keeps any 15 digits.
@@ -116,15 +126,18 @@ pub fn check_number(number: &str) -> Result<(), ExactError> {
         return if is_integer && !fits { Err(ExactError::Integer(shown())) } else { Ok(()) };
     }
     let Ok(float) = number.parse::<f64>() else { return Ok(()) };
-    // Readers get the float as JSON writes it, so this must be the same number. Rust's own formatting will not do: of
-    // two shortest texts that are equally near, it writes the upper one, and JSON the even one.
-    match Number::from_f64(float).is_some_and(|kept| decimal(number) == decimal(&kept.to_string())) {
+    // Readers get the float as JSON writes it, so this must be the same number. Rust's own
+    // formatting will not do: of two shortest texts that are equally near, it writes the upper one,
+    // and JSON the even one.
+    match Number::from_f64(float).is_some_and(|kept| decimal(number) == decimal(&kept.to_string()))
+    {
         true => Ok(()),
         false => Err(ExactError::Float(shown())),
     }
 }
 
-/// Splits a decimal number, without its sign, into its significant digits and the exponent of the last one.
+/// Splits a decimal number, without its sign, into its significant digits and the exponent of the
+/// last one.
 fn decimal(number: &str) -> Option<(String, i64)> {
     let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
@@ -135,7 +148,8 @@ fn decimal(number: &str) -> Option<(String, i64)> {
         return Some((String::new(), 0));
     }
     let dropped = i64::try_from(digits.len() - kept.len()).ok()?;
-    let exponent = exponent.parse::<i64>().ok()?.checked_sub(i64::try_from(fraction.len()).ok()?)?;
+    let exponent =
+        exponent.parse::<i64>().ok()?.checked_sub(i64::try_from(fraction.len()).ok()?)?;
     Some((kept.to_owned(), exponent.checked_add(dropped)?))
 }
 
@@ -193,7 +207,9 @@ impl<'de> Visitor<'de> for Any {
         let mut members = Map::new();
         while let Some((name, UniqueNames(value))) = map.next_entry::<String, _>()? {
             if members.contains_key(&name) {
-                return Err(A::Error::custom(format!("the name {name:?} appears twice in one object")));
+                return Err(A::Error::custom(format!(
+                    "the name {name:?} appears twice in one object"
+                )));
             }
             members.insert(name, value);
         }
@@ -240,13 +256,32 @@ mod tests {
         for text in ["18446744073709551616", "-9223372036854775809", "[1, 99999999999999999999]"] {
             assert!(matches!(parse(text.as_bytes()), Err(ExactError::Integer(_))), "{text}");
         }
-        for text in ["0.12345678901234567890", "1e400", "1e-400", "9007199254740993.0", "1e99999999999999999999"] {
+        for text in [
+            "0.12345678901234567890",
+            "1e400",
+            "1e-400",
+            "9007199254740993.0",
+            "1e99999999999999999999",
+        ] {
             assert!(matches!(parse(text.as_bytes()), Err(ExactError::Float(_))), "{text}");
         }
-        assert!(matches!(parse(b"1478918008714340.3"), Err(ExactError::Float(_))), "it would be read as …340.2");
-        for text in
-            [r#"{"a":1,"a":2}"#, "", "{", "1 2", "[1-2]", "01", "--1", "\"\\", "nul", "1.e", "\u{feff}\u{feff}1"]
-        {
+        assert!(
+            matches!(parse(b"1478918008714340.3"), Err(ExactError::Float(_))),
+            "it would be read as …340.2"
+        );
+        for text in [
+            r#"{"a":1,"a":2}"#,
+            "",
+            "{",
+            "1 2",
+            "[1-2]",
+            "01",
+            "--1",
+            "\"\\",
+            "nul",
+            "1.e",
+            "\u{feff}\u{feff}1",
+        ] {
             assert!(matches!(parse(text.as_bytes()), Err(ExactError::Syntax(_))), "{text}");
         }
     }
@@ -262,7 +297,11 @@ mod tests {
             ("-9223372036854775808", "-9223372036854775808"),
         ];
         for (text, shown) in numbers {
-            assert_eq!(number(text).map(|number| number.to_string()).as_deref(), Some(shown), "{text}");
+            assert_eq!(
+                number(text).map(|number| number.to_string()).as_deref(),
+                Some(shown),
+                "{text}"
+            );
         }
         let texts = [
             "",

@@ -1,4 +1,5 @@
-//! Parsers that settings, the API and the importer share. The crate does no I/O, and builds for WebAssembly.
+//! Parsers that settings, the API and the importer share. The crate does no I/O, and builds for
+//! WebAssembly.
 
 pub mod exact;
 pub mod names;

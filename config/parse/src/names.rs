@@ -1,4 +1,5 @@
-//! Lists of names of columns or fields, as people type them: separated by commas, with `\,` for a comma in a name.
+//! Lists of names of columns or fields, as people type them: separated by commas, with `\,` for a
+//! comma in a name.
 
 /// The names in a list.
 pub fn split(list: &str) -> Vec<String> {
@@ -23,7 +24,8 @@ pub fn of_parameter(list: Option<&str>) -> Vec<String> {
 
 /// A list as it is typed in a shell.
 pub fn typed(names: &[impl AsRef<str>]) -> String {
-    let list = names.iter().map(|name| name.as_ref().replace(',', r"\,")).collect::<Vec<_>>().join(",");
+    let list =
+        names.iter().map(|name| name.as_ref().replace(',', r"\,")).collect::<Vec<_>>().join(",");
     let is_plain = list.chars().all(|letter| letter.is_alphanumeric() || "_-.,".contains(letter));
     // An error is one line, and must not steer a terminal.
     let list = list.replace(char::is_control, " ");

@@ -4,8 +4,8 @@ use std::borrow::Cow;
 
 use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
 
-/// The encoding according to the first bytes: a byte order mark or, in UTF-16, the zero byte of an ASCII character,
-/// because JSON and tables begin with one.
+/// The encoding according to the first bytes: a byte order mark or, in UTF-16, the zero byte of an
+/// ASCII character, because JSON and tables begin with one.
 pub fn encoding_of(bytes: &[u8]) -> Option<&'static Encoding> {
     Encoding::for_bom(bytes).map(|(encoding, _)| encoding).or(match bytes {
         [first, 0, ..] if *first != 0 => Some(UTF_16LE),
@@ -14,8 +14,8 @@ pub fn encoding_of(bytes: &[u8]) -> Option<&'static Encoding> {
     })
 }
 
-/// Converts UTF-16 to UTF-8, and removes a byte order mark. Returns invalid text unchanged, so that the caller refuses
-/// it.
+/// Converts UTF-16 to UTF-8, and removes a byte order mark. Returns invalid text unchanged, so that
+/// the caller refuses it.
 pub fn as_utf_8(bytes: &[u8]) -> Cow<'_, [u8]> {
     let Some(encoding) = encoding_of(bytes) else { return Cow::Borrowed(bytes) };
     match encoding.decode_with_bom_removal(bytes) {

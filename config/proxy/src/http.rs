@@ -1,7 +1,8 @@
 //! The HTTP/1.1 client for nodes, webhooks and sign-in providers. It follows no redirects.
 //!
-//! awc is built without its own TLS, with which each client would parse the system's CAs twice. It then refuses the
-//! scheme `https`. So [`RenameScheme`] gives such a request another scheme, and [`connect`] makes the handshake.
+//! awc is built without its own TLS, with which each client would parse the system's CAs twice. It
+//! then refuses the scheme `https`. So [`RenameScheme`] gives such a request another scheme, and
+//! [`connect`] makes the handshake.
 
 use std::{io, pin::Pin, rc::Rc, time::Duration};
 
@@ -28,22 +29,26 @@ const TLS_PORT: u16 = 443;
 /// The time limits of an HTTP client.
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
-    /// For opening a connection, and again for its handshake. A proxy has [`TUNNEL_TIMEOUT`] instead of the first.
+    /// For opening a connection, and again for its handshake. A proxy has [`TUNNEL_TIMEOUT`]
+    /// instead of the first.
     pub connect: Duration,
     /// Until an answer begins. Without it, the caller must limit each request.
     pub answer: Option<Duration>,
 }
 
-/// Makes a client. It uses the proxy, if any, for addresses with TLS, and connects directly to all others.
+/// Makes a client. It uses the proxy, if any, for addresses with TLS, and connects directly to all
+/// others.
 ///
-/// It keeps connections by host and port, whatever the scheme. So give a client one scheme, or close each connection.
+/// It keeps connections by host and port, whatever the scheme. So give a client one scheme, or
+/// close each connection.
 pub fn client(tls: TlsConnector, timeouts: Timeouts) -> Client {
     let service = fn_service(move |target| connect(target, tls.clone(), timeouts.connect));
     // The limits of the single steps come first, because their errors say more.
     let all_steps = TUNNEL_TIMEOUT.saturating_add(timeouts.connect.saturating_mul(2));
     let connector = Connector::new().connector(service).timeout(all_steps);
 
-    let builder = Client::builder().connector(connector).wrap(RenameScheme { next: () }).disable_redirects();
+    let builder =
+        Client::builder().connector(connector).wrap(RenameScheme { next: () }).disable_redirects();
     match timeouts.answer {
         Some(limit) => builder.timeout(limit).finish(),
         None => builder.disable_timeout().finish(),
@@ -63,7 +68,8 @@ async fn connect(
 
     let target = target.set_port(TLS_PORT);
     let host = target.hostname().to_owned();
-    let proxy = Proxy::of(&host, target.port()).map_err(|error| ConnectError::Io(io::Error::other(error)))?;
+    let proxy = Proxy::of(&host, target.port())
+        .map_err(|error| ConnectError::Io(io::Error::other(error)))?;
     let stream = match proxy {
         Some(proxy) => proxy.tunnel().await.map_err(ConnectError::Io)?,
         None => dial(target, limit).await?,
@@ -75,22 +81,32 @@ async fn connect(
 }
 
 async fn dial(target: ConnectInfo<Uri>, limit: Duration) -> Result<TcpStream, ConnectError> {
-    let connection = timeout(limit, ConnectorService::default().call(target)).await.map_err(|_| timed_out())??;
+    let connection = timeout(limit, ConnectorService::default().call(target))
+        .await
+        .map_err(|_| timed_out())??;
     let (stream, _uri) = connection.into_parts();
     Ok(stream)
 }
 
-async fn handshake(tls: &TlsConnector, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+async fn handshake(
+    tls: &TlsConnector,
+    host: &str,
+    stream: TcpStream,
+) -> io::Result<TlsStream<TcpStream>> {
     let mut stream = SslStream::new(tls.session(host)?, stream)?;
     Pin::new(&mut stream).connect().await.map_err(io::Error::other)?;
     Ok(stream.into())
 }
 
 fn timed_out() -> ConnectError {
-    ConnectError::Io(io::Error::new(io::ErrorKind::TimedOut, "Timeout while establishing connection"))
+    ConnectError::Io(io::Error::new(
+        io::ErrorKind::TimedOut,
+        "Timeout while establishing connection",
+    ))
 }
 
-/// The middleware that gives requests with TLS the scheme [`TLS_SCHEME`], and hands them to the next service.
+/// The middleware that gives requests with TLS the scheme [`TLS_SCHEME`], and hands them to the
+/// next service.
 struct RenameScheme<S> {
     next: S,
 }
@@ -112,7 +128,8 @@ impl<S: Service<ConnectRequest>> Service<ConnectRequest> for RenameScheme<S> {
 
     fn call(&self, mut request: ConnectRequest) -> S::Future {
         let head = match &mut request {
-            ConnectRequest::Client(RequestHeadType::Owned(head), ..) | ConnectRequest::Tunnel(head, _) => head,
+            ConnectRequest::Client(RequestHeadType::Owned(head), ..)
+            | ConnectRequest::Tunnel(head, _) => head,
             ConnectRequest::Client(RequestHeadType::Rc(head, _), ..) => Rc::make_mut(head),
         };
         rename_scheme(head);

@@ -1,4 +1,5 @@
-//! Outgoing connections: TLS, the proxy that the environment names, and an HTTP client that uses both.
+//! Outgoing connections: TLS, the proxy that the environment names, and an HTTP client that uses
+//! both.
 
 #![forbid(unsafe_code)]
 

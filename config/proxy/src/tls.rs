@@ -1,7 +1,8 @@
 //! The client's side of TLS.
 //!
-//! It takes the place of OpenSSL's `SslConnector`, whose builder always parses the system's bundle of CAs. That takes
-//! longer than most commands do, and a client of a node trusts none of those CAs.
+//! It takes the place of OpenSSL's `SslConnector`, whose builder always parses the system's bundle
+//! of CAs. That takes longer than most commands do, and a client of a node trusts none of those
+//! CAs.
 
 use std::{
     io::{Read, Write},
@@ -12,7 +13,8 @@ use std::{
 use openssl::{
     error::ErrorStack,
     ssl::{
-        HandshakeError, Ssl, SslContext, SslContextBuilder, SslMethod, SslMode, SslOptions, SslStream, SslVerifyMode,
+        HandshakeError, Ssl, SslContext, SslContextBuilder, SslMethod, SslMode, SslOptions,
+        SslStream, SslVerifyMode,
     },
     x509::verify::X509CheckFlags,
 };
@@ -20,7 +22,8 @@ use openssl::{
 /// The weak ciphers of TLS 1.2 are left out.
 const CIPHERS: &str = "DEFAULT:!aNULL:!eNULL:!MD5:!3DES:!DES:!RC4:!IDEA:!SEED:!aDSS:!SRP:!PSK";
 
-/// Opens TLS connections. The server's certificate must be from a trusted CA, and must name the host.
+/// Opens TLS connections. The server's certificate must be from a trusted CA, and must name the
+/// host.
 #[derive(Debug, Clone)]
 pub struct TlsConnector(SslContext);
 
@@ -44,7 +47,11 @@ impl TlsConnector {
     }
 
     /// Makes the handshake on a blocking stream.
-    pub fn connect<S: Read + Write>(&self, host: &str, stream: S) -> Result<SslStream<S>, HandshakeError<S>> {
+    pub fn connect<S: Read + Write>(
+        &self,
+        host: &str,
+        stream: S,
+    ) -> Result<SslStream<S>, HandshakeError<S>> {
         self.session(host)?.connect(stream)
     }
 

@@ -17,8 +17,8 @@ use super::{Chain, Purpose, Which};
 
 /// OpenSSL's `X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY`.
 const NO_ISSUER: i32 = 20;
-const INCOMPLETE: &str =
-    " (it is from another CA, or its chain is incomplete: intermediate CAs must follow it in its file)";
+const INCOMPLETE: &str = " (it is from another CA, or its chain is incomplete: intermediate CAs \
+                          must follow it in its file)";
 
 /// Why a CA cannot be used.
 #[derive(Debug, Error)]
@@ -26,7 +26,8 @@ pub enum CaFault {
     #[error("holds no certificate in PEM")]
     None,
     #[error(
-        "holds {0} certificates in PEM, exactly one is needed: the root, or the intermediate CA that alone is to be trusted"
+        "holds {0} certificates in PEM, exactly one is needed: the root, or the intermediate CA \
+         that alone is to be trusted"
     )]
     Count(usize),
     #[error("holds a private key, which must not be shared")]
@@ -39,7 +40,10 @@ pub enum CaFault {
     MayNotIssue,
     #[error("expired on {0}")]
     Expired(String),
-    #[error("is not the previous CA, the only one currently trusted for its members: restore that one first")]
+    #[error(
+        "is not the previous CA, the only one currently trusted for its members: restore that one \
+         first"
+    )]
     NotFormer,
     #[error("is already its current CA; to stop trusting the former one, omit the CA")]
     Present,
@@ -62,7 +66,8 @@ impl Ca {
     /// Reads a CA from PEM. It must be exactly one certificate, and marked as a CA.
     pub fn read(pem: &str) -> Result<Self, CaFault> {
         let certificate = only_certificate(pem.as_bytes())?;
-        let signed = certificate.public_key().is_ok_and(|key| certificate.verify(&key).unwrap_or(false));
+        let signed =
+            certificate.public_key().is_ok_and(|key| certificate.verify(&key).unwrap_or(false));
         let named = certificate.issuer_name().to_der()? == certificate.subject_name().to_der()?;
         drop(ErrorStack::get());
         if named && !signed {
@@ -73,12 +78,13 @@ impl Ca {
         }
         let (server, client) = (Purpose::Server, Purpose::Client);
         let dated = X509VerifyFlags::empty();
-        let (server, client) = (store_for(&certificate, server, dated)?, store_for(&certificate, client, dated)?);
+        let (server, client) =
+            (store_for(&certificate, server, dated)?, store_for(&certificate, client, dated)?);
         Ok(Self { certificate, server, client })
     }
 
-    /// Makes further checks of a new CA: it may issue certificates, and has not expired. Existing ones on a ledger may
-    /// fail.
+    /// Makes further checks of a new CA: it may issue certificates, and has not expired. Existing
+    /// ones on a ledger may fail.
     pub fn check_use(&self) -> Result<(), CaFault> {
         if !may_issue(&self.certificate.to_der()?) {
             return Err(CaFault::MayNotIssue);
@@ -110,17 +116,22 @@ impl Ca {
 
     pub fn undated_objection(&self, certificate: &Chain, purpose: Purpose) -> Option<String> {
         let store = store_for(&self.certificate, purpose, X509VerifyFlags::NO_CHECK_TIME);
-        store.and_then(|store| objection(&store, certificate)).unwrap_or_else(|error| Some(error.to_string()))
+        store
+            .and_then(|store| objection(&store, certificate))
+            .unwrap_or_else(|error| Some(error.to_string()))
     }
 }
 
 /// The reason why a certificate would not be accepted even if it were trusted.
 pub fn own_objection(certificate: &X509Ref, purpose: Purpose) -> Option<String> {
     let itself = store_for(certificate, purpose, X509VerifyFlags::NO_CHECK_TIME);
-    itself.and_then(|store| objection(&store, &certificate.into())).unwrap_or_else(|error| Some(error.to_string()))
+    itself
+        .and_then(|store| objection(&store, &certificate.into()))
+        .unwrap_or_else(|error| Some(error.to_string()))
 }
 
-/// The only certificate in a PEM file. Anything else in the file, such as a private key, is left out.
+/// The only certificate in a PEM file. Anything else in the file, such as a private key, is left
+/// out.
 pub fn sole_certificate(pem: &[u8]) -> Result<String, CaFault> {
     Ok(String::from_utf8_lossy(&only_certificate(pem)?.to_pem()?).into_owned())
 }
@@ -144,7 +155,9 @@ fn objection(store: &X509Store, chain: &Chain) -> Result<Option<String>, ErrorSt
     })
 }
 
-pub fn store<'a>(cas: impl IntoIterator<Item = &'a X509Ref>) -> Result<X509StoreBuilder, ErrorStack> {
+pub fn store<'a>(
+    cas: impl IntoIterator<Item = &'a X509Ref>,
+) -> Result<X509StoreBuilder, ErrorStack> {
     let mut store = X509StoreBuilder::new()?;
     cas.into_iter().try_for_each(|ca| store.add_cert(ca.to_owned()))?;
     // A trusted CA need not be a root.
@@ -152,7 +165,11 @@ pub fn store<'a>(cas: impl IntoIterator<Item = &'a X509Ref>) -> Result<X509Store
     Ok(store)
 }
 
-fn store_for(ca: &X509Ref, purpose: Purpose, flags: X509VerifyFlags) -> Result<X509Store, ErrorStack> {
+fn store_for(
+    ca: &X509Ref,
+    purpose: Purpose,
+    flags: X509VerifyFlags,
+) -> Result<X509Store, ErrorStack> {
     let mut store = store([ca])?;
     store.set_purpose(match purpose {
         Purpose::Server => X509PurposeId::SSL_SERVER,
@@ -162,26 +179,30 @@ fn store_for(ca: &X509Ref, purpose: Purpose, flags: X509VerifyFlags) -> Result<X
     Ok(store.build())
 }
 
-/// Whether the certificate has `basicConstraints` with `cA` true (RFC 5280, 4.2.1.9). The value is a sequence that
-/// begins with this boolean.
+/// Whether the certificate has `basicConstraints` with `cA` true (RFC 5280, 4.2.1.9). The value is
+/// a sequence that begins with this boolean.
 fn marked_as_ca(der: &[u8]) -> bool {
-    let is_marked = |value: &[u8]| matches!(value, [0x30, _, constraint @ ..] if constraint.starts_with(&TRUE));
+    let is_marked =
+        |value: &[u8]| matches!(value, [0x30, _, constraint @ ..] if constraint.starts_with(&TRUE));
     extensions(der, 0x13).any(is_marked)
 }
 
-/// Whether the certificate has no `keyUsage`, or one with `keyCertSign` (RFC 5280, 4.2.1.3). The value is a bit string,
-/// and `keyCertSign` is its sixth bit.
+/// Whether the certificate has no `keyUsage`, or one with `keyCertSign` (RFC 5280, 4.2.1.3). The
+/// value is a bit string, and `keyCertSign` is its sixth bit.
 fn may_issue(der: &[u8]) -> bool {
-    extensions(der, 0x0f).all(|value| matches!(value, [0x03, _, _, bits, ..] if bits & 0b0000_0100 != 0))
+    extensions(der, 0x0f)
+        .all(|value| matches!(value, [0x03, _, _, bits, ..] if bits & 0b0000_0100 != 0))
 }
 
 const TRUE: [u8; 3] = [0x01, 0x01, 0xff];
 
-/// The values of a certificate's extension with this number in the arc `id-ce`. The crate `openssl` does not offer
-/// them. In DER, an extension is its object identifier, an optional "critical", and an octet string.
+/// The values of a certificate's extension with this number in the arc `id-ce`. The crate `openssl`
+/// does not offer them. In DER, an extension is its object identifier, an optional "critical", and
+/// an octet string.
 fn extensions(der: &[u8], number: u8) -> impl Iterator<Item = &[u8]> {
     let identifier = [0x06, 0x03, 0x55, 0x1d, number];
-    let found = der.windows(identifier.len()).enumerate().filter(move |(_, window)| *window == identifier);
+    let found =
+        der.windows(identifier.len()).enumerate().filter(move |(_, window)| *window == identifier);
     found.filter_map(move |(at, _)| {
         let rest = &der[at + identifier.len()..];
         match rest.strip_prefix(&TRUE).unwrap_or(rest) {

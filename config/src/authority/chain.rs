@@ -11,7 +11,8 @@ use openssl::{
     x509::{X509, X509Ref},
 };
 
-/// Limit: intermediate CAs between a member's certificate and its organisation's CA. Longer chains are refused.
+/// Limit: intermediate CAs between a member's certificate and its organisation's CA. Longer chains
+/// are refused.
 pub const MAX_INTERMEDIATES: usize = 3;
 /// A new certificate is valid from a little earlier on, because the clocks of machines differ.
 pub const BACKDATED_SECONDS: i64 = 3_600;
@@ -28,19 +29,26 @@ impl Chain {
     pub fn new<'a>(all: impl IntoIterator<Item = &'a X509Ref>) -> Option<Self> {
         let mut all = all.into_iter();
         let leaf = all.next()?.to_owned();
-        let is_root = |one: &X509Ref| one.issuer_name().try_cmp(one.subject_name()).is_ok_and(|order| order.is_eq());
+        let is_root = |one: &X509Ref| {
+            one.issuer_name().try_cmp(one.subject_name()).is_ok_and(|order| order.is_eq())
+        };
         let others = all.filter(|one| **one != *leaf && !is_root(one)).take(MAX_INTERMEDIATES);
         Some(Self { intermediates: others.map(X509Ref::to_owned).collect(), leaf })
     }
 
     pub fn from_pem(pem: &[u8]) -> Option<Self> {
-        let all = X509::stack_from_pem(pem).or_else(|_| X509::from_pem(pem).map(|first| vec![first]));
+        let all =
+            X509::stack_from_pem(pem).or_else(|_| X509::from_pem(pem).map(|first| vec![first]));
         Self::new(all.ok()?.iter().map(|one| &**one))
     }
 
     /// What the other end of a connection has shown.
     pub fn of_peer(ssl: &SslRef) -> Option<Self> {
-        Self::new([&*ssl.peer_certificate()?].into_iter().chain(ssl.peer_cert_chain().into_iter().flatten()))
+        Self::new(
+            [&*ssl.peer_certificate()?]
+                .into_iter()
+                .chain(ssl.peer_cert_chain().into_iter().flatten()),
+        )
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &X509> {
@@ -51,12 +59,18 @@ impl Chain {
         Ok(self.iter().map(|one| one.to_pem()).collect::<Result<Vec<_>, _>>()?.concat())
     }
 
-    /// Whether signatures lead from this CA to the leaf. It does not check whether the issuers are CAs.
+    /// Whether signatures lead from this CA to the leaf. It does not check whether the issuers are
+    /// CAs.
     pub fn descends_from(&self, ca: &X509Ref) -> bool {
-        let signed = |by: &X509Ref, one: &X509Ref| by.public_key().and_then(|key| one.verify(&key)).unwrap_or(false);
-        let path = std::iter::successors(Some(&self.leaf), |one| self.intermediates.iter().find(|by| signed(by, one)));
+        let signed = |by: &X509Ref, one: &X509Ref| {
+            by.public_key().and_then(|key| one.verify(&key)).unwrap_or(false)
+        };
+        let path = std::iter::successors(Some(&self.leaf), |one| {
+            self.intermediates.iter().find(|by| signed(by, one))
+        });
         let found = path.take(1 + MAX_INTERMEDIATES).any(|one| signed(ca, one));
-        // If errors stayed in OpenSSL's queue, the next connection on this thread would appear to have failed.
+        // If errors stayed in OpenSSL's queue, the next connection on this thread would appear to
+        // have failed.
         drop(ErrorStack::get());
         found
     }
@@ -67,7 +81,8 @@ impl Chain {
 
     pub fn is_revoked(&self, revoked: &Revocations) -> bool {
         revoked.issued_before.is_some_and(|time| issued(&self.leaf) < time)
-            || (!revoked.serials.is_empty() && self.serial().is_some_and(|serial| revoked.serials.contains(&serial)))
+            || (!revoked.serials.is_empty()
+                && self.serial().is_some_and(|serial| revoked.serials.contains(&serial)))
     }
 }
 
@@ -95,11 +110,13 @@ impl From<&Self> for Chain {
     }
 }
 
-/// When a certificate was issued. Ours are backdated, so their serial numbers begin with that time, in six bytes.
-/// Otherwise, one that replaces a revoked certificate would count as revoked, too. For others, it is `notBefore`.
+/// When a certificate was issued. Ours are backdated, so their serial numbers begin with that time,
+/// in six bytes. Otherwise, one that replaces a revoked certificate would count as revoked, too.
+/// For others, it is `notBefore`.
 pub fn issued(certificate: &X509Ref) -> Timestamp {
     let start = seconds(certificate.not_before()).unwrap_or(0);
-    let serial = certificate.serial_number().to_bn().map(|serial| serial.to_vec()).unwrap_or_default();
+    let serial =
+        certificate.serial_number().to_bn().map(|serial| serial.to_vec()).unwrap_or_default();
     let millis = serial.iter().take(6).fold(0, |millis, byte| millis << 8 | i64::from(*byte));
     let millis = if millis / 1_000 == start + BACKDATED_SECONDS { millis } else { start * 1_000 };
     Timestamp::from_millis(millis.try_into().unwrap_or(0))

@@ -1,8 +1,9 @@
-//! Checks the CA in a change before anybody submits or endorses it. If an organisation had a bad CA, no certificate of
-//! its members would be accepted.
+//! Checks the CA in a change before anybody submits or endorses it. If an organisation had a bad
+//! CA, no certificate of its members would be accepted.
 //!
-//! This is not a rule of blocks, because OpenSSL's result may differ between versions, and all nodes must judge a block
-//! alike. So whoever drafts, endorses, sends or accepts a change must call [`check_change`].
+//! This is not a rule of blocks, because OpenSSL's result may differ between versions, and all
+//! nodes must judge a block alike. So whoever drafts, endorses, sends or accepts a change must call
+//! [`check_change`].
 
 use minidlt_protocol::{
     governance::{
@@ -39,15 +40,17 @@ impl From<BadChange> for ChangeRefused {
     }
 }
 
-/// Checks the CA that an organisation would have after the change, by itself and together with those of
-/// `organisations`. These are the ledger's; the list is empty if no node was asked.
+/// Checks the CA that an organisation would have after the change, by itself and together with
+/// those of `organisations`. These are the ledger's; the list is empty if no node was asked.
 pub fn check_change<'a>(
     change: &Change,
     organisations: impl IntoIterator<Item = &'a Organisation>,
 ) -> Result<(), BadChange> {
     let Some((name, given)) = given_ca(change) else { return Ok(()) };
-    let (own, others): (Vec<_>, Vec<_>) =
-        organisations.into_iter().filter(|one| one.host().is_none()).partition(|one| one.name == *name);
+    let (own, others): (Vec<_>, Vec<_>) = organisations
+        .into_iter()
+        .filter(|one| one.host().is_none())
+        .partition(|one| one.name == *name);
     let before = own.first().map(|own| &own.ca);
     // Without a new CA, the change removes the former one, so the current one must be good.
     let Some(ca) = given.or(before) else { return Ok(()) };
@@ -57,8 +60,12 @@ pub fn check_change<'a>(
         return Err(bad(CaFault::PrivateKey));
     }
     // A change that is on the ledger already has an older revision, and may be sent again.
-    let is_next =
-        |own: &&Organisation| matches!(change, Change::ChangeOrganisation(next) if next.revision == own.revision);
+    let is_next = |own: &&Organisation| {
+        matches!(
+            change,
+            Change::ChangeOrganisation(next) if next.revision == own.revision
+        )
+    };
     if given.is_some() && given == before && own.first().is_some_and(is_next) {
         return Err(bad(CaFault::Present));
     }
@@ -79,14 +86,18 @@ pub fn check_change<'a>(
     taken.read(name, Which::Current, ca).map(drop).map_err(|wrong| bad(wrong.fault))
 }
 
-/// Refuses a CA that does not suit the rules in force: an intermediate CA while older programs may take part, because they
-/// trust only a root, and from version 5 on one that could never approve a new admin.
+/// Refuses a CA that does not suit the rules in force: an intermediate CA while older programs may
+/// take part, because they trust only a root, and from version 5 on one that could never approve a
+/// new admin.
 pub fn check_root(change: &Change, rules: RulesVersion) -> Result<(), ChangeRefused> {
     let Some((organisation, Some(ca))) = given_ca(change) else { return Ok(()) };
     let what = match ca::check_by(ca, rules) {
-        Err(CaRefused::NotSelfSigned) => "is not self-signed; an intermediate CA needs version 4 of the rules",
+        Err(CaRefused::NotSelfSigned) => {
+            "is not self-signed; an intermediate CA needs version 4 of the rules"
+        }
         Ok(()) if rules >= RulesVersion::FIFTH && !ca::can_approve(ca, rules) => {
-            "could not approve a new admin; use a CA whose key is P-256, P-384, P-521, Ed25519 or RSA up to 8,192 bits"
+            "could not approve a new admin; use a CA whose key is P-256, P-384, P-521, Ed25519 or \
+             RSA up to 8,192 bits"
         }
         _ => return Ok(()),
     };
@@ -96,9 +107,15 @@ pub fn check_root(change: &Change, rules: RulesVersion) -> Result<(), ChangeRefu
 /// The organisation whose CAs a change concerns, and its new CA, if there is one.
 fn given_ca(change: &Change) -> Option<(&Name, Option<&String>)> {
     match change {
-        Change::AddOrganisation(AddOrganisation { organisation, ca, .. }) => Some((organisation, Some(ca))),
-        Change::ChangeOrganisation(ChangeOrganisation { organisation, ca, .. }) => Some((organisation, ca.as_ref())),
-        Change::Join(join) => Some((&join.request.organisation, Some(&join.request.first_node.as_ref()?.ca))),
+        Change::AddOrganisation(AddOrganisation { organisation, ca, .. }) => {
+            Some((organisation, Some(ca)))
+        }
+        Change::ChangeOrganisation(ChangeOrganisation { organisation, ca, .. }) => {
+            Some((organisation, ca.as_ref()))
+        }
+        Change::Join(join) => {
+            Some((&join.request.organisation, Some(&join.request.first_node.as_ref()?.ca)))
+        }
         _ => None,
     }
 }
@@ -107,10 +124,14 @@ fn usable(ca: &str) -> Result<(), CaFault> {
     Ca::read(ca)?.check_use()
 }
 
-/// Whether the change would remove the only CA that works: the former one, while the current one is bad.
+/// Whether the change would remove the only CA that works: the former one, while the current one is
+/// bad.
 fn would_forget(own: &Organisation, ca: &str) -> bool {
-    let alone = own.former_ca.as_ref().filter(|former| usable(former).is_ok() && usable(&own.ca).is_err());
-    let same = |former: &String| sole_certificate(former.as_bytes()).ok() == sole_certificate(ca.as_bytes()).ok();
+    let alone =
+        own.former_ca.as_ref().filter(|former| usable(former).is_ok() && usable(&own.ca).is_err());
+    let same = |former: &String| {
+        sole_certificate(former.as_bytes()).ok() == sole_certificate(ca.as_bytes()).ok()
+    };
     alone.is_some_and(|former| !same(former))
 }
 
@@ -130,13 +151,23 @@ mod tests {
     }
 
     fn change(ca: Option<String>) -> Change {
-        Change::ChangeOrganisation(ChangeOrganisation { organisation: "Org01".parse().unwrap(), revision: 0, ca })
+        Change::ChangeOrganisation(ChangeOrganisation {
+            organisation: "Org01".parse().unwrap(),
+            revision: 0,
+            ca,
+        })
     }
 
     fn fault(change: &Change, organisations: &[Organisation]) -> String {
-        let whole = check_change(change, organisations).err().map(|bad| bad.to_string()).unwrap_or_default();
+        let whole = check_change(change, organisations)
+            .err()
+            .map(|bad| bad.to_string())
+            .unwrap_or_default();
         let fault = whole.strip_prefix("the CA that it gives Org01 ").unwrap_or(&whole);
-        fault.strip_suffix("; no member of Org01 could authenticate with it").unwrap_or(fault).to_owned()
+        fault
+            .strip_suffix("; no member of Org01 could authenticate with it")
+            .unwrap_or(fault)
+            .to_owned()
     }
 
     /// A CA certificate with this `keyUsage`.
@@ -148,7 +179,11 @@ mod tests {
         builder.set_not_before(other.certificate.not_before()).unwrap();
         builder.set_not_after(other.certificate.not_after()).unwrap();
         builder.set_pubkey(&key).unwrap();
-        builder.append_extension(openssl::x509::extension::BasicConstraints::new().ca().build().unwrap()).unwrap();
+        builder
+            .append_extension(
+                openssl::x509::extension::BasicConstraints::new().ca().build().unwrap(),
+            )
+            .unwrap();
         builder.append_extension(usage.build().unwrap()).unwrap();
         builder.sign(&key, openssl::hash::MessageDigest::sha256()).unwrap();
         pem(&builder.build())
@@ -180,7 +215,10 @@ mod tests {
         ];
         for (ca, expected) in cases {
             let found = fault(&change(Some(ca)), &ledger);
-            assert!(found.starts_with(expected) && found.is_empty() == expected.is_empty(), "{expected}: {found}");
+            assert!(
+                found.starts_with(expected) && found.is_empty() == expected.is_empty(),
+                "{expected}: {found}"
+            );
         }
     }
 
@@ -188,7 +226,11 @@ mod tests {
     fn ca_change_cannot_remove_the_only_usable_ca() {
         let [own, other] = ["Org01", "Org02"].map(Authority::new);
         let ca = pem(&own.certificate);
-        let broken = Organisation { ca: "junk".into(), former_ca: Some(ca.clone()), ..organisation("Org01", &own) };
+        let broken = Organisation {
+            ca: "junk".into(),
+            former_ca: Some(ca.clone()),
+            ..organisation("Org01", &own)
+        };
         let ledger = [broken, organisation("Org02", &other)];
         assert_eq!(fault(&change(None), &ledger), "holds no certificate in PEM");
         assert_eq!(fault(&change(Some(ca)), &ledger), "");
@@ -203,6 +245,9 @@ mod tests {
         let private = ca.key.private_key_to_pem_pkcs8().unwrap();
         let both = [&private[..], &ca.certificate.to_pem().unwrap()].concat();
         assert_eq!(super::super::sole_certificate(&both).unwrap(), pem(&ca.certificate));
-        assert_eq!(super::super::sole_certificate(&private).unwrap_err().to_string(), "holds no certificate in PEM");
+        assert_eq!(
+            super::super::sole_certificate(&private).unwrap_err().to_string(),
+            "holds no certificate in PEM"
+        );
     }
 }

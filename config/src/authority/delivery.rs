@@ -1,4 +1,5 @@
-//! Certificates as CAs deliver them: in PEM, DER or PKCS #7, and sometimes a little before they are valid.
+//! Certificates as CAs deliver them: in PEM, DER or PKCS #7, and sometimes a little before they are
+//! valid.
 
 use std::time::Duration;
 
@@ -21,16 +22,21 @@ const CLOCK_TICK: Duration = Duration::from_millis(100);
 pub fn to_pem(file: &[u8]) -> Vec<u8> {
     let mut certificates = certificates_in(file).unwrap_or_default();
     certificates.truncate(MAX_DELIVERED_CERTIFICATES);
-    in_chain_order(certificates).iter().flat_map(|certificate| certificate.to_pem().unwrap_or_default()).collect()
+    in_chain_order(certificates)
+        .iter()
+        .flat_map(|certificate| certificate.to_pem().unwrap_or_default())
+        .collect()
 }
 
-/// The certificates in PEM files that were appended to each other. Vault ends its own without a line break.
+/// The certificates in PEM files that were appended to each other. Vault ends its own without a
+/// line break.
 pub fn read_pem(file: &[u8]) -> Vec<X509> {
     let text = String::from_utf8_lossy(file).replace("----------BEGIN ", "-----\n-----BEGIN ");
     X509::stack_from_pem(text.as_bytes()).unwrap_or_default()
 }
 
-/// How long to wait for a certificate from a CA whose clock is ahead. Zero if it is further ahead than clocks may be.
+/// How long to wait for a certificate from a CA whose clock is ahead. Zero if it is further ahead
+/// than clocks may be.
 pub fn time_until_valid(pem: &[u8]) -> Duration {
     let ahead = || {
         let start = seconds(Chain::from_pem(pem)?.leaf.not_before()).ok()?;
@@ -50,9 +56,11 @@ fn certificates_in(file: &[u8]) -> Option<Vec<X509>> {
     all.or_else(|| Some(vec![X509::from_der(file).or_else(|_| X509::from_pem(&text)).ok()?]))
 }
 
-/// PKCS #7 has no order. A bundle may also have a CA twice, after it was reissued: the one that lasts longer is kept.
+/// PKCS #7 has no order. A bundle may also have a CA twice, after it was reissued: the one that
+/// lasts longer is kept.
 fn in_chain_order(mut rest: Vec<X509>) -> Vec<X509> {
-    let has_issued = |issuer: &X509, certificate: &X509| Chain::from(certificate).descends_from(issuer);
+    let has_issued =
+        |issuer: &X509, certificate: &X509| Chain::from(certificate).descends_from(issuer);
     let is_leaf = |leaf: &X509| !rest.iter().any(|other| has_issued(leaf, other));
     let mut next = rest.iter().position(is_leaf).map(|at| rest.remove(at));
     let mut chain = Vec::new();

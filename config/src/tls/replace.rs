@@ -5,9 +5,9 @@
 //! certificate   old      old        new        new
 //! ```
 //!
-//! Each step replaces one file by `rename`, and syncs it to disk before the next step. Whenever the replacement is
-//! interrupted, the key file has a key for the certificate, and readers use that one ([`super::TlsFiles::parse`]). The
-//! next renewal removes what is left over.
+//! Each step replaces one file by `rename`, and syncs it to disk before the next step. Whenever the
+//! replacement is interrupted, the key file has a key for the certificate, and readers use that one
+//! ([`super::TlsFiles::parse`]). The next renewal removes what is left over.
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
@@ -70,12 +70,22 @@ impl TlsFiles {
     }
 
     /// Replaces the certificate and its key. They are on disk when this returns.
-    pub fn replace(&self, _: &Turn, certificate: impl Into<Chain>, key: &PKeyRef<Private>) -> Result<(), ReplaceError> {
+    pub fn replace(
+        &self,
+        _: &Turn,
+        certificate: impl Into<Chain>,
+        key: &PKeyRef<Private>,
+    ) -> Result<(), ReplaceError> {
         self.steps(certificate, key)?.iter().try_for_each(Step::take)
     }
 
     /// Replaces another private file in the directory, such as the one for a user's browser.
-    pub fn replace_private(&self, _: &Turn, path: &Path, bytes: Vec<u8>) -> Result<(), ReplaceError> {
+    pub fn replace_private(
+        &self,
+        _: &Turn,
+        path: &Path,
+        bytes: Vec<u8>,
+    ) -> Result<(), ReplaceError> {
         replace_key_file(path, bytes)
     }
 
@@ -85,13 +95,17 @@ impl TlsFiles {
         key: &PKeyRef<Private>,
     ) -> Result<Vec<Step<'_>>, ReplaceError> {
         let passphrase = self.passphrase()?;
-        let (certificate, key) = (certificate.into().to_pem()?, pkcs8::encode(key, passphrase.as_ref())?);
+        let (certificate, key) =
+            (certificate.into().to_pem()?, pkcs8::encode(key, passphrase.as_ref())?);
         let private = |bytes| Step { path: &self.key, bytes, mode: PRIVATE_FILE };
         if self.certificate == self.key {
             return Ok(vec![private([certificate, key].concat())]);
         }
         let old: Option<PKey<Private>> = self.read().ok().map(|old| old.key);
-        let old = old.map(|old| pkcs8::encode(&old, passphrase.as_ref())).transpose()?.unwrap_or_default();
+        let old = old
+            .map(|old| pkcs8::encode(&old, passphrase.as_ref()))
+            .transpose()?
+            .unwrap_or_default();
         Ok(vec![
             private([&old[..], &key].concat()),
             Step { path: &self.certificate, bytes: certificate, mode: PUBLIC_FILE },
@@ -113,21 +127,23 @@ impl Step<'_> {
         new.push(".new");
         let new = PathBuf::from(new);
         let written = self.write(&path, &new).inspect_err(|_| {
-            // The file may contain a key. An error here is ignored, because the first one is the cause.
+            // The file may contain a key. An error here is ignored, because the first one is the
+            // cause.
             let _ = fs::remove_file(&new);
         });
         written.map_err(|error| ReplaceError::Io { path, error })
     }
 
     fn write(&self, path: &Path, new: &Path) -> io::Result<()> {
-        // A killed process may have left this file. Nobody else writes it, because this process has the lock.
+        // A killed process may have left this file. Nobody else writes it, because this process has
+        // the lock.
         match fs::remove_file(new) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
         let mut file = OpenOptions::new().write(true).create_new(true).mode(self.mode).open(new)?;
-        // Root may renew the certificate of a node that runs as another user. So the new file keeps the owner and
-        // group.
+        // Root may renew the certificate of a node that runs as another user. So the new file keeps
+        // the owner and group.
         if let Ok(old) = path.metadata() {
             let is_shared = is_shared_by_root(&old);
             if is_shared || old.uid() != file.metadata()?.uid() {

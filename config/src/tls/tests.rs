@@ -33,9 +33,16 @@ fn tls_renewal_may_be_interrupted_at_any_step() {
     }
     let key = tls_key();
     let turn = files.turn().unwrap();
-    files.replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
-    assert_eq!(std::fs::read(&files.key).unwrap(), key.private_key_to_pem_pkcs8().unwrap(), "one key is left");
-    let names: Vec<_> = fixture.path("node0").read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
+    files
+        .replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key)
+        .unwrap();
+    assert_eq!(
+        std::fs::read(&files.key).unwrap(),
+        key.private_key_to_pem_pkcs8().unwrap(),
+        "one key is left"
+    );
+    let names: Vec<_> =
+        fixture.path("node0").read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert!(names.iter().all(|name| !name.to_string_lossy().ends_with(".new")), "{names:?}");
     assert!(matches!(files.turn(), Err(ReplaceError::Busy(_))), "one at a time");
 }
@@ -44,7 +51,10 @@ fn tls_renewal_may_be_interrupted_at_any_step() {
 fn tls_certificate_of_a_node_without_hosts_is_warned_of() {
     let fixture = Fixture::new();
     let warning = files(&fixture).read().unwrap().without_hosts().expect("it names none");
-    assert!(warning.contains("node0/tls.crt names no host, so clients refuse this node"), "{warning}");
+    assert!(
+        warning.contains("node0/tls.crt names no host, so clients refuse this node"),
+        "{warning}"
+    );
 }
 
 #[test]
@@ -56,7 +66,13 @@ fn tls_files_are_consistent_while_they_are_renewed() {
             let turn = files.turn().unwrap();
             for _ in 0..30 {
                 let key = tls_key();
-                files.replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
+                files
+                    .replace(
+                        &turn,
+                        certificate(Kind::default(), &key, Some(&fixture.authority)),
+                        &key,
+                    )
+                    .unwrap();
             }
         });
         let mut seen = std::collections::BTreeSet::new();
@@ -78,7 +94,9 @@ fn tls_certificate_and_key_may_share_a_file_behind_a_link() {
     fixture.write_private("node0/real.pem", "");
     for _ in 0..2 {
         let key = tls_key();
-        files.replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
+        files
+            .replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key)
+            .unwrap();
         assert_eq!(found(&files), key.public_key_to_der().unwrap());
     }
     assert!(link.is_symlink());
@@ -107,5 +125,12 @@ fn tls_expiry_is_reported_from_a_month_before() {
     let Some(ExpiryNotice::Over(text)) = lapse(-3) else { panic!("an error") };
     let ca = fixture.path("organisations/Org01");
     assert!(text.starts_with(&format!("{at} expired on ")), "{text}");
-    assert!(text.ends_with(&format!("minidlt renew {} --ca {}", files.directory.display(), ca.display())), "{text}");
+    assert!(
+        text.ends_with(&format!(
+            "minidlt renew {} --ca {}",
+            files.directory.display(),
+            ca.display()
+        )),
+        "{text}"
+    );
 }

@@ -39,7 +39,10 @@ impl Validity {
 
     /// That of its first certificate to expire.
     pub fn of_chain(chain: &Chain) -> Result<Self, ErrorStack> {
-        chain.intermediates.iter().try_fold(Self::of(&chain.leaf)?, |first, one| Ok(first.min(Self::of(one)?)))
+        chain
+            .intermediates
+            .iter()
+            .try_fold(Self::of(&chain.leaf)?, |first, one| Ok(first.min(Self::of(one)?)))
     }
 
     pub fn between(issued: Timestamp, expires: Timestamp) -> Self {
@@ -52,10 +55,12 @@ impl Validity {
 
     /// Whether it expires soon, and an automatic renewal would have replaced it by now.
     pub fn is_urgent(self) -> bool {
-        self.days_left() < WARNING_DAYS && self.end - now() < (self.life_millis() / 5_000).cast_signed()
+        self.days_left() < WARNING_DAYS
+            && self.end - now() < (self.life_millis() / 5_000).cast_signed()
     }
 
-    /// Whether it is short-lived, and its renewal is not overdue. A warning would then only be noise.
+    /// Whether it is short-lived, and its renewal is not overdue. A warning would then only be
+    /// noise.
     pub fn is_routine(self) -> bool {
         self.life_millis() <= SHORT_LIFE_MILLIS && !self.is_urgent()
     }
@@ -88,7 +93,8 @@ impl Validity {
         self.end < now()
     }
 
-    /// The message for now, if there is one. `words` builds it from the time left, or from `None` after the end.
+    /// The message for now, if there is one. `words` builds it from the time left, or from `None`
+    /// after the end.
     pub fn lapse(self, words: impl FnOnce(Option<String>) -> String) -> Option<ExpiryNotice> {
         match self.days_left() {
             _ if self.is_over() => Some(ExpiryNotice::Over(words(None))),

@@ -8,9 +8,11 @@ pub fn names(kind: KeyKind) -> &'static [&'static [u8]] {
     match kind {
         KeyKind::Secp256k1 => &[b"\x06\x05\x2b\x81\x04\x00\x0a"],
         // RFC 8410; PKCS#11 3.0, which YubiHSM requires; 1.3.6.1.4.1.11591.15.1, which Luna uses.
-        KeyKind::Ed25519 => {
-            &[b"\x06\x03\x2b\x65\x70", b"\x13\x0cedwards25519", b"\x06\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01"]
-        }
+        KeyKind::Ed25519 => &[
+            b"\x06\x03\x2b\x65\x70",
+            b"\x13\x0cedwards25519",
+            b"\x06\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01",
+        ],
         KeyKind::P256 => &[b"\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07"],
     }
 }
@@ -19,7 +21,8 @@ pub fn names(kind: KeyKind) -> &'static [&'static [u8]] {
 pub fn read_point(curve: &[u8], point: &[u8]) -> Option<PublicKey> {
     // Whichever type of string has the name.
     let in_words = curve.ends_with(b"edwards25519").then_some(KeyKind::Ed25519);
-    let kind = in_words.or_else(|| KeyKind::ALL.into_iter().find(|kind| names(*kind).contains(&curve)))?;
+    let kind =
+        in_words.or_else(|| KeyKind::ALL.into_iter().find(|kind| names(*kind).contains(&curve)))?;
     key_at_end(kind, point)
 }
 

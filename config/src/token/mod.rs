@@ -1,5 +1,5 @@
-//! Signing keys in a smart card or HSM, through PKCS#11. A module may hang, so each call runs on a thread that the caller
-//! can leave behind.
+//! Signing keys in a smart card or HSM, through PKCS#11. A module may hang, so each call runs on a
+//! thread that the caller can leave behind.
 
 mod curves;
 mod module;
@@ -24,11 +24,13 @@ use self::{module::Module, uri::Uri};
 use crate::secrets::prompt;
 pub use crate::token_error::TokenError;
 
-/// Limit: the wait for a token, including a touch or its PIN pad. Until that call returns, further ones fail at once.
+/// Limit: the wait for a token, including a touch or its PIN pad. Until that call returns, further
+/// ones fail at once.
 const TOKEN_TIMEOUT: Duration = Duration::from_secs(20);
 /// Limit: how long a token is left alone after it has failed. Signing fails at once meanwhile.
 const TOKEN_PAUSE: Duration = Duration::from_secs(1);
-/// Every token signs a message of this length. Ed25519 passes the whole message to it, ECDSA only a digest.
+/// Every token signs a message of this length. Ed25519 passes the whole message to it, ECDSA only a
+/// digest.
 pub const SHORT_MESSAGE_BYTES: usize = 512;
 
 static MODULES: Mutex<BTreeMap<PathBuf, Module>> = Mutex::new(BTreeMap::new());
@@ -43,7 +45,10 @@ struct TokenKey {
 pub fn open(uri: &str, directory: &Path) -> Result<SecretKey, TokenError> {
     let uri = Uri::parse(uri, directory)?;
     let public = with_prompt(&uri, Module::public_key)?;
-    Ok(SecretKey::in_token(public, Box::new(TokenKey { uri, kind: public.kind(), failure: Mutex::default() })))
+    Ok(SecretKey::in_token(
+        public,
+        Box::new(TokenKey { uri, kind: public.kind(), failure: Mutex::default() }),
+    ))
 }
 
 /// Generates the key that the URI names.
@@ -67,8 +72,10 @@ pub fn close_all() {
 
 impl Token for TokenKey {
     fn sign(&self, inputs: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, NotSigned> {
-        let (mut failure, kind) = (self.failure.lock().unwrap_or_else(PoisonError::into_inner), self.kind);
-        let sign = move |module: &mut Module, uri: &Uri| sign_with_retry(module, uri, kind, &inputs);
+        let (mut failure, kind) =
+            (self.failure.lock().unwrap_or_else(PoisonError::into_inner), self.kind);
+        let sign =
+            move |module: &mut Module, uri: &Uri| sign_with_retry(module, uri, kind, &inputs);
         let signed = match &*failure {
             Some((at, error)) if at.elapsed() < TOKEN_PAUSE => Err(error.clone()),
             _ => call(&self.uri, sign).inspect_err(|error| {
@@ -92,7 +99,9 @@ fn sign_with_retry(
     }
     match module.sign(uri, kind, inputs) {
         // Not every token says so when the length is the cause.
-        Err(TokenError::Failed(_)) if inputs.iter().any(|input| input.len() > SHORT_MESSAGE_BYTES) => {
+        Err(TokenError::Failed(_))
+            if inputs.iter().any(|input| input.len() > SHORT_MESSAGE_BYTES) =>
+        {
             module.reset();
             module.sign(uri, kind, &[probe(0).message()]).and(Err(TokenError::TooLong))
         }
@@ -106,7 +115,9 @@ fn with_prompt(
 ) -> Result<PublicKey, TokenError> {
     match call(uri, action) {
         Err(TokenError::NoPin) if let Some(pin) = prompt("PIN of the token") => {
-            call(uri, move |module, uri| module.set_typed_pin(uri, pin).and_then(|()| action(module, uri)))
+            call(uri, move |module, uri| {
+                module.set_typed_pin(uri, pin).and_then(|()| action(module, uri))
+            })
         }
         result => result,
     }
@@ -134,6 +145,8 @@ fn call<T: Send + 'static>(
         }
         result
     };
-    thread::Builder::new().spawn(move || answer.send(run())).map_err(|error| TokenError::Failed(error.to_string()))?;
+    thread::Builder::new()
+        .spawn(move || answer.send(run()))
+        .map_err(|error| TokenError::Failed(error.to_string()))?;
     answered.recv_timeout(TOKEN_TIMEOUT).unwrap_or(Err(TokenError::Silent))
 }

@@ -19,7 +19,8 @@ use minidlt_protocol::crypto::{KeyKind, PublicKey};
 use super::{curves, raw_sign::RawSign, uri::Uri};
 use crate::{secrets::Secret, token_error::TokenError};
 
-/// Limit: the sessions in which a token signs endorsements in parallel. Fewer are used if it has no more.
+/// Limit: the sessions in which a token signs endorsements in parallel. Fewer are used if it has no
+/// more.
 const MAX_TOKEN_SESSIONS: usize = 8;
 
 pub struct Module {
@@ -49,8 +50,15 @@ struct Pins {
 
 impl Module {
     pub fn load(uri: &Uri) -> Result<Self, TokenError> {
-        let library = Pkcs11::new(uri.module()).map_err(|error| TokenError::Module(error.to_string()))?;
-        Ok(Self { library, raw_sign: None, is_initialised: false, keys: BTreeMap::new(), pins: BTreeMap::new() })
+        let library =
+            Pkcs11::new(uri.module()).map_err(|error| TokenError::Module(error.to_string()))?;
+        Ok(Self {
+            library,
+            raw_sign: None,
+            is_initialised: false,
+            keys: BTreeMap::new(),
+            pins: BTreeMap::new(),
+        })
     }
 
     /// Many modules notice only at their initialisation that a token is back.
@@ -74,7 +82,8 @@ impl Module {
     pub fn public_key(&mut self, uri: &Uri) -> Result<PublicKey, TokenError> {
         let Key { sessions, handle, .. } = self.key(uri)?;
         // The labels of a pair may differ, but its ids do not.
-        let mut names = sessions[0].get_attributes(*handle, &[AttributeType::Id, AttributeType::Label])?;
+        let mut names =
+            sessions[0].get_attributes(*handle, &[AttributeType::Id, AttributeType::Label])?;
         names.retain(|name| *name != Attribute::Id(vec![]));
         names.truncate(1);
         let found = find(&sessions[0], names.clone(), ObjectClass::PUBLIC_KEY)?;
@@ -82,7 +91,9 @@ impl Module {
             return certified_key(&sessions[0], names);
         }
         let public = only(found, "public keys")?;
-        match &sessions[0].get_attributes(public, &[AttributeType::EcParams, AttributeType::EcPoint])?[..] {
+        match &sessions[0]
+            .get_attributes(public, &[AttributeType::EcParams, AttributeType::EcPoint])?[..]
+        {
             [Attribute::EcParams(curve), Attribute::EcPoint(point)] => {
                 curves::read_point(curve, point).ok_or(TokenError::Kind)
             }
@@ -90,14 +101,20 @@ impl Module {
         }
     }
 
-    pub fn sign(&mut self, uri: &Uri, kind: KeyKind, inputs: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, TokenError> {
+    pub fn sign(
+        &mut self,
+        uri: &Uri,
+        kind: KeyKind,
+        inputs: &[Vec<u8>],
+    ) -> Result<Vec<Vec<u8>>, TokenError> {
         let library = self.library.clone();
         let Key { slot, sessions, handle, needs_pin_each_time } = self.key(uri)?;
         if *needs_pin_each_time {
             return inputs.iter().map(|input| self.sign_with_pin(uri, kind, input)).collect();
         }
         sessions.extend(
-            (sessions.len()..inputs.len().min(MAX_TOKEN_SESSIONS)).map_while(|_| open_session(&library, *slot).ok()),
+            (sessions.len()..inputs.len().min(MAX_TOKEN_SESSIONS))
+                .map_while(|_| open_session(&library, *slot).ok()),
         );
         let sign = |(session, inputs): (&mut Session, &[Vec<u8>])| -> Result<Vec<_>, TokenError> {
             inputs.iter().map(|input| Ok(session.sign(&mechanism(kind), *handle, input)?)).collect()
@@ -105,13 +122,22 @@ impl Module {
         let shares = inputs.chunks(inputs.len().div_ceil(sessions.len()).max(1));
         let mut shares = sessions.iter_mut().zip(shares);
         thread::scope(|scope| {
-            let (first, others) = (shares.next(), Vec::from_iter(shares.map(|share| scope.spawn(move || sign(share)))));
-            let others = others.into_iter().map(|thread| thread.join().unwrap_or(Err(TokenError::Silent)));
+            let (first, others) = (
+                shares.next(),
+                Vec::from_iter(shares.map(|share| scope.spawn(move || sign(share)))),
+            );
+            let others =
+                others.into_iter().map(|thread| thread.join().unwrap_or(Err(TokenError::Silent)));
             Ok(first.map(sign).into_iter().chain(others).collect::<Result<Vec<_>, _>>()?.concat())
         })
     }
 
-    fn sign_with_pin(&mut self, uri: &Uri, kind: KeyKind, input: &[u8]) -> Result<Vec<u8>, TokenError> {
+    fn sign_with_pin(
+        &mut self,
+        uri: &Uri,
+        kind: KeyKind,
+        input: &[u8],
+    ) -> Result<Vec<u8>, TokenError> {
         // After an error the session is closed, which ends the signature that it has begun.
         let key = self.keys.remove(uri).ok_or(TokenError::Absent)?;
         let session = &key.sessions[0];
@@ -130,7 +156,8 @@ impl Module {
     /// Generates a key that cannot leave the token.
     pub fn generate(&mut self, uri: &Uri, kind: KeyKind) -> Result<(), TokenError> {
         let label = uri.get("object").ok_or_else(|| TokenError::Uri("names no object".into()))?;
-        let names = [Attribute::Id(uri.get("id").unwrap_or(label.clone())), Attribute::Label(label)];
+        let names =
+            [Attribute::Id(uri.get("id").unwrap_or(label.clone())), Attribute::Label(label)];
         let (slot, token) = self.token(uri)?;
         let session = self.library.open_rw_session(slot)?;
         self.log_in(&session, &token, uri)?;
@@ -146,11 +173,18 @@ impl Module {
             Attribute::Sensitive(true),
             Attribute::Extractable(false),
         ];
-        let mechanism =
-            if kind == KeyKind::Ed25519 { Mechanism::EccEdwardsKeyPairGen } else { Mechanism::EccKeyPairGen };
+        let mechanism = if kind == KeyKind::Ed25519 {
+            Mechanism::EccEdwardsKeyPairGen
+        } else {
+            Mechanism::EccKeyPairGen
+        };
         let mut refusal = RvError::CurveNotSupported;
         for curve in curves::names(kind) {
-            let public = [Attribute::Token(true), Attribute::Verify(true), Attribute::EcParams(curve.to_vec())];
+            let public = [
+                Attribute::Token(true),
+                Attribute::Verify(true),
+                Attribute::EcParams(curve.to_vec()),
+            ];
             match session.generate_key_pair(
                 &mechanism,
                 &[&names[..], &public].concat(),
@@ -168,12 +202,22 @@ impl Module {
             let (slot, token) = self.token(uri)?;
             let session = open_session(&self.library, slot)?;
             self.log_in(&session, &token, uri)?;
-            let names = uri.get("object").map(Attribute::Label).into_iter().chain(uri.get("id").map(Attribute::Id));
-            let handle = only(find(&session, names.collect(), ObjectClass::PRIVATE_KEY)?, "private keys")?;
+            let names = uri
+                .get("object")
+                .map(Attribute::Label)
+                .into_iter()
+                .chain(uri.get("id").map(Attribute::Id));
+            let handle =
+                only(find(&session, names.collect(), ObjectClass::PRIVATE_KEY)?, "private keys")?;
             // Not every module knows this attribute.
-            let attributes = session.get_attributes(handle, &[AttributeType::AlwaysAuthenticate]).unwrap_or_default();
+            let attributes = session
+                .get_attributes(handle, &[AttributeType::AlwaysAuthenticate])
+                .unwrap_or_default();
             let needs_pin_each_time = attributes.contains(&Attribute::AlwaysAuthenticate(true));
-            self.keys.insert(uri.clone(), Key { slot, sessions: vec![session], handle, needs_pin_each_time });
+            self.keys.insert(
+                uri.clone(),
+                Key { slot, sessions: vec![session], handle, needs_pin_each_time },
+            );
         }
         self.keys.get_mut(uri).ok_or(TokenError::Absent)
     }
@@ -182,12 +226,15 @@ impl Module {
     fn token(&mut self, uri: &Uri) -> Result<(Slot, TokenInfo), TokenError> {
         if !self.is_initialised {
             match self.library.initialize(CInitializeArgs::new(CInitializeFlags::OS_LOCKING_OK)) {
-                Ok(()) | Err(Error::Pkcs11(RvError::CryptokiAlreadyInitialized, _)) => self.is_initialised = true,
+                Ok(()) | Err(Error::Pkcs11(RvError::CryptokiAlreadyInitialized, _)) => {
+                    self.is_initialised = true
+                }
                 Err(error) => return Err(error.into()),
             }
         }
         let matching = |slot: Slot| {
-            let (token, reader) = (self.library.get_token_info(slot).ok()?, self.library.get_slot_info(slot).ok()?);
+            let (token, reader) =
+                (self.library.get_token_info(slot).ok()?, self.library.get_slot_info(slot).ok()?);
             let has = [
                 ("token", token.label()),
                 ("manufacturer", token.manufacturer_id()),
@@ -200,13 +247,21 @@ impl Module {
             (token.token_initialized() && has.iter().all(|(name, value)| uri.allows(name, value)))
                 .then_some((slot, token))
         };
-        let found = Vec::from_iter(self.library.get_slots_with_token()?.into_iter().filter_map(matching));
+        let found =
+            Vec::from_iter(self.library.get_slots_with_token()?.into_iter().filter_map(matching));
         if found.is_empty() { Err(TokenError::Absent) } else { only(found, "tokens") }
     }
 
-    fn log_in(&mut self, session: &Session, token: &TokenInfo, uri: &Uri) -> Result<(), TokenError> {
-        let is_logged_in =
-            matches!(session.get_session_info()?.session_state(), SessionState::RoUser | SessionState::RwUser);
+    fn log_in(
+        &mut self,
+        session: &Session,
+        token: &TokenInfo,
+        uri: &Uri,
+    ) -> Result<(), TokenError> {
+        let is_logged_in = matches!(
+            session.get_session_info()?.session_state(),
+            SessionState::RoUser | SessionState::RwUser
+        );
         if is_logged_in || !token.login_required() {
             return Ok(());
         }
@@ -230,17 +285,26 @@ impl Module {
             pin => pin,
         };
         match session.login(user, pin.as_ref().map(|pin| AuthPin::from(pin.as_str())).as_ref()) {
-            Err(Error::Pkcs11(RvError::PinIncorrect | RvError::PinInvalid | RvError::PinLenRange, _)) => {
+            Err(Error::Pkcs11(
+                RvError::PinIncorrect | RvError::PinInvalid | RvError::PinLenRange,
+                _,
+            )) => {
                 pins.refused.push(pin);
                 Err(TokenError::WrongPin)
             }
-            Err(Error::Pkcs11(RvError::PinLocked | RvError::PinExpired, _)) => Err(TokenError::Locked),
+            Err(Error::Pkcs11(RvError::PinLocked | RvError::PinExpired, _)) => {
+                Err(TokenError::Locked)
+            }
             other => Ok(other?),
         }
     }
 }
 
-fn find(session: &Session, mut names: Vec<Attribute>, class: ObjectClass) -> Result<Vec<ObjectHandle>, Error> {
+fn find(
+    session: &Session,
+    mut names: Vec<Attribute>,
+    class: ObjectClass,
+) -> Result<Vec<ObjectHandle>, Error> {
     names.push(Attribute::Class(class));
     session.find_objects(&names)
 }
@@ -262,11 +326,14 @@ fn mechanism(kind: KeyKind) -> Mechanism<'static> {
     }
 }
 
-/// Cards often have a key's certificate instead of its public key, and keep the earlier ones after a renewal.
+/// Cards often have a key's certificate instead of its public key, and keep the earlier ones after
+/// a renewal.
 fn certified_key(session: &Session, names: Vec<Attribute>) -> Result<PublicKey, TokenError> {
     let mut keys = Vec::new();
     for certificate in find(session, names, ObjectClass::CERTIFICATE)? {
-        if let [Attribute::Value(der)] = &session.get_attributes(certificate, &[AttributeType::Value])?[..] {
+        if let [Attribute::Value(der)] =
+            &session.get_attributes(certificate, &[AttributeType::Value])?[..]
+        {
             keys.push(curves::read_certificate(der).ok_or(TokenError::Kind)?);
         }
     }

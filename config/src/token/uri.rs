@@ -42,17 +42,25 @@ pub struct Uri {
 
 impl Uri {
     pub fn parse(text: &str, directory: &Path) -> Result<Self, TokenError> {
-        let rest = text.trim().strip_prefix(SCHEME).ok_or_else(|| TokenError::Uri("lacks its scheme".into()))?;
+        let rest = text
+            .trim()
+            .strip_prefix(SCHEME)
+            .ok_or_else(|| TokenError::Uri("lacks its scheme".into()))?;
         let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
         let mut attributes = BTreeMap::new();
-        for (at, part) in
-            path.split(';').chain(query.split('&')).map(str::trim).filter(|part| !part.is_empty()).enumerate()
+        for (at, part) in path
+            .split(';')
+            .chain(query.split('&'))
+            .map(str::trim)
+            .filter(|part| !part.is_empty())
+            .enumerate()
         {
-            let known = part
-                .split_once('=')
-                .and_then(|(name, value)| Some((PATH.into_iter().chain(QUERY).find(|known| *known == name)?, value)));
-            let (name, value) =
-                known.ok_or_else(|| TokenError::Uri(format!("has an unknown attribute at position {}", at + 1)))?;
+            let known = part.split_once('=').and_then(|(name, value)| {
+                Some((PATH.into_iter().chain(QUERY).find(|known| *known == name)?, value))
+            });
+            let (name, value) = known.ok_or_else(|| {
+                TokenError::Uri(format!("has an unknown attribute at position {}", at + 1))
+            })?;
             // It would be tried as part of the PIN, or shown as part of a path.
             if QUERY.iter().any(|other| value.contains(&format!("{other}="))) {
                 return Err(TokenError::Uri(format!("lacks a ? or & after {name}")));
@@ -88,8 +96,12 @@ impl Uri {
         if let Some(pin) = self.text("pin-value") {
             return Ok(Some(pin.into()));
         }
-        let file = self.text("pin-source").map(|source| self.directory.join(source.trim_start_matches("file:")));
-        let read = |file: PathBuf| read_secret(&file).map_err(|problem| TokenError::PinFile(problem.to_string()));
+        let file = self
+            .text("pin-source")
+            .map(|source| self.directory.join(source.trim_start_matches("file:")));
+        let read = |file: PathBuf| {
+            read_secret(&file).map_err(|problem| TokenError::PinFile(problem.to_string()))
+        };
         file.or_else(|| credential("pin")).map(read).transpose()
     }
 }

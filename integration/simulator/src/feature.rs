@@ -1,4 +1,5 @@
-//! What a history may contain. Each seed switches on only some features, so that their combinations are common.
+//! What a history may contain. Each seed switches on only some features, so that their combinations
+//! are common.
 
 macro_rules! features {
     ($($(#[$doc:meta])* $name:ident,)*) => {

@@ -68,10 +68,15 @@ type Verdict = Result<bool, Box<dyn Error>>;
 
 fn main() -> ExitCode {
     let options = Options::parse();
-    #[expect(clippy::disallowed_methods, reason = "it prints only its own histories, and a closed pipe is no panic")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it prints only its own histories, and a closed pipe is no panic"
+    )]
     let out = &mut std::io::stdout();
     let verdict = match &options.replay {
-        Some(file) => replay(file, out).map_err(|error| format!("{}: {error}", file.display()).into()),
+        Some(file) => {
+            replay(file, out).map_err(|error| format!("{}: {error}", file.display()).into())
+        }
         None => search(&options, out),
     };
     match verdict {
@@ -114,7 +119,8 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
             writeln!(out, "Seed {seed}:\n{simulation}")?;
         }
         let mut violations = simulation.violations().iter();
-        let found = violations.find(|violation| violation.fault.is_none() || violation.fault == options.find);
+        let found = violations
+            .find(|violation| violation.fault.is_none() || violation.fault == options.find);
         let Some(violation) = found.cloned() else { continue };
         failures += 1;
         writeln!(out, "Seed {seed} breaks a promise: {violation}.")?;
@@ -130,9 +136,15 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
     }
     let is_covered = summarise(&search, options, out)?;
     let rate = search.operations as f64 / began.elapsed().as_secs_f64();
-    writeln!(out, "{} actions, {rate:.0} per second; {failures} of {} seeds failed", search.operations, options.seeds)?;
+    writeln!(
+        out,
+        "{} actions, {rate:.0} per second; {failures} of {} seeds failed",
+        search.operations, options.seeds
+    )?;
     match options.find {
-        Some(fault) if failures == 0 => Err(format!("{fault} was not found; raise --seeds, or try --rules 4").into()),
+        Some(fault) if failures == 0 => {
+            Err(format!("{fault} was not found; raise --seeds, or try --rules 4").into())
+        }
         _ => Ok(failures == 0 && is_covered),
     }
 }
@@ -142,9 +154,14 @@ fn summarise(search: &Search, options: &Options, out: &mut impl Write) -> Verdic
         writeln!(out, "{}", search.coverage)?;
     }
     for (fault, occurrences) in &search.known_faults {
-        writeln!(out, "known fault {fault}: {} times, first with seed {}", occurrences.count, occurrences.first_seed)?;
+        writeln!(
+            out,
+            "known fault {fault}: {} times, first with seed {}",
+            occurrences.count, occurrences.first_seed
+        )?;
     }
-    if options.seeds < SEEDS_FOR_ALL_PAIRS || options.rules.is_some() || !options.without.is_empty() {
+    if options.seeds < SEEDS_FOR_ALL_PAIRS || options.rules.is_some() || !options.without.is_empty()
+    {
         return Ok(true);
     }
     let gaps = [search.coverage.gaps(), search.coverage.pair_gaps()].concat();

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use minidlt_sandbox::Result;
 
 use crate::{
-    coverage::Coverage, feature::Feature, generator::Generator, simulation::Simulation, violation::KnownFault,
+    coverage::Coverage, feature::Feature, generator::Generator, simulation::Simulation,
+    violation::KnownFault,
 };
 
 /// The length of a history. Longer ones have more records, but the same combinations.
@@ -38,7 +39,10 @@ impl Search {
         self.operations += simulation.outcomes.len();
         self.coverage.merge(std::mem::take(&mut simulation.coverage));
         for fault in simulation.violations().iter().filter_map(|violation| violation.fault) {
-            self.known_faults.entry(fault).or_insert(Occurrences { first_seed: seed, count: 0 }).count += 1;
+            self.known_faults
+                .entry(fault)
+                .or_insert(Occurrences { first_seed: seed, count: 0 })
+                .count += 1;
         }
         Ok(simulation)
     }

@@ -1,8 +1,8 @@
 //! Removes from a history all that a violation does not need: actions, types, options and fields.
 //!
-//! Libraries such as proptest shrink the random choices. Here each choice depends on the ledger's state, so dropping one
-//! would change the meaning of all later ones. This works on the history's JSON instead, and so needs no code for new
-//! actions.
+//! Libraries such as proptest shrink the random choices. Here each choice depends on the ledger's
+//! state, so dropping one would change the meaning of all later ones. This works on the history's
+//! JSON instead, and so needs no code for new actions.
 
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -23,7 +23,8 @@ struct Shrinker<'a> {
 }
 
 pub fn shrink(simulation: Simulation, violation: &Violation) -> Simulation {
-    let mut shrinker = Shrinker { violation, json: json!(simulation.history), best: simulation, replays: 0 };
+    let mut shrinker =
+        Shrinker { violation, json: json!(simulation.history), best: simulation, replays: 0 };
     loop {
         let before = shrinker.best.history.clone();
         shrinker.shorten("/actions");
@@ -46,7 +47,9 @@ impl Shrinker<'_> {
             let mut end = self.length(list);
             while end > 0 {
                 let start = end.saturating_sub(run);
-                self.attempt(list, |items| items.as_array_mut().map(|items| drop(items.drain(start..end))));
+                self.attempt(list, |items| {
+                    items.as_array_mut().map(|items| drop(items.drain(start..end)))
+                });
                 end = start;
             }
             run /= 2;
@@ -61,18 +64,24 @@ impl Shrinker<'_> {
             }
         } else {
             self.shorten(pointer);
-            (0..self.length(pointer)).for_each(|index| self.simplify(&format!("{pointer}/{index}")));
+            (0..self.length(pointer))
+                .for_each(|index| self.simplify(&format!("{pointer}/{index}")));
         }
     }
 
     /// Keeps a removal if the violation stays.
-    fn attempt(&mut self, pointer: &str, remove: impl FnOnce(&mut Value) -> Option<()>) -> Option<()> {
+    fn attempt(
+        &mut self,
+        pointer: &str,
+        remove: impl FnOnce(&mut Value) -> Option<()>,
+    ) -> Option<()> {
         let mut json = self.json.clone();
         remove(json.pointer_mut(pointer)?)?;
         let history = History::deserialize(&json).ok()?;
         if history != self.best.history {
             self.replays += 1;
-            let simulation = (self.replays <= MAX_REPLAYS).then(|| Simulation::replay(&history))?.ok()?;
+            let simulation =
+                (self.replays <= MAX_REPLAYS).then(|| Simulation::replay(&history))?.ok()?;
             simulation.violations().iter().find(|violation| violation.is_like(self.violation))?;
             self.best = simulation;
         }

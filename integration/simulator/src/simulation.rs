@@ -108,8 +108,11 @@ impl Simulation {
         self.world.last_commit = None;
         self.world.last_submission = None;
         let result = self.contain(|simulation| simulation.perform_and_check(&action));
-        let committed = self.world.last_commit.and_then(|id| self.world.network.chain.transaction(&id));
-        let signers = committed.into_iter().flat_map(|(transaction, _)| transaction.signed_by().filter_map(Member::of));
+        let committed =
+            self.world.last_commit.and_then(|id| self.world.network.chain.transaction(&id));
+        let signers = committed
+            .into_iter()
+            .flat_map(|(transaction, _)| transaction.signed_by().filter_map(Member::of));
         let signers = signers.filter(|signer| signer.role != Role::Peer).collect();
         self.coverage.count_action(&action, &result);
         if result.is_ok() {
@@ -128,14 +131,19 @@ impl Simulation {
         }
         let blocks = self.world.network.chain.blocks_after(self.observed).to_vec();
         blocks.iter().try_for_each(|block| self.observe(block, action)).map_err(Error::fault)?;
-        self.checkers.after_attempt(action, &result, &blocks, &self.world, &self.model).map_err(Error::fault)?;
+        self.checkers
+            .after_attempt(action, &result, &blocks, &self.world, &self.model)
+            .map_err(Error::fault)?;
         if result.is_ok() || !blocks.is_empty() {
             let checked = self.checkers.after_action(action, &self.world, &self.model);
             // These are carried out by their checkers, and may not apply.
-            let may_refuse = matches!(action, Action::Probe { .. } | Action::Garble(_) | Action::Prove { .. });
+            let may_refuse =
+                matches!(action, Action::Probe { .. } | Action::Garble(_) | Action::Prove { .. });
             checked.map_err(|error| if may_refuse { error } else { Error::fault(error) })?;
         } else if let Err(Error::Refusal(objection)) = &result {
-            self.checkers.after_refusal(action, objection, &self.world, &self.model).map_err(Error::fault)?;
+            self.checkers
+                .after_refusal(action, objection, &self.world, &self.model)
+                .map_err(Error::fault)?;
         }
         result
     }
@@ -149,14 +157,16 @@ impl Simulation {
     /// Runs the checks that are too slow for every action.
     pub fn check_end(&mut self) {
         if self.failure().is_none() {
-            let _reported =
-                self.contain(|Self { checkers, world, model, .. }| checkers.at_end(world, model).map_err(Error::fault));
+            let _reported = self.contain(|Self { checkers, world, model, .. }| {
+                checkers.at_end(world, model).map_err(Error::fault)
+            });
         }
     }
 
     /// Makes a violation of a panic, and of an error that would stop a node.
     fn contain(&mut self, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
-        let result = catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or_else(|_| Err(Error::fault("a panic")));
+        let result = catch_unwind(AssertUnwindSafe(|| work(self)))
+            .unwrap_or_else(|_| Err(Error::fault("a panic")));
         if let Err(Error::Fault(cause)) = &result {
             self.checkers.violations.push(Promise::NoVeto.violation("a node stops", cause));
         }
@@ -173,10 +183,21 @@ impl Simulation {
                 self.checkers.after_failure(transaction, result, &self.world, &self.model)?;
                 continue;
             }
-            let commit = self.world.reveal(transaction, block.header.created, &definitions, self.model.commits)?;
+            let commit = self.world.reveal(
+                transaction,
+                block.header.created,
+                &definitions,
+                self.model.commits,
+            )?;
             let revised = self.model.observe(&commit);
-            let occasion =
-                Occasion { action, block, commit: &commit, revised: &revised, world: &self.world, model: &self.model };
+            let occasion = Occasion {
+                action,
+                block,
+                commit: &commit,
+                revised: &revised,
+                world: &self.world,
+                model: &self.model,
+            };
             self.coverage.count_commit(&commit.operation, self.marks.meet(&occasion));
             self.coverage.count_cases(&revised, &self.model);
             self.checkers.after_commit(&commit, &revised, &self.model);
@@ -189,12 +210,15 @@ impl Simulation {
 impl fmt::Display for Simulation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.history.setup.fmt(f)?;
-        for ((action, outcome), number) in self.history.actions.iter().zip(&self.outcomes).zip(1..) {
+        for ((action, outcome), number) in self.history.actions.iter().zip(&self.outcomes).zip(1..)
+        {
             writeln!(f, "{number:>3}. {action}.")?;
             match (&outcome.result, &outcome.signers[..]) {
                 (Err(error), _) => writeln!(f, "     Refused: {error}.")?,
                 (Ok(()), [] | [_]) => {}
-                (Ok(()), [_, others @ ..]) => writeln!(f, "     Also signed by {}.", listed(others))?,
+                (Ok(()), [_, others @ ..]) => {
+                    writeln!(f, "     Also signed by {}.", listed(others))?
+                }
             }
         }
         for violation in self.violations() {

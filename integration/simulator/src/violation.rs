@@ -17,7 +17,8 @@ pub enum Promise {
     Reproducibility,
 }
 
-/// The faults of rules 4. Later rules have no expected failure. A checker names one only after it has established this cause.
+/// The faults of rules 4. Later rules have no expected failure. A checker names one only after it
+/// has established this cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum KnownFault {
     /// A book without an issuer gets one, who then issues in the name of a record's owner.
@@ -46,9 +47,11 @@ pub enum KnownFault {
     PartyVetoesSettlement,
     /// Whoever has an amount of a private record cannot spend it without holding that record.
     BoughtAssetStuck,
-    /// A purged key is remembered only for the record's first holders, so a row for its later ones counts as new.
+    /// A purged key is remembered only for the record's first holders, so a row for its later ones
+    /// counts as new.
     PurgedPaymentPaidAgain,
-    /// A validator removes the signature of the sharing node, so nobody sends the content to its recipient.
+    /// A validator removes the signature of the sharing node, so nobody sends the content to its
+    /// recipient.
     ValidatorStripsShare,
     /// A purge destroys the copy of a holder that has not signed it.
     PurgeWithoutHolder,
@@ -89,6 +92,8 @@ impl fmt::Display for Violation {
 /// As on the command line.
 impl fmt::Display for KnownFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        clap::ValueEnum::to_possible_value(self).iter().try_for_each(|value| f.write_str(value.get_name()))
+        clap::ValueEnum::to_possible_value(self)
+            .iter()
+            .try_for_each(|value| f.write_str(value.get_name()))
     }
 }

@@ -49,7 +49,10 @@ fn fixed_seeds_keep_the_promises_and_reach_every_operation() {
     }
     println!("{}", search.coverage);
     let gaps = search.coverage.gaps();
-    assert!(gaps.is_empty(), "teach the generator these, or say why it cannot reach them: {gaps:#?}");
+    assert!(
+        gaps.is_empty(),
+        "teach the generator these, or say why it cannot reach them: {gaps:#?}"
+    );
 }
 
 /// Rules 4 never change, so this tests the generator and the checkers.
@@ -77,7 +80,8 @@ fn random_search_finds_the_faults_of_rules_4() {
 }
 
 fn saved(file: impl AsRef<Path>) -> History {
-    let text = fs::read(&file).unwrap_or_else(|error| panic!("{}: {error}", file.as_ref().display()));
+    let text =
+        fs::read(&file).unwrap_or_else(|error| panic!("{}: {error}", file.as_ref().display()));
     serde_json::from_slice(&text).unwrap()
 }
 
@@ -101,13 +105,17 @@ fn saved_histories_show_the_known_faults_under_rules_4() {
     for fault in KnownFault::value_variants() {
         let simulation = replay(&saved(format!("histories/known/{fault}.json")));
         assert_eq!(simulation.model.rules, 4, "{fault}");
-        assert!(simulation.violations().iter().any(|found| found.fault == Some(*fault)), "{fault}:\n{simulation}");
+        assert!(
+            simulation.violations().iter().any(|found| found.fault == Some(*fault)),
+            "{fault}:\n{simulation}"
+        );
     }
 }
 
 #[test]
 fn saved_faults_end_whenever_rules_5_are_adopted() {
-    let adoption = Action::Submit(Transaction::new(Org::Bank.member(Role::Admin), Request::AdoptRules(5)));
+    let adoption =
+        Action::Submit(Transaction::new(Org::Bank.member(Role::Admin), Request::AdoptRules(5)));
     for fault in KnownFault::value_variants() {
         let original = saved(format!("histories/known/{fault}.json"));
         for position in 0..=original.actions.len() {
@@ -116,7 +124,10 @@ fn saved_faults_end_whenever_rules_5_are_adopted() {
             let simulation = replay(&history);
             if position == 0 {
                 assert_eq!(simulation.model.rules, 5, "{simulation}");
-                assert!(simulation.violations().iter().all(|found| found.fault != Some(*fault)), "{simulation}");
+                assert!(
+                    simulation.violations().iter().all(|found| found.fault != Some(*fault)),
+                    "{simulation}"
+                );
             }
         }
     }
@@ -127,7 +138,11 @@ fn saved_faults_end_whenever_rules_5_are_adopted() {
 fn failure_repeats_from_its_seed_and_shrinks_to_a_short_story() {
     let mut search = Search { rules: Some(4), ..Search::default() };
     let veto = |simulation: &Simulation| {
-        simulation.violations().iter().find(|found| found.fault == Some(KnownFault::PartyVetoesSettlement)).cloned()
+        simulation
+            .violations()
+            .iter()
+            .find(|found| found.fault == Some(KnownFault::PartyVetoesSettlement))
+            .cloned()
     };
     let mut runs = (1..100).map(|seed| (seed, run(&mut search, seed)));
     let (seed, first) = runs.find(|(_, simulation)| veto(simulation).is_some()).unwrap();
@@ -139,7 +154,10 @@ fn failure_repeats_from_its_seed_and_shrinks_to_a_short_story() {
     let violation = veto(&first).unwrap();
     let shortest = shrink(first, &violation);
     assert!(shortest.history.actions.len() <= 5, "{shortest}");
-    assert!(shortest.to_string().contains("Broken promise: NoVeto: an agreed step is refused"), "{shortest}");
+    assert!(
+        shortest.to_string().contains("Broken promise: NoVeto: an agreed step is refused"),
+        "{shortest}"
+    );
 }
 
 #[test]
@@ -152,7 +170,9 @@ fn model_shares_no_code_with_the_ledger() {
 
 #[test]
 fn readme_shows_a_true_story() {
-    let history = serde_json::from_str(include_str!("../histories/known/majority-becomes-issuer.json")).unwrap();
+    let history =
+        serde_json::from_str(include_str!("../histories/known/majority-becomes-issuer.json"))
+            .unwrap();
     let story = Simulation::replay(&history).unwrap().to_string();
     assert!(include_str!("../README.md").contains(&story), "{story}");
 }

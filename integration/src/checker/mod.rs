@@ -1,6 +1,7 @@
 //! Compares, at the end of a test, the ledgers of all nodes with the answers that clients received.
 //!
-//! It reads the ledgers over HTTP, as any client can. It shares no code with the program under test.
+//! It reads the ledgers over HTTP, as any client can. It shares no code with the program under
+//! test.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,8 @@ pub struct Verdict {
     pub lost: Vec<String>,
     pub duplicated: Vec<String>,
     pub forks: Vec<String>,
-    /// Chains whose blocks are not linked correctly, and answers that contradict the ledger or each other.
+    /// Chains whose blocks are not linked correctly, and answers that contradict the ledger or each
+    /// other.
     pub others: Vec<String>,
 }
 
@@ -32,13 +34,14 @@ impl Verdict {
     }
 }
 
-/// Waits until all nodes run and have the same head, compares their ledgers, stops the nodes, and runs `verify` on each
-/// ledger. Panics with a list of all faults.
+/// Waits until all nodes run and have the same head, compares their ledgers, stops the nodes, and
+/// runs `verify` on each ledger. Panics with a list of all faults.
 pub fn check(cluster: &mut Cluster, memory: &Memory) -> Verdict {
     check_beside(cluster, memory, None)
 }
 
-/// Like [`check`], but allows evidence of equivocation against the node `byzantine`, which the test itself controlled.
+/// Like [`check`], but allows evidence of equivocation against the node `byzantine`, which the test
+/// itself controlled.
 pub fn check_beside(cluster: &mut Cluster, memory: &Memory, byzantine: Option<usize>) -> Verdict {
     assert_eq!(cluster.running().len(), cluster.size(), "all nodes run at the end");
     cluster.wait_agreed();
@@ -60,16 +63,23 @@ pub fn check_beside(cluster: &mut Cluster, memory: &Memory, byzantine: Option<us
 
 /// A chain without what only the nodes of holders show of private records.
 fn public(mut chain: Vec<Value>) -> Vec<Value> {
-    let transactions = chain.iter_mut().filter_map(|block| block["content"].as_array_mut()).flatten();
+    let transactions =
+        chain.iter_mut().filter_map(|block| block["content"].as_array_mut()).flatten();
     for transaction in transactions.filter_map(Value::as_object_mut) {
-        transaction.retain(|field, _| !["content", "attachments", "key", "owner", "private"].contains(&field.as_str()));
+        transaction.retain(|field, _| {
+            !["content", "attachments", "key", "owner", "private"].contains(&field.as_str())
+        });
     }
     chain
 }
 
-/// Compares the nodes' chains, from height 1 on, with each other and with the answers that clients received.
+/// Compares the nodes' chains, from height 1 on, with each other and with the answers that clients
+/// received.
 pub fn compare(chains: &[Vec<Value>], memory: &Memory) -> Verdict {
-    let mut verdict = Verdict { acknowledged: memory.count(|fate| !fate.committed.is_empty()), ..Verdict::default() };
+    let mut verdict = Verdict {
+        acknowledged: memory.count(|fate| !fate.committed.is_empty()),
+        ..Verdict::default()
+    };
     find_forks(chains, &mut verdict);
     for (node, chain) in chains.iter().enumerate() {
         find_gaps(node, chain, &mut verdict);
@@ -89,13 +99,18 @@ fn find_accused(cluster: &Cluster, byzantine: Option<usize>, verdict: &mut Verdi
         let status = cluster.get(node, "/v1/status");
         let others = |entry: &&Value| byzantine.as_ref() != Some(&entry["voter"]);
         let accused = status["evidence"].as_array().into_iter().flatten().filter(others);
-        verdict.others.extend(accused.map(|entry| format!("node {node} tells of evidence: {entry}")));
+        verdict
+            .others
+            .extend(accused.map(|entry| format!("node {node} tells of evidence: {entry}")));
         if status.get("fork").is_some_and(|fork| !fork.is_null()) {
             verdict.others.push(format!("node {node} tells of a fork: {}", status["fork"]));
         }
-        let contradicted = cluster.metric(node, &counted("minidlt_messages_refused_total", "equivocation"));
+        let contradicted =
+            cluster.metric(node, &counted("minidlt_messages_refused_total", "equivocation"));
         if contradicted > 0.0 && byzantine.is_none() {
-            verdict.others.push(format!("node {node} has refused {contradicted} votes that contradict others"));
+            verdict.others.push(format!(
+                "node {node} has refused {contradicted} votes that contradict others"
+            ));
         }
     }
 }
@@ -115,20 +130,31 @@ fn find_forks(chains: &[Vec<Value>], verdict: &mut Verdict) {
     }
 }
 
-/// Finds heights that are not consecutive, blocks that do not name the previous block, and times that go backwards.
+/// Finds heights that are not consecutive, blocks that do not name the previous block, and times
+/// that go backwards.
 fn find_gaps(node: usize, chain: &[Value], verdict: &mut Verdict) {
     for (at, block) in chain.iter().enumerate() {
         if block["height"].as_u64() != Some(at as u64 + 1) {
-            verdict.others.push(format!("node {node}: block {} is where {} belongs", block["height"], at + 1));
+            verdict.others.push(format!(
+                "node {node}: block {} is where {} belongs",
+                block["height"],
+                at + 1
+            ));
         }
     }
     for pair in chain.windows(2) {
         let (before, block) = (&pair[0], &pair[1]);
         if block["previous"] != before["hash"] || !before["hash"].is_string() {
-            verdict.others.push(format!("node {node}: block {} does not follow the one before", block["height"]));
+            verdict.others.push(format!(
+                "node {node}: block {} does not follow the one before",
+                block["height"]
+            ));
         }
         if block["created"].as_u64() < before["created"].as_u64() {
-            verdict.others.push(format!("node {node}: block {} is older than the one before", block["height"]));
+            verdict.others.push(format!(
+                "node {node}: block {} is older than the one before",
+                block["height"]
+            ));
         }
     }
 }
@@ -138,7 +164,8 @@ fn places(chain: &[Value]) -> BTreeMap<String, Vec<Place>> {
     let mut places: BTreeMap<String, Vec<Place>> = BTreeMap::new();
     for block in chain {
         let height = block["height"].as_u64().unwrap_or(0);
-        for (position, transaction) in block["content"].as_array().into_iter().flatten().enumerate() {
+        for (position, transaction) in block["content"].as_array().into_iter().flatten().enumerate()
+        {
             let id = transaction["id"].as_str().unwrap_or_default().to_owned();
             places.entry(id).or_default().push((height, position as u64));
         }
@@ -155,23 +182,35 @@ fn find_repeats(node: usize, places: &BTreeMap<String, Vec<Place>>, verdict: &mu
 /// Checks each answer against the chain:
 ///
 /// - A transaction reported as committed is in the chain, at the reported position.
-/// - An accepted transaction is in the chain, unless a node reported that it expired or was refused.
+/// - An accepted transaction is in the chain, unless a node reported that it expired or was
+///   refused.
 /// - A transaction reported as expired or refused is not in the chain.
-fn find_lost(node: usize, places: &BTreeMap<String, Vec<Place>>, memory: &Memory, verdict: &mut Verdict) {
+fn find_lost(
+    node: usize,
+    places: &BTreeMap<String, Vec<Place>>,
+    memory: &Memory,
+    verdict: &mut Verdict,
+) {
     for (id, fate) in &memory.0 {
         let there = places.get(id);
         for place in &fate.committed {
             if there.is_none_or(|there| !there.contains(place)) {
-                verdict.lost.push(format!("node {node}: {id} was committed at {place:?}, and is at {there:?}"));
+                verdict.lost.push(format!(
+                    "node {node}: {id} was committed at {place:?}, and is at {there:?}"
+                ));
             }
         }
         let never = fate.dumped.as_ref().or(fate.refused.as_ref());
         match (there, never) {
             (None, None) if fate.accepted => {
-                verdict.lost.push(format!("node {node}: {id} was taken, is nowhere, and nobody said why"));
+                verdict
+                    .lost
+                    .push(format!("node {node}: {id} was taken, is nowhere, and nobody said why"));
             }
             (Some(there), Some(never)) => {
-                verdict.others.push(format!("node {node}: {id} is at {there:?}, and was said never to be: {never}"));
+                verdict.others.push(format!(
+                    "node {node}: {id} is at {there:?}, and was said never to be: {never}"
+                ));
             }
             _ => {}
         }

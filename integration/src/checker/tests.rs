@@ -49,8 +49,16 @@ fn checker_finds_no_faults_in_equal_chains() {
 
 #[test]
 fn checker_reports_different_chains_as_fork() {
-    assert_eq!(found_where(|chain| chain[1]["round"] = json!(1)), [0, 0, 1, 0], "the same hash, another block");
-    assert_eq!(found_where(|chain| drop(chain.pop())), [1, 0, 1, 0], "and what was told is not there");
+    assert_eq!(
+        found_where(|chain| chain[1]["round"] = json!(1)),
+        [0, 0, 1, 0],
+        "the same hash, another block"
+    );
+    assert_eq!(
+        found_where(|chain| drop(chain.pop())),
+        [1, 0, 1, 0],
+        "and what was told is not there"
+    );
 }
 
 #[test]
@@ -62,7 +70,10 @@ fn checker_finds_wrong_links_heights_and_times() {
 
 #[test]
 fn checker_finds_duplicate_transaction() {
-    assert_eq!(found_where(|chain| chain[1]["content"] = json!([{ "id": "b" }, { "id": "d" }])), [0, 1, 1, 0]);
+    assert_eq!(
+        found_where(|chain| chain[1]["content"] = json!([{ "id": "b" }, { "id": "d" }])),
+        [0, 1, 1, 0]
+    );
 }
 
 #[test]
@@ -70,8 +81,16 @@ fn checker_finds_answers_that_contradict_the_chain() {
     let found = |id, fate| counts(&compare(&[chain()], &remembered(id, fate)));
     assert_eq!(found("d", committed((3, 0))), [1, 0, 0, 0], "at another position");
     assert_eq!(found("e", committed((1, 0))), [1, 0, 0, 0], "nowhere");
-    assert_eq!(found("d", Fate { committed: vec![(3, 1), (2, 0)], ..Fate::default() }), [1, 0, 0, 0], "at two places");
-    assert_eq!(found("e", Fate { accepted: true, ..Fate::default() }), [1, 0, 0, 0], "taken, and forgotten");
+    assert_eq!(
+        found("d", Fate { committed: vec![(3, 1), (2, 0)], ..Fate::default() }),
+        [1, 0, 0, 0],
+        "at two places"
+    );
+    assert_eq!(
+        found("e", Fate { accepted: true, ..Fate::default() }),
+        [1, 0, 0, 0],
+        "taken, and forgotten"
+    );
     let dumped = Fate { accepted: true, dumped: Some("too late".to_owned()), ..Fate::default() };
     assert_eq!(found("e", dumped.clone()), [0; 4]);
     assert_eq!(found("d", dumped), [0, 0, 0, 1], "dumped, and there");

@@ -35,7 +35,8 @@ fn decode(bytes: &[u8]) {
     }
 }
 
-/// Decodes a certified block and makes its certificate valid. With `follows`, its links and roots become valid, too.
+/// Decodes a certified block and makes its certificate valid. With `follows`, its links and roots
+/// become valid, too.
 fn certified(bytes: &[u8], follows: bool) {
     let decoded = bounded(bytes.len(), || codec::decode::<CertifiedBlock>(bytes, MAX_FRAME_BYTES));
     let Ok(mut certified) = decoded else { return };
@@ -46,7 +47,8 @@ fn certified(bytes: &[u8], follows: bool) {
         (header.height, header.previous, header.created) =
             (head.height.next(), head.hash, header.created.max(head.created));
         (header.results_root, header.state_root) = (head.results_root, head.state_root);
-        let proposer = NETWORK.validators.proposer(header.height, header.round).expect("there are voters");
+        let proposer =
+            NETWORK.validators.proposer(header.height, header.round).expect("there are voters");
         header.proposer = proposer.identity.clone();
         header.transactions_root = root;
     }
@@ -54,10 +56,15 @@ fn certified(bytes: &[u8], follows: bool) {
     certified.certificate.height = certified.block.header.height;
     certify(&mut certified.certificate, hash);
     let given = certified.clone();
-    let taken = bounded(bytes.len(), || DecidedBlock::certified(certified, &NETWORK.id, head, &NETWORK.registry));
+    let taken = bounded(bytes.len(), || {
+        DecidedBlock::certified(certified, &NETWORK.id, head, &NETWORK.registry)
+    });
     let Ok(decided) = taken else { return };
     assert_eq!(decided.block(), given.block);
-    assert_eq!((decided.hash, decided.header.height, decided.header.previous), (hash, Height::new(1), head.hash));
+    assert_eq!(
+        (decided.hash, decided.header.height, decided.header.previous),
+        (hash, Height::new(1), head.hash)
+    );
     let count = decided.transactions.len();
     let size: usize = decided.transactions.iter().map(|transaction| transaction.size()).sum();
     assert!(count <= MAX_BLOCK_TRANSACTIONS && size <= MAX_BLOCK_BYTES);

@@ -1,6 +1,8 @@
 //! Fuzz target `codec`: CBOR with any content.
 
-use minidlt_protocol::codec::{CodecError, Profile, decode, decode_canonical, encode, first_item, scan, to_json};
+use minidlt_protocol::codec::{
+    CodecError, Profile, decode, decode_canonical, encode, first_item, scan, to_json,
+};
 use serde_json::Value;
 
 use super::memory::bounded;

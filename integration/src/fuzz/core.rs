@@ -1,9 +1,9 @@
-//! Fuzz target `core`: events at one height, as three Byzantine validators of four could cause them. They sign whatever
-//! they like: votes, proposals and certificates in any order. There are also timeouts, results of block validation, and
-//! crashes.
+//! Fuzz target `core`: events at one height, as three Byzantine validators of four could cause
+//! them. They sign whatever they like: votes, proposals and certificates in any order. There are
+//! also timeouts, results of block validation, and crashes.
 //!
-//! The fourth validator is honest and runs the code under test. Its own messages come back to it, but nobody can forge
-//! them.
+//! The fourth validator is honest and runs the code under test. Its own messages come back to it,
+//! but nobody can forge them.
 //!
 //! Each event has three bytes: its kind, its sender and round, and its block.
 
@@ -14,8 +14,9 @@ use std::{
 
 use minidlt_protocol::{
     consensus::{
-        ConsensusMessage, Core, Input, LogEntry, Output, PolkaCertificate, RoundCertificate, RoundReason, RoundVote,
-        Settings, Signer, Timeouts, Timer, TimerKind, VerifiedMessage, VoteGuard,
+        ConsensusMessage, Core, Input, LogEntry, Output, PolkaCertificate, RoundCertificate,
+        RoundReason, RoundVote, Settings, Signer, Timeouts, Timer, TimerKind, VerifiedMessage,
+        VoteGuard,
     },
     crypto::{SecretKey, Signature},
     types::{Hash, Height, Identity, Round},
@@ -71,7 +72,8 @@ impl Signer for Keys {
     }
 }
 
-/// The votes and proposals that the node has sent. They are kept here even if the node forgets them in a crash.
+/// The votes and proposals that the node has sent. They are kept here even if the node forgets them
+/// in a crash.
 #[derive(Default)]
 struct SentMessages {
     votes: BTreeMap<(Round, Phase), Option<Hash>>,
@@ -84,12 +86,19 @@ impl SentMessages {
             ConsensusMessage::Vote(signed) if signed.voter == node(ME) => {
                 let Vote { phase, round, block, .. } = signed.vote;
                 let said = *self.votes.entry((round, phase)).or_insert(block);
-                assert_eq!(said, block, "a second, different {phase:?} of round {round} left the node");
+                assert_eq!(
+                    said, block,
+                    "a second, different {phase:?} of round {round} left the node"
+                );
             }
             ConsensusMessage::Proposal(signed) if signed.proposer == node(ME) => {
                 let Proposal { round, polka_round, block, .. } = signed.proposal;
                 let said = *self.proposals.entry(round).or_insert((polka_round, block));
-                assert_eq!(said, (polka_round, block), "a second, different proposal of round {round} left the node");
+                assert_eq!(
+                    said,
+                    (polka_round, block),
+                    "a second, different proposal of round {round} left the node"
+                );
             }
             _ => {}
         }
@@ -105,7 +114,8 @@ struct RunningCore {
     sent: Vec<VerifiedMessage>,
     /// Timeouts that are set.
     timers: BTreeSet<Timer>,
-    /// Blocks whose bodies the core asked for. `build` holds the rounds for which it asked for a new block.
+    /// Blocks whose bodies the core asked for. `build` holds the rounds for which it asked for a
+    /// new block.
     asked: Vec<Hash>,
     valid: BTreeSet<Hash>,
     build: Vec<Round>,
@@ -113,13 +123,19 @@ struct RunningCore {
 }
 
 fn settings() -> Settings {
-    Settings { me: node(ME), validators: NETWORK.validators.clone(), height: HEIGHT, timeouts: Timeouts::default() }
+    Settings {
+        me: node(ME),
+        validators: NETWORK.validators.clone(),
+        height: HEIGHT,
+        timeouts: Timeouts::default(),
+    }
 }
 
 impl RunningCore {
     fn begin() -> Self {
         let mut keys = Keys { key: node_key(ME), guard: VoteGuard::default() };
-        let (core, outputs) = Core::start(settings(), Vec::new(), &mut keys).expect("a voter can begin");
+        let (core, outputs) =
+            Core::start(settings(), Vec::new(), &mut keys).expect("a voter can begin");
         let mut life = Self {
             core,
             keys,
@@ -137,7 +153,8 @@ impl RunningCore {
     }
 
     fn meet(&mut self, [what, who, about]: Event) {
-        let (voter, round, block) = (1 + who % 3, Round::new(u32::from(who / 4 % 8)), block_of(about));
+        let (voter, round, block) =
+            (1 + who % 3, Round::new(u32::from(who / 4 % 8)), block_of(about));
         let message = |wire| messages(wire).map(Input::Message);
         let input = match what % 11 {
             0 | 1 => {
@@ -147,14 +164,29 @@ impl RunningCore {
             2 => block.and_then(|block| message(proposal(voter, round, about, block))),
             3 => block.and_then(|block| message(polka(round, block, about))),
             4 => message(skip(round, block, about)),
-            5 => self.timers.iter().nth(usize::from(who) % self.timers.len().max(1)).copied().map(Input::Timeout),
+            5 => self
+                .timers
+                .iter()
+                .nth(usize::from(who) % self.timers.len().max(1))
+                .copied()
+                .map(Input::Timeout),
             6 => {
                 // A timeout that was never set, or has fired already.
-                let kinds = [TimerKind::Propose, TimerKind::Prevote, TimerKind::Precommit, TimerKind::Rebroadcast];
-                Some(Input::Timeout(Timer { height: HEIGHT, round, kind: kinds[usize::from(about % 4)] }))
+                let kinds = [
+                    TimerKind::Propose,
+                    TimerKind::Prevote,
+                    TimerKind::Precommit,
+                    TimerKind::Rebroadcast,
+                ];
+                Some(Input::Timeout(Timer {
+                    height: HEIGHT,
+                    round,
+                    kind: kinds[usize::from(about % 4)],
+                }))
             }
             7 => {
-                let asked = self.asked.get(usize::from(who) % self.asked.len().max(1)).copied().or(block);
+                let asked =
+                    self.asked.get(usize::from(who) % self.asked.len().max(1)).copied().or(block);
                 asked.map(|block| {
                     // A block that was invalid can become valid later, but never the reverse.
                     let valid = about / 4 % 4 != 0 || self.valid.contains(&block);
@@ -171,7 +203,11 @@ impl RunningCore {
                     Input::Built { round, block }
                 })
             }
-            9 => self.sent.get(usize::from(who) % self.sent.len().max(1)).cloned().map(Input::Message),
+            9 => self
+                .sent
+                .get(usize::from(who) % self.sent.len().max(1))
+                .cloned()
+                .map(Input::Message),
             _ => {
                 self.crash();
                 None
@@ -193,7 +229,9 @@ impl RunningCore {
                 Output::Log(entry) => self.log.push(entry),
                 Output::Broadcast(wire) => {
                     self.said.hear(&wire);
-                    self.sent.push(wire.verify(&NETWORK.id, &NETWORK.validators).expect("what it sends holds"));
+                    self.sent.push(
+                        wire.verify(&NETWORK.id, &NETWORK.validators).expect("what it sends holds"),
+                    );
                 }
                 Output::Schedule(timer, _) => {
                     self.timers.insert(timer);
@@ -205,7 +243,9 @@ impl RunningCore {
                 Output::NeedBody { block, .. } => self.asked.push(block),
                 Output::NeedBlock { round } => self.build.push(round),
                 Output::Decided(certificate) => {
-                    certificate.verify(&NETWORK.id, &NETWORK.validators).expect("a decision has its quorum");
+                    certificate
+                        .verify(&NETWORK.id, &NETWORK.validators)
+                        .expect("a decision has its quorum");
                     self.decided = true;
                 }
                 Output::SendBody { .. }
@@ -220,7 +260,8 @@ impl RunningCore {
     /// Restarts the core from its log. The signer keeps its state.
     fn crash(&mut self) {
         let (decided, log) = (self.decided, self.log.clone());
-        let (core, outputs) = Core::start(settings(), log, &mut self.keys).expect("its own log can be read");
+        let (core, outputs) =
+            Core::start(settings(), log, &mut self.keys).expect("its own log can be read");
         (self.core, self.decided) = (core, false);
         self.timers.clear();
         self.asked.clear();
@@ -231,11 +272,13 @@ impl RunningCore {
 }
 
 thread_local! {
-    /// Cache of signed messages. Signing takes more time than everything else, and there are few different messages.
+    /// Cache of signed messages. Signing takes more time than everything else, and there are few
+    /// different messages.
     static MADE: RefCell<BTreeMap<Vec<u8>, Option<VerifiedMessage>>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Signs and verifies a message. None if it is invalid, or if it would be the honest validator's proposal.
+/// Signs and verifies a message. None if it is invalid, or if it would be the honest validator's
+/// proposal.
 fn messages(mut wire: ConsensusMessage) -> Option<VerifiedMessage> {
     if matches!(&wire, ConsensusMessage::Proposal(signed) if signed.proposer == node(ME)) {
         return None;
@@ -264,7 +307,8 @@ fn proposal(voter: u8, round: Round, about: u8, block: Hash) -> ConsensusMessage
     let polka_round = (about / 4 % 2 == 1).then(|| Round::new(u32::from(about / 8 % 8)));
     // Most proposals are from the validator whose turn it is. Some are from another one.
     let turn = NETWORK.validators.proposer(HEIGHT, round).map(|proposer| proposer.identity.clone());
-    let proposer = if about & 0x80 == 0 { turn.unwrap_or_else(|| node(voter)) } else { node(voter) };
+    let proposer =
+        if about & 0x80 == 0 { turn.unwrap_or_else(|| node(voter)) } else { node(voter) };
     ConsensusMessage::Proposal(SignedProposal {
         proposer,
         proposal: Proposal { height: HEIGHT, round, polka_round, block },
@@ -279,7 +323,8 @@ fn signers(about: u8) -> impl Iterator<Item = Identity> {
 }
 
 fn polka(round: Round, block: Hash, about: u8) -> ConsensusMessage {
-    let signatures = signers(about).map(|voter| CommitSignature { voter, signature: UNSIGNED }).collect();
+    let signatures =
+        signers(about).map(|voter| CommitSignature { voter, signature: UNSIGNED }).collect();
     ConsensusMessage::Polka(PolkaCertificate { height: HEIGHT, round, block, signatures })
 }
 
@@ -287,8 +332,12 @@ fn skip(round: Round, block: Option<Hash>, about: u8) -> ConsensusMessage {
     let precommits = about & 0x40 == 0;
     let reason = if precommits { RoundReason::Precommit } else { RoundReason::Skip };
     let phase = if precommits || about & 0x80 == 0 { Phase::Precommit } else { Phase::Prevote };
-    let vote =
-        |(at, voter)| RoundVote { voter, phase, block: if at % 2 == 0 { block } else { None }, signature: UNSIGNED };
+    let vote = |(at, voter)| RoundVote {
+        voter,
+        phase,
+        block: if at % 2 == 0 { block } else { None },
+        signature: UNSIGNED,
+    };
     let votes = signers(about).enumerate().map(vote).collect();
     ConsensusMessage::Round(RoundCertificate { height: HEIGHT, round, reason, votes })
 }

@@ -1,4 +1,5 @@
-//! The network of all fuzz targets. It is the network of the pinned vectors, so all its keys are known.
+//! The network of all fuzz targets. It is the network of the pinned vectors, so all its keys are
+//! known.
 
 use std::sync::LazyLock;
 
@@ -51,7 +52,8 @@ pub fn sign_wire(wire: &mut ConsensusMessage) {
 }
 
 fn sign_round(certificate: &mut RoundCertificate) {
-    let statements: Vec<Statement> = certificate.signed_votes().map(|vote| vote.vote.statement(&NETWORK.id)).collect();
+    let statements: Vec<Statement> =
+        certificate.signed_votes().map(|vote| vote.vote.statement(&NETWORK.id)).collect();
     for (one, statement) in certificate.votes.iter_mut().zip(statements) {
         if let Some(key) = key_of_node(&one.voter) {
             one.signature = key.sign(&statement);

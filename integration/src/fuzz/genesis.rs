@@ -22,7 +22,10 @@ pub fn run(bytes: &[u8]) {
     let (head, _) = genesis_head(&genesis).expect("a genesis that passes has a state");
     assert_eq!(head.hash, id);
     let encoded = codec::encode(&genesis);
-    assert_eq!(codec::decode_canonical::<Genesis>(&encoded, MAX_GENESIS_BYTES).as_ref(), Ok(&genesis));
+    assert_eq!(
+        codec::decode_canonical::<Genesis>(&encoded, MAX_GENESIS_BYTES).as_ref(),
+        Ok(&genesis)
+    );
     let text = yaml_serde::to_string(&genesis).expect("a genesis is YAML");
     assert_eq!(yaml_serde::from_str::<Genesis>(&text).expect("as it was written"), genesis);
 }

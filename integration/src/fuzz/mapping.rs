@@ -1,11 +1,13 @@
-//! Fuzz target `mapping`: a document for the shipped mappings, or a mapping and a document with a form feed between them.
+//! Fuzz target `mapping`: a document for the shipped mappings, or a mapping and a document with a
+//! form feed between them.
 
 use std::sync::LazyLock;
 
 use minidlt_mapping::{Mapper, Parties};
 use serde_json::json;
 
-static SHIPPED: LazyLock<Mapper> = LazyLock::new(|| mapper(None).expect("the shipped mappings are valid"));
+static SHIPPED: LazyLock<Mapper> =
+    LazyLock::new(|| mapper(None).expect("the shipped mappings are valid"));
 
 fn mapper(mapping: Option<&str>) -> Result<Mapper, String> {
     let mut parties = Parties::default();
@@ -21,15 +23,21 @@ fn mapper(mapping: Option<&str>) -> Result<Mapper, String> {
 pub fn run(bytes: &[u8]) {
     let mut parts = bytes.rsplitn(2, |byte| *byte == b'\x0c');
     let document = parts.next().unwrap_or_default();
-    let Ok(own) = parts.next().map(|text| mapper(Some(&String::from_utf8_lossy(text)))).transpose() else { return };
+    let Ok(own) = parts.next().map(|text| mapper(Some(&String::from_utf8_lossy(text)))).transpose()
+    else {
+        return;
+    };
     let mapper = own.as_ref().unwrap_or(&SHIPPED);
     let read = mapper.read("file", document);
     assert_eq!(read, mapper.read("file", document));
     match read {
         Err(error) => assert!(error.message.starts_with("file: "), "{error}"),
         // References, comments and UTF-16 can spell an indicator in other ways.
-        Ok(read) if own.is_none() && !document.iter().skip(100).any(|byte| b"&!?\0".contains(byte)) => {
-            let credits = read.records.iter().filter(|entry| entry.value["amount"].as_f64() > Some(0.0));
+        Ok(read)
+            if own.is_none() && !document.iter().skip(100).any(|byte| b"&!?\0".contains(byte)) =>
+        {
+            let credits =
+                read.records.iter().filter(|entry| entry.value["amount"].as_f64() > Some(0.0));
             assert!(credits.count() <= document.windows(4).filter(|word| word == b"CRDT").count());
         }
         Ok(_) => {}
@@ -37,12 +45,13 @@ pub fn run(bytes: &[u8]) {
 }
 
 pub fn seeds() -> Vec<Vec<u8>> {
-    let own =
-        r#"documents: [{title: t, root: /, records: "a[b='1']", fields: {amount: [c, "../*[1]/b"], d: {each: b}}}]"#;
+    let own = r#"documents: [{title: t, root: /, records: "a[b='1']", fields: {amount: [c, "../*[1]/b"], d: {each: b}}}]"#;
     vec![
         include_str!("../../../node/samples/e-invoices/invoice.xml").into(),
         include_str!("../../../node/samples/e-invoices/credit-note.xml").into(),
-        include_str!("../../../node/samples/e-invoices/statement.xml").replace("CRDT", "DBIT").into(),
+        include_str!("../../../node/samples/e-invoices/statement.xml")
+            .replace("CRDT", "DBIT")
+            .into(),
         format!("{own}\x0c{}", json!({"a": [{"b": 1, "c": 2.5}, {"b": [1, null]}]})).into(),
         format!("{own}\x0c<a x='&lt;'><b>1</b><c><![CDATA[2]]>&#48;</c></a>").into(),
     ]

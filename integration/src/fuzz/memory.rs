@@ -1,14 +1,16 @@
-//! Limits the memory that decoding uses. A decoder must not reserve memory for a length that the input only claims.
+//! Limits the memory that decoding uses. A decoder must not reserve memory for a length that the
+//! input only claims.
 
 use std::{
     alloc::{GlobalAlloc, Layout, System},
     cell::Cell,
 };
 
-/// Most bytes of memory for each byte of input. A CBOR item of one byte becomes a value of about 50 bytes, in a list
-/// that is copied when it grows.
+/// Most bytes of memory for each byte of input. A CBOR item of one byte becomes a value of about 50
+/// bytes, in a list that is copied when it grows.
 const PER_BYTE: usize = 128;
-/// Memory that is allowed for any input, however short. Most of it is for the buffers of the YAML parser.
+/// Memory that is allowed for any input, however short. Most of it is for the buffers of the YAML
+/// parser.
 const AT_LEAST: usize = 256 << 10;
 
 thread_local! {
@@ -17,8 +19,8 @@ thread_local! {
     static PEAK: Cell<usize> = const { Cell::new(0) };
 }
 
-/// The system's allocator, with a count of the memory that each thread holds. [`bounded`] measures only in programs
-/// that set it as their global allocator.
+/// The system's allocator, with a count of the memory that each thread holds. [`bounded`] measures
+/// only in programs that set it as their global allocator.
 pub struct CountingAllocator;
 
 /// How often this thread has allocated or reallocated.
@@ -52,7 +54,8 @@ unsafe impl GlobalAlloc for CountingAllocator {
     }
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        // Counts the old and the new memory at once, since they exist together if the content has to be copied.
+        // Counts the old and the new memory at once, since they exist together if the content has
+        // to be copied.
         taken(size);
         given_back(layout.size());
         // SAFETY: as above.

@@ -11,8 +11,8 @@ use minidlt_protocol::{
     limits::{MAX_BLOCK_TRANSACTIONS, MAX_FRAME_BYTES, MAX_PROPOSED},
     merkle,
     message::{
-        CheckedConsensus, ConsensusContent, Content, Message, MessageError, Payload, PoolContent, PrivateMessage,
-        Recipient, SyncContent,
+        CheckedConsensus, ConsensusContent, Content, Message, MessageError, Payload, PoolContent,
+        PrivateMessage, Recipient, SyncContent,
     },
     proposals::ProposalMessage,
     types::Identity,
@@ -37,7 +37,9 @@ pub fn run(bytes: &[u8]) {
         1 => stamped(bytes),
         2 => resigned(bytes),
         _ => {
-            if let Ok(mut wire) = bounded(bytes.len(), || codec::decode::<ConsensusMessage>(bytes, MAX_FRAME_BYTES)) {
+            if let Ok(mut wire) =
+                bounded(bytes.len(), || codec::decode::<ConsensusMessage>(bytes, MAX_FRAME_BYTES))
+            {
                 sign_wire(&mut wire);
                 verify(wire);
             }
@@ -65,7 +67,11 @@ fn open(frame: &[u8]) -> Result<Content, MessageError> {
         assert!(content.is_signed(), "others need a signature");
         again.payload.signature = None;
     }
-    assert_eq!(codec::encode(&again), frame, "it is the very frame that its sender would have made");
+    assert_eq!(
+        codec::encode(&again),
+        frame,
+        "it is the very frame that its sender would have made"
+    );
     Ok(content)
 }
 
@@ -79,19 +85,29 @@ fn frame(bytes: &[u8]) {
 /// Signs a message with this content as the sender. The content need not be valid.
 fn sign(recipient: Recipient, timestamp: u64, content: &[u8]) -> Message {
     let (sender, size) = (node(SENDER), content.len() as u64);
-    let parts =
-        [codec::encode(&sender), codec::encode(&recipient), size.to_be_bytes().into(), timestamp.to_be_bytes().into()];
+    let parts = [
+        codec::encode(&sender),
+        codec::encode(&recipient),
+        size.to_be_bytes().into(),
+        timestamp.to_be_bytes().into(),
+    ];
     let parts = parts.iter().map(Vec::as_slice).chain([content]);
     let signature = node_key(SENDER).sign(&Statement::new(Domain::Message, &NETWORK.id, parts));
     let timestamp = minidlt_protocol::types::Timestamp::from_millis(timestamp);
     Message {
         sender,
         recipient,
-        payload: Payload { size, timestamp, signature: Some(signature), content: ByteBuf::from(content) },
+        payload: Payload {
+            size,
+            timestamp,
+            signature: Some(signature),
+            content: ByteBuf::from(content),
+        },
     }
 }
 
-/// Handles a content in a validly signed message. Such a message can be refused only because of its content.
+/// Handles a content in a validly signed message. Such a message can be refused only because of its
+/// content.
 fn stamped(content: &[u8]) {
     match open(&codec::encode(&sign(Recipient::All, NOW.millis(), content))) {
         Ok(content) => handle(content),
@@ -102,9 +118,16 @@ fn stamped(content: &[u8]) {
 
 /// Makes the signatures inside a content valid, and handles it.
 fn resigned(bytes: &[u8]) {
-    let Ok(mut content) = bounded(bytes.len(), || codec::decode::<Content>(bytes, MAX_FRAME_BYTES)) else { return };
+    let Ok(mut content) = bounded(bytes.len(), || codec::decode::<Content>(bytes, MAX_FRAME_BYTES))
+    else {
+        return;
+    };
     let again = codec::encode(&content);
-    assert_eq!(codec::decode::<Content>(&again, MAX_FRAME_BYTES).as_ref(), Ok(&content), "it comes back as it went");
+    assert_eq!(
+        codec::decode::<Content>(&again, MAX_FRAME_BYTES).as_ref(),
+        Ok(&content),
+        "it comes back as it went"
+    );
     if let Content::Consensus(ConsensusContent::ConsensusMessage(wire)) = &mut content {
         sign_wire(wire);
     }
@@ -116,7 +139,8 @@ fn handle(content: Content) {
     match content {
         Content::Consensus(ConsensusContent::ConsensusMessage(wire)) => verify(wire),
         Content::Consensus(body) => {
-            if let Ok(CheckedConsensus::Body(block)) = body.verify(&NETWORK.id, &NETWORK.validators) {
+            if let Ok(CheckedConsensus::Body(block)) = body.verify(&NETWORK.id, &NETWORK.validators)
+            {
                 assert!(block.leaves.len() <= MAX_BLOCK_TRANSACTIONS);
                 assert_eq!(merkle::root(&block.leaves), block.header.transactions_root);
             }
@@ -142,8 +166,10 @@ fn handle(content: Content) {
         }
         Content::Sync(SyncContent::Blocks { blocks, .. }) => {
             for block in blocks {
-                // Most of these blocks are refused. The target `block` checks those that are accepted.
-                let _refused = DecidedBlock::certified(block, &NETWORK.id, &NETWORK.head, &NETWORK.registry);
+                // Most of these blocks are refused. The target `block` checks those that are
+                // accepted.
+                let _refused =
+                    DecidedBlock::certified(block, &NETWORK.id, &NETWORK.head, &NETWORK.registry);
             }
         }
         Content::Endorsement(content) => {
@@ -173,13 +199,20 @@ fn verify(wire: ConsensusMessage) {
             let proposer = NETWORK.validators.proposer(height, round).expect("there are voters");
             assert_eq!(signed.proposer, proposer.identity);
             assert!(signed.proposal.polka_round.is_none_or(|polka| polka < round));
-            is_signed(&signed.proposer, |key| key.sign(&signed.proposal.statement(&NETWORK.id)) == signed.signature);
+            is_signed(&signed.proposer, |key| {
+                key.sign(&signed.proposal.statement(&NETWORK.id)) == signed.signature
+            });
         }
         ConsensusMessage::Vote(signed) => {
-            is_signed(&signed.voter, |key| key.sign(&signed.vote.statement(&NETWORK.id)) == signed.signature);
+            is_signed(&signed.voter, |key| {
+                key.sign(&signed.vote.statement(&NETWORK.id)) == signed.signature
+            });
         }
         ConsensusMessage::Polka(certificate) => {
-            are_distinct(certificate.signatures.iter().map(|one| &one.voter), NETWORK.validators.quorum());
+            are_distinct(
+                certificate.signatures.iter().map(|one| &one.voter),
+                NETWORK.validators.quorum(),
+            );
         }
         ConsensusMessage::Round(certificate) => {
             let least = match certificate.reason {
@@ -205,5 +238,8 @@ fn are_distinct<'a>(signers: impl ExactSizeIterator<Item = &'a Identity>, least:
 
 fn comes_back(verified: VerifiedMessage) {
     let bytes = codec::encode(verified.get());
-    assert_eq!(codec::decode::<ConsensusMessage>(&bytes, MAX_FRAME_BYTES).as_ref(), Ok(verified.get()));
+    assert_eq!(
+        codec::decode::<ConsensusMessage>(&bytes, MAX_FRAME_BYTES).as_ref(),
+        Ok(verified.get())
+    );
 }

@@ -3,9 +3,9 @@
 //! libFuzzer (`integration/fuzz`) calls them and selects inputs by code coverage. An ordinary test
 //! (`tests/fuzz_corpus.rs`) calls them with the same corpus and with mutations of it.
 //!
-//! Random bytes almost never have a valid signature. So in most targets the first byte selects a *mode*. In some modes,
-//! the other bytes are the signed part, and the target signs them with the keys of members before it calls the code
-//! under test.
+//! Random bytes almost never have a valid signature. So in most targets the first byte selects a
+//! *mode*. In some modes, the other bytes are the signed part, and the target signs them with the
+//! keys of members before it calls the code under test.
 //!
 //! | target | input | rules, besides "no panic" |
 //! |---|---|---|
@@ -51,7 +51,8 @@ pub use mutate::mutate;
 pub struct Target {
     pub name: &'static str,
     pub run: fn(&[u8]),
-    /// Valid encodings to start from. They are made from the pinned vectors, so they follow each change of a format.
+    /// Valid encodings to start from. They are made from the pinned vectors, so they follow each
+    /// change of a format.
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 

@@ -18,7 +18,8 @@ const EDGES: [&[u8]; 10] = [
     &[0xf6],
 ];
 
-/// Changes `bytes` in one to four places. Some changes copy a part of another input, so `others` must not be empty.
+/// Changes `bytes` in one to four places. Some changes copy a part of another input, so `others`
+/// must not be empty.
 pub fn mutate(bytes: &[u8], others: &[Vec<u8>], random: &mut Random) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for _ in 0..=random.below(4) {

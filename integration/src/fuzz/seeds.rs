@@ -20,7 +20,8 @@ use super::{
 
 /// The pinned vectors by name. Values are hexadecimal, or text.
 fn vectors() -> BTreeMap<String, String> {
-    serde_json::from_str(include_str!("../../../protocol/tests/vectors.json")).expect("the pinned vectors")
+    serde_json::from_str(include_str!("../../../protocol/tests/vectors.json"))
+        .expect("the pinned vectors")
 }
 
 /// Returns the bytes of all vectors whose name has this prefix.
@@ -34,8 +35,10 @@ fn moded(mode: u8, list: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Vec<Vec<
 }
 
 pub fn codec() -> Vec<Vec<u8>> {
-    let records = [r#"{"a":[1,-2.5,null,true],"b":{"c":"d"}}"#, "[]", "18446744073709551615", r#""text""#];
-    let json = records.map(|text| codec::encode(&serde_json::from_str::<serde_json::Value>(text).expect("JSON")));
+    let records =
+        [r#"{"a":[1,-2.5,null,true],"b":{"c":"d"}}"#, "[]", "18446744073709551615", r#""text""#];
+    let json = records
+        .map(|text| codec::encode(&serde_json::from_str::<serde_json::Value>(text).expect("JSON")));
     let mut all = named("");
     all.extend(json);
     all.push([named("transaction"), named("vote")].concat().concat());
@@ -50,7 +53,8 @@ pub fn message() -> Vec<Vec<u8>> {
         .map(|wire| codec::encode(&Content::Consensus(ConsensusContent::ConsensusMessage(wire))))
         .chain(named("content, "))
         .collect();
-    [moded(0, named("message to ")), moded(1, &contents), moded(2, &contents), moded(3, wires)].concat()
+    [moded(0, named("message to ")), moded(1, &contents), moded(2, &contents), moded(3, wires)]
+        .concat()
 }
 
 /// Bodies that change members, organisations or policies.
@@ -58,17 +62,35 @@ fn changes() -> Vec<Vec<u8>> {
     let (public_key, gateways) = (key(30).public_key(), [node(0)]);
     let changes = [
         json!({ "enrol_user": {
-            "user": identity("new@Org01"), "public_key": public_key, "roles": ["submitter"], "gateways": gateways } }),
-        json!({ "change_user": { "user": identity(TRADER.0), "revision": 0, "standing": "revoked" } }),
+            "user": identity("new@Org01"),
+            "public_key": public_key,
+            "roles": ["submitter"],
+            "gateways": gateways } }),
+        json!({
+            "change_user": { "user": identity(TRADER.0), "revision": 0, "standing": "revoked" },
+        }),
         json!({ "enrol_node": {
-            "node": identity("node4@Org01"), "public_key": public_key, "roles": ["peer"], "address": "localhost:9" } }),
+            "node": identity("node4@Org01"),
+            "public_key": public_key,
+            "roles": ["peer"],
+            "address": "localhost:9" } }),
         json!({ "change_node": {
-            "node": node(0), "revision": 0, "public_key": public_key, "former_key": { "until": NOW.plus_millis(1) } } }),
+            "node": node(0), "revision": 0, "public_key": public_key, "former_key": {
+                "until": NOW.plus_millis(1),
+            } } }),
         json!({ "add_organisation": { "organisation": "Org05", "ca": "a certificate", "admin": {
             "name": "admin", "public_key": public_key, "roles": [], "gateways": gateways } } }),
-        json!({ "change_organisation": { "organisation": "Org01", "revision": 0, "ca": "another" } }),
+        json!({
+            "change_organisation": { "organisation": "Org01", "revision": 0, "ca": "another" },
+        }),
         json!({ "remove_organisation": { "organisation": "Org04", "revision": 0 } }),
-        json!({ "set_policy": { "name": "orderers", "revision": 0, "policy": { "all": [{ "majority": "admin" }] } } }),
+        json!({
+            "set_policy": {
+                "name": "orderers",
+                "revision": 0,
+                "policy": { "all": [{ "majority": "admin" }] },
+            },
+        }),
     ];
     let body = |(change, nonce): (Value, u64)| {
         let change: Change = serde_json::from_value(change).expect("a change");
@@ -87,7 +109,8 @@ pub fn block() -> Vec<Vec<u8>> {
 }
 
 pub fn receipt() -> Vec<Vec<u8>> {
-    let [receipt, disclosure] = ["receipt", "disclosure"].map(|name| vectors().remove(name).expect("a proof"));
+    let [receipt, disclosure] =
+        ["receipt", "disclosure"].map(|name| vectors().remove(name).expect("a proof"));
     [moded(0, [&receipt]), moded(1, [&receipt]), moded(2, [&disclosure])].concat()
 }
 
@@ -116,17 +139,21 @@ pub fn genesis() -> Vec<Vec<u8>> {
 
 pub fn settings() -> Vec<Vec<u8>> {
     let networks = [
-        "organisations: [A, B]\nnodes:\n  - organisation: A\n  - {organisation: B, host: b.example, port: 4000}\n",
-        "network: n\nconsensus: full-consent\norganisations: [A]\nnodes: [{name: x, organisation: A, roles: [peer]}]\n\
+        "organisations: [A, B]\nnodes:\n  - organisation: A\n  - {organisation: B, host: \
+         b.example, port: 4000}\n",
+        "network: n\nconsensus: full-consent\norganisations: [A]\n\
+         nodes: [{name: x, organisation: A, roles: [peer]}]\n\
          users: [{name: u, organisation: A, roles: [admin, submitter], gateways: [x]}]\n",
     ];
     let nodes = [
         "identity: {name: node0, organisation: Org01}\ngenesis: genesis.yaml\n",
-        "identity: {name: node0, organisation: Org01}\ngenesis: genesis.yaml\napi_listen: 0.0.0.0:1\nlog_level: debug\n\
-         limits: {requests: 5, sessions: 9, mempool: {bytes: 70000, transactions: 4}}\ntls: {certificate: a, key: b}\n",
+        "identity: {name: node0, organisation: Org01}\ngenesis: genesis.yaml\n\
+         api_listen: 0.0.0.0:1\nlog_level: debug\n\
+         limits: {requests: 5, sessions: 9, mempool: {bytes: 70000, transactions: 4}}\n\
+         tls: {certificate: a, key: b}\n",
     ];
-    let users =
-        ["identity: {name: trader, organisation: Org01}\nnodes: ['https://localhost:3401']\ngenesis: genesis.yaml\n"];
+    let users = ["identity: {name: trader, organisation: Org01}\n\
+                  nodes: ['https://localhost:3401']\ngenesis: genesis.yaml\n"];
     [moded(0, networks), moded(1, nodes), moded(2, users)].concat()
 }
 
@@ -136,9 +163,18 @@ pub fn table() -> Vec<Vec<u8>> {
     let european = table.replace(',', ";").replace('.', ",");
     let wide = european.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let json = r#"[{"day": "2026-03-02", "price": 41.2}, {"day": null}]"#;
-    let tables = [table.into(), european.into_bytes(), wide, format!("Trades,,\n{table}Total,,41\n").into_bytes()];
+    let tables = [
+        table.into(),
+        european.into_bytes(),
+        wide,
+        format!("Trades,,\n{table}Total,,41\n").into_bytes(),
+    ];
     let of = |mode: u8, bytes: &[u8]| [&[mode], bytes].concat();
-    tables.iter().map(|table| of(0, table)).chain([of(1, json.as_bytes()), of(2, json.as_bytes())]).collect()
+    tables
+        .iter()
+        .map(|table| of(0, table))
+        .chain([of(1, json.as_bytes()), of(2, json.as_bytes())])
+        .collect()
 }
 
 pub fn json() -> Vec<Vec<u8>> {
@@ -150,15 +186,16 @@ pub fn json() -> Vec<Vec<u8>> {
     texts.map(|text| text.as_bytes().to_vec()).into()
 }
 
-/// Three inputs: a block is proposed, accepted and decided; a round fails and the next one decides; the node crashes
-/// after each event.
+/// Three inputs: a block is proposed, accepted and decided; a round fails and the next one decides;
+/// the node crashes after each event.
 pub fn core() -> Vec<Vec<u8>> {
     let (prevote, precommit, proposal, timeout, body, built, crash) = (0, 1, 2, 5, 7, 8, 10);
     let decided = |round: u8| {
         let by = |voter: u8| voter + 4 * round;
         let block = 5;
-        let votes =
-            (0..3).map(|voter| [prevote, by(voter), block]).chain((0..3).map(|voter| [precommit, by(voter), block]));
+        let votes = (0..3)
+            .map(|voter| [prevote, by(voter), block])
+            .chain((0..3).map(|voter| [precommit, by(voter), block]));
         [vec![[proposal, by(0), 1], [body, 0, block], [built, by(0), 1]], votes.collect()].concat()
     };
     let failed = [
@@ -166,6 +203,9 @@ pub fn core() -> Vec<Vec<u8>> {
         (0..3).map(|voter| [prevote, voter, 0]).collect(),
         (0..3).map(|voter| [precommit, voter, 0]).collect(),
     ];
-    let crashes: Vec<[u8; 3]> = decided(0).into_iter().flat_map(|event| [event, [crash, 0, 0]]).collect();
-    [decided(0), [failed.concat(), decided(1)].concat(), crashes].map(|events| events.concat()).into()
+    let crashes: Vec<[u8; 3]> =
+        decided(0).into_iter().flat_map(|event| [event, [crash, 0, 0]]).collect();
+    [decided(0), [failed.concat(), decided(1)].concat(), crashes]
+        .map(|events| events.concat())
+        .into()
 }

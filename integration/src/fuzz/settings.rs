@@ -17,7 +17,9 @@ pub fn run(bytes: &[u8]) {
     match mode % 3 {
         0 => {
             let path = written(directory, "network.yaml", bytes);
-            if let Some(network) = checked(network::Network::load(&path, None, network::DEFAULT_BASE_PORT)) {
+            if let Some(network) =
+                checked(network::Network::load(&path, None, network::DEFAULT_BASE_PORT))
+            {
                 assert!(!network.nodes.is_empty() && !network.organisations.is_empty());
                 let gateways = network.users.iter().flat_map(|user| &user.gateways);
                 assert!(gateways.copied().all(|at| at < network.nodes.len()), "gateways are nodes");
@@ -37,15 +39,17 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// Uses a directory in memory, if possible. On a busy disk, writing files would take most of the time.
+/// Uses a directory in memory, if possible. On a busy disk, writing files would take most of the
+/// time.
 fn directory() -> TempDir {
     let memory = Path::new("/dev/shm");
-    let directory = if memory.is_dir() { tempfile::tempdir_in(memory) } else { tempfile::tempdir() };
+    let directory =
+        if memory.is_dir() { tempfile::tempdir_in(memory) } else { tempfile::tempdir() };
     directory.expect("a temporary directory")
 }
 
-/// Writes a valid genesis file, so that loading gets past it. Keys and certificates are not fuzzed, since other
-/// libraries parse them.
+/// Writes a valid genesis file, so that loading gets past it. Keys and certificates are not fuzzed,
+/// since other libraries parse them.
 fn genesis(directory: &Path) {
     let genesis = yaml_serde::to_string(&NETWORK.genesis).expect("a genesis is YAML");
     written(directory, "genesis.yaml", genesis.as_bytes());

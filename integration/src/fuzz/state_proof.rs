@@ -32,7 +32,9 @@ pub fn run(bytes: &[u8]) {
 fn given(text: &str) {
     let Ok(proof) = bounded(text.len(), || StateProof::from_text(text)) else { return };
     assert_eq!(proof.to_text(), text, "a state proof has one spelling");
-    if proof.verify(&NETWORK.genesis).is_ok() && proof.header.header.state_root == NETWORK.head.state_root {
+    if proof.verify(&NETWORK.genesis).is_ok()
+        && proof.header.header.state_root == NETWORK.head.state_root
+    {
         holds(&proof.proven);
     }
 }
@@ -61,5 +63,10 @@ fn bare(key: &str, bytes: &[u8]) {
 /// A value that is proven must be the value that the genesis wrote.
 fn holds(proven: &ProvenEntry) {
     let written = STATE.get(proven.key.as_bytes()).cloned().flatten();
-    assert_eq!(proven.value.as_ref().map(|Base64(value)| value), written.as_ref(), "{}", proven.key);
+    assert_eq!(
+        proven.value.as_ref().map(|Base64(value)| value),
+        written.as_ref(),
+        "{}",
+        proven.key
+    );
 }

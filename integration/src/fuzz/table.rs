@@ -1,4 +1,5 @@
-//! Fuzz target `table`: files of records from users. Reading a file gives the same records each time, or it is refused.
+//! Fuzz target `table`: files of records from users. Reading a file gives the same records each
+//! time, or it is refused.
 
 use std::io::Cursor;
 
@@ -10,9 +11,15 @@ const FORMATS: [Format; 3] = [Format::Table, Format::Json, Format::JsonLines];
 pub fn run(bytes: &[u8]) {
     let Some((mode, bytes)) = bytes.split_first() else { return };
     let format = FORMATS[usize::from(*mode) % FORMATS.len()];
-    let Ok((looked, notes)) = look(&mut Cursor::new(bytes), "f", format, &Options::default()) else { return };
+    let Ok((looked, notes)) = look(&mut Cursor::new(bytes), "f", format, &Options::default())
+    else {
+        return;
+    };
     let read = || -> Result<Vec<Value>, RecordError> {
-        looked.records(Cursor::new(bytes.to_vec())).map(|record| record.map(|record| record.value)).collect()
+        looked
+            .records(Cursor::new(bytes.to_vec()))
+            .map(|record| record.map(|record| record.value))
+            .collect()
     };
     let records = read();
     match (&records, read()) {
@@ -21,6 +28,9 @@ pub fn run(bytes: &[u8]) {
     }
     if let (Format::Table, Ok(records)) = (format, records) {
         assert!(records.iter().all(Value::is_object));
-        assert!(notes.iter().all(|note| !note.to_string().contains('\n')), "a note is a line: {notes:?}");
+        assert!(
+            notes.iter().all(|note| !note.to_string().contains('\n')),
+            "a note is a line: {notes:?}"
+        );
     }
 }

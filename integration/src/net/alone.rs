@@ -6,10 +6,11 @@ use nix::sched::{CloneFlags, unshare};
 
 use crate::process::run;
 
-/// Runs `work` on a new thread in a network namespace of its own, where every port is free. Processes that it starts
-/// are in the same namespace.
+/// Runs `work` on a new thread in a network namespace of its own, where every port is free.
+/// Processes that it starts are in the same namespace.
 ///
-/// Where network namespaces are not permitted, it uses the machine's network, and the ports must be free there.
+/// Where network namespaces are not permitted, it uses the machine's network, and the ports must be
+/// free there.
 pub fn alone(work: impl FnOnce() + Send) {
     let work = || {
         match unshare(CloneFlags::CLONE_NEWNET) {

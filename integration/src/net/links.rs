@@ -1,5 +1,5 @@
-//! The links of a simulated network: one [`Link`] for each direction between two places. A test changes them while the
-//! switch runs. A place is a node, or the clients.
+//! The links of a simulated network: one [`Link`] for each direction between two places. A test
+//! changes them while the switch runs. A place is a node, or the clients.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard},
@@ -22,7 +22,8 @@ pub enum LinkState {
 pub struct Link {
     pub passage: LinkState,
     pub delay: Duration,
-    /// Largest additional delay of a packet, uniformly distributed. Packets can arrive out of order.
+    /// Largest additional delay of a packet, uniformly distributed. Packets can arrive out of
+    /// order.
     pub jitter: Duration,
     pub loss_percent: u8,
     pub duplicate_percent: u8,

@@ -1,16 +1,17 @@
-//! A simulated network for a cluster. Each node has a network namespace with its own address, and the clients share
-//! another one.
+//! A simulated network for a cluster. Each node has a network namespace with its own address, and
+//! the clients share another one.
 //!
-//! All packets between them go through a switch in the test's process. It can drop, reject, delay, lose, duplicate and
-//! slow down packets, separately for each direction between two places. Links between nodes and clients stay open
-//! unless a test changes them.
+//! All packets between them go through a switch in the test's process. It can drop, reject, delay,
+//! lose, duplicate and slow down packets, separately for each direction between two places. Links
+//! between nodes and clients stay open unless a test changes them.
 //!
 //! ```text
 //!   namespace of node 0          the test's process           namespace of node 1
 //!   minidlt ── sim0 (TUN) ──────▶ switch, links ──────▶ sim0 (TUN) ── minidlt
 //! ```
 //!
-//! The alternative, bridges with `tc netem`, needs a kernel module that is often missing, and one rule for each pair.
+//! The alternative, bridges with `tc netem`, needs a kernel module that is often missing, and one
+//! rule for each pair.
 
 mod alone;
 mod links;
@@ -40,7 +41,8 @@ pub struct Net {
 }
 
 impl Net {
-    /// Creates a network for this number of nodes. Returns the reason if this machine does not permit that.
+    /// Creates a network for this number of nodes. Returns the reason if this machine does not
+    /// permit that.
     pub fn new(nodes: usize) -> Result<Self, String> {
         let (mut places, mut devices) = (Vec::new(), Vec::new());
         for place in 0..=nodes {

@@ -1,7 +1,8 @@
 //! A network namespace with one TUN device, whose other end the test holds.
 //!
-//! The namespace has no name, so nothing is left behind. It exists as long as its holder process, which waits for the
-//! end of its input. That comes when the test's process ends, even if it is killed.
+//! The namespace has no name, so nothing is left behind. It exists as long as its holder process,
+//! which waits for the end of its input. That comes when the test's process ends, even if it is
+//! killed.
 
 use std::{
     fs::File,
@@ -25,11 +26,15 @@ pub struct Namespace {
 }
 
 impl Namespace {
-    /// Creates a namespace with this address. Returns it and the other end of its device, or the reason if that is not
-    /// permitted.
+    /// Creates a namespace with this address. Returns it and the other end of its device, or the
+    /// reason if that is not permitted.
     pub fn new(address: Ipv4Addr) -> Result<(Self, SyncDevice), String> {
         let mut command = Command::new("unshare");
-        command.args(["--net", "sh", "-c", HOLD]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .args(["--net", "sh", "-c", HOLD])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let mut holder = command.spawn().map_err(|error| format!("unshare: {error}"))?;
         let mut line = String::new();
         let said = BufReader::new(holder.stdout.as_mut().expect("a pipe")).read_line(&mut line);
@@ -39,7 +44,8 @@ impl Namespace {
         }
         let namespace = Self { holder };
         let device = namespace.device()?;
-        let up = namespace.command("sh").args(["-c", ADDRESS, "sh"]).arg(address.to_string()).output();
+        let up =
+            namespace.command("sh").args(["-c", ADDRESS, "sh"]).arg(address.to_string()).output();
         match up {
             Ok(output) if output.status.success() => Ok((namespace, device)),
             Ok(output) => Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()),
@@ -47,7 +53,8 @@ impl Namespace {
         }
     }
 
-    /// Creates the device on a separate thread, since a device belongs to the namespace of the thread that creates it.
+    /// Creates the device on a separate thread, since a device belongs to the namespace of the
+    /// thread that creates it.
     fn device(&self) -> Result<SyncDevice, String> {
         let path = self.path();
         let made = thread::spawn(move || {
@@ -95,7 +102,8 @@ impl WayIn {
 
 fn enter(path: &str) -> Result<(), String> {
     let namespace = File::open(path).map_err(|error| format!("{path}: {error}"))?;
-    setns(namespace, CloneFlags::CLONE_NEWNET).map_err(|error| format!("entering a network namespace: {error}"))
+    setns(namespace, CloneFlags::CLONE_NEWNET)
+        .map_err(|error| format!("entering a network namespace: {error}"))
 }
 
 impl Drop for Namespace {

@@ -1,5 +1,5 @@
-//! The parts of IPv4 (RFC 791) and TCP (RFC 9293) that the switch needs: the destination of a packet, and the reset
-//! that rejects a segment.
+//! The parts of IPv4 (RFC 791) and TCP (RFC 9293) that the switch needs: the destination of a
+//! packet, and the reset that rejects a segment.
 
 use std::net::Ipv4Addr;
 
@@ -14,14 +14,15 @@ const SYN: u8 = 0x02;
 const RST: u8 = 0x04;
 const ACK: u8 = 0x10;
 
-/// Returns the destination of an IPv4 packet. None for other packets, such as the IPv6 packets that a new device sends.
+/// Returns the destination of an IPv4 packet. None for other packets, such as the IPv6 packets that
+/// a new device sends.
 pub fn destination(packet: &[u8]) -> Option<Ipv4Addr> {
     let is_ipv4 = packet.len() >= IP_BYTES && packet[0] >> 4 == 4;
     is_ipv4.then(|| Ipv4Addr::new(packet[16], packet[17], packet[18], packet[19]))
 }
 
-/// Returns the reset that answers a TCP segment to a closed port (RFC 9293, 3.5.2). None for a reset, a fragment, or a
-/// packet that is not TCP.
+/// Returns the reset that answers a TCP segment to a closed port (RFC 9293, 3.5.2). None for a
+/// reset, a fragment, or a packet that is not TCP.
 pub fn reset(packet: &[u8]) -> Option<Vec<u8>> {
     destination(packet)?;
     let header = usize::from(packet[0] & 0x0f) * 4;
@@ -31,7 +32,9 @@ pub fn reset(packet: &[u8]) -> Option<Vec<u8>> {
     if packet[9] != PROTOCOL_TCP || is_fragment || flags & RST != 0 {
         return None;
     }
-    let number = |at: usize| u32::from_be_bytes([segment[at], segment[at + 1], segment[at + 2], segment[at + 3]]);
+    let number = |at: usize| {
+        u32::from_be_bytes([segment[at], segment[at + 1], segment[at + 2], segment[at + 3]])
+    };
     let data = segment.len().saturating_sub(usize::from(segment[12] >> 4) * 4) as u32;
     let taken = data + u32::from(flags & SYN != 0) + u32::from(flags & FIN != 0);
     let (sequence, acknowledged, flags) = match flags & ACK != 0 {

@@ -1,5 +1,5 @@
-//! The switch: one thread that forwards packets between all places and applies their [`Link`](super::Link). Its random
-//! decisions come from a seed.
+//! The switch: one thread that forwards packets between all places and applies their
+//! [`Link`](super::Link). Its random decisions come from a seed.
 
 use std::{
     cmp::Reverse,
@@ -73,7 +73,8 @@ impl Drop for Switch {
     }
 }
 
-/// A delayed packet. The order of the fields matters: packets are sorted by due time, then by arrival.
+/// A delayed packet. The order of the fields matters: packets are sorted by due time, then by
+/// arrival.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct DelayedPacket {
     due: Instant,
@@ -115,8 +116,11 @@ impl Forwarder {
         let now = Instant::now();
         let due = self.held.peek().map(|Reverse(next)| next.due.saturating_duration_since(now));
         let most = due.map_or(LOOK_UP, |due| due.min(LOOK_UP));
-        let mut ready: Vec<PollFd> =
-            self.devices.iter().map(|(_, device)| PollFd::new(device.as_fd(), PollFlags::POLLIN)).collect();
+        let mut ready: Vec<PollFd> = self
+            .devices
+            .iter()
+            .map(|(_, device)| PollFd::new(device.as_fd(), PollFlags::POLLIN))
+            .collect();
         let millis = most.as_micros().div_ceil(1_000) as u16;
         // A signal may end the sleep early. That does no harm.
         let _interrupted = poll(&mut ready, PollTimeout::from(millis));
@@ -169,12 +173,15 @@ impl Forwarder {
         let (now, direction) = (Instant::now(), self.direction(from, to));
         let mut due = now + link.delay;
         if let Some(rate) = link.bytes_per_second {
-            let sent = self.free_at[direction].max(now) + Duration::from_secs_f64(packet.len() as f64 / rate as f64);
+            let sent = self.free_at[direction].max(now)
+                + Duration::from_secs_f64(packet.len() as f64 / rate as f64);
             self.free_at[direction] = sent;
             due = sent + link.delay;
         }
         if !link.jitter.is_zero() {
-            due += Duration::from_micros(self.random.below(link.jitter.as_micros() as usize + 1) as u64);
+            due += Duration::from_micros(
+                self.random.below(link.jitter.as_micros() as usize + 1) as u64
+            );
         }
         if due <= now {
             return self.give(to, packet);
@@ -186,7 +193,13 @@ impl Forwarder {
         self.links.table().done.delayed += 1;
         self.held_bytes[direction] += packet.len();
         self.taken += 1;
-        self.held.push(Reverse(DelayedPacket { due, order: self.taken, from, to, packet: packet.to_owned() }));
+        self.held.push(Reverse(DelayedPacket {
+            due,
+            order: self.taken,
+            from,
+            to,
+            packet: packet.to_owned(),
+        }));
     }
 
     fn give(&self, to: usize, packet: &[u8]) {

@@ -15,16 +15,20 @@ const MARK: &str = "Counted in ";
 pub fn page(code: &Code) -> String {
     let source = code.file("actors/services/src/metrics.rs");
     let metrics = source.file.items.iter().find_map(|item| match item {
-        Item::Macro(call) if call.mac.path.is_ident("metrics") => call.mac.parse_body::<ItemStruct>().ok(),
+        Item::Macro(call) if call.mac.path.is_ident("metrics") => {
+            call.mac.parse_body::<ItemStruct>().ok()
+        }
         _ => None,
     });
-    let rows: Vec<_> = metrics.expect("the metrics").fields.iter().map(|field| metric(source, field)).collect();
+    let rows: Vec<_> =
+        metrics.expect("the metrics").fields.iter().map(|field| metric(source, field)).collect();
     let mut page = format!(
-        "# Metrics\n\nWhat `/metrics` shows on a node's [health port](../operate/monitoring.md#health-port). Counters begin \
-         at 0 when the node starts.\n\n{}\n## Reasons\n\nThose that the alert rules name are there from the start. \
-         Any other appears only after it has happened once, so `increase()` \
-         misses the first time. If once is too often, compare with `> 0`. Where there is no advice, do nothing unless the \
-         counter grows without end. The kinds of problems have [a page of their own](problems.md).\n",
+        "# Metrics\n\nWhat `/metrics` shows on a node's [health \
+         port](../operate/monitoring.md#health-port). Counters begin at 0 when the node starts.\n\n\
+         {}\n## Reasons\n\nThose that the alert rules name are there from the start. Any other \
+         appears only after it has happened once, so `increase()` misses the first time. If once \
+         is too often, compare with `> 0`. Where there is no advice, do nothing unless the counter \
+         grows without end. The kinds of problems have [a page of their own](problems.md).\n",
         table(["metric", "type", "meaning"], &rows)
     );
     for (counters, reasons) in reasons(code) {
@@ -33,9 +37,13 @@ pub fn page(code: &Code) -> String {
             assert!(rows.iter().any(|[metric, ..]| *metric == name), "there is no {name}");
         }
         for (at, [reason, _]) in reasons.iter().enumerate() {
-            assert!(reasons[..at].iter().all(|[other, _]| other != reason), "{counters} has {reason} twice");
+            assert!(
+                reasons[..at].iter().all(|[other, _]| other != reason),
+                "{counters} has {reason} twice"
+            );
         }
-        page += &format!("\n### {counters}\n\n{}", table(["reason", "meaning and advice"], &reasons));
+        page +=
+            &format!("\n### {counters}\n\n{}", table(["reason", "meaning and advice"], &reasons));
     }
     page
 }
@@ -47,7 +55,8 @@ fn metric(source: &Source, field: &Field) -> [String; 3] {
         ["Family", labels, kind, ..] => (source.structure(labels), kind.to_lowercase()),
         _ => (None, names[0].to_lowercase()),
     };
-    let labels = labels.map(|labels| labels.fields.iter().map(name_of).collect::<Vec<_>>().join(","));
+    let labels =
+        labels.map(|labels| labels.fields.iter().map(name_of).collect::<Vec<_>>().join(","));
     let labels = labels.map(|labels| format!("{{{labels}}}")).unwrap_or_default();
     let total = if kind == "counter" { "_total" } else { "" };
     [format!("`minidlt_{}{total}{labels}`", name_of(field)), kind, comment(&field.attrs)]
@@ -61,9 +70,12 @@ fn reasons(code: &Code) -> BTreeMap<String, Vec<[String; 2]>> {
             match item {
                 Item::Const(constant) if comment(&constant.attrs).starts_with(MARK) => {
                     let prose = code.prose(source, &constant.attrs);
-                    let (counters, meaning) = prose[MARK.len()..].split_once(": ").expect("a colon after the counter");
+                    let (counters, meaning) =
+                        prose[MARK.len()..].split_once(": ").expect("a colon after the counter");
                     let reason = text(&constant.expr).expect("a text");
-                    all.entry(counters.to_owned()).or_default().push([format!("`{reason}`"), capitalised(meaning)]);
+                    all.entry(counters.to_owned())
+                        .or_default()
+                        .push([format!("`{reason}`"), capitalised(meaning)]);
                 }
                 Item::Enum(reasons) => {
                     if let Some((_, counters)) = comment(&reasons.attrs).split_once(MARK) {
@@ -78,13 +90,21 @@ fn reasons(code: &Code) -> BTreeMap<String, Vec<[String; 2]>> {
     all
 }
 
-/// Each arm that gives a text or `Some` text, with the comment on its first variant, unless that says `Not counted`.
+/// Each arm that gives a text or `Some` text, with the comment on its first variant, unless that
+/// says `Not counted`.
 fn variants(code: &Code, source: &Source, reasons: &ItemEnum) -> Vec<[String; 2]> {
     let methods = source.methods(&reasons.ident.to_string());
-    let arms = methods.iter().flat_map(|(_, body)| if let Expr::Match(body) = body { &body.arms[..] } else { &[] });
+    let arms = methods
+        .iter()
+        .flat_map(|(_, body)| if let Expr::Match(body) = body { &body.arms[..] } else { &[] });
     let rows = arms.filter_map(|arm| {
-        let reason = text(if let Expr::Call(some) = &*arm.body { some.args.first()? } else { &arm.body })?;
-        let variant = reasons.variants.iter().find(|variant| is_about(&arm.pat, &variant.ident)).expect("a variant");
+        let reason =
+            text(if let Expr::Call(some) = &*arm.body { some.args.first()? } else { &arm.body })?;
+        let variant = reasons
+            .variants
+            .iter()
+            .find(|variant| is_about(&arm.pat, &variant.ident))
+            .expect("a variant");
         let meaning = code.prose(source, &variant.attrs);
         assert!(!meaning.is_empty(), "{}: {} needs a comment", source.path, variant.ident);
         (!meaning.starts_with("Not counted")).then(|| [format!("`{reason}`"), meaning])

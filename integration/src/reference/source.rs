@@ -2,7 +2,10 @@
 
 use std::{fs, path::Path};
 
-use syn::{Attribute, Expr, ExprLit, Field, ImplItem, Item, ItemConst, ItemStruct, Lit, Stmt, Type, Visibility};
+use syn::{
+    Attribute, Expr, ExprLit, Field, ImplItem, Item, ItemConst, ItemStruct, Lit, Stmt, Type,
+    Visibility,
+};
 
 use crate::root;
 
@@ -47,7 +50,8 @@ impl Code {
 
     /// The constant of this name in `near`, or else the only one that other files can see.
     pub fn constant<'a>(&'a self, near: &'a Source, name: &str) -> (&'a Source, &'a ItemConst) {
-        let named = |source: &'a Source| Some((source, source.constants().find(|one| one.ident == name)?));
+        let named =
+            |source: &'a Source| Some((source, source.constants().find(|one| one.ident == name)?));
         named(near).unwrap_or_else(|| {
             let seen = |(_, one): &(&Source, &ItemConst)| !matches!(one.vis, Visibility::Inherited);
             let found: Vec<_> = self.0.iter().filter_map(named).filter(seen).collect();
@@ -70,7 +74,10 @@ impl Code {
                 let (source, constant) = self.constant(source, name);
                 prose += &self.value(source, name, &constant.expr);
             }
-            prose += rest.strip_prefix('(').and_then(|target| target.split_once(')')).map_or(rest, |(_, rest)| rest);
+            prose += rest
+                .strip_prefix('(')
+                .and_then(|target| target.split_once(')'))
+                .map_or(rest, |(_, rest)| rest);
         }
         prose
     }
@@ -82,7 +89,10 @@ impl Source {
     }
 
     pub fn constants(&self) -> impl Iterator<Item = &ItemConst> {
-        self.file.items.iter().filter_map(|item| if let Item::Const(one) = item { Some(one) } else { None })
+        self.file
+            .items
+            .iter()
+            .filter_map(|item| if let Item::Const(one) = item { Some(one) } else { None })
     }
 
     pub fn structure(&self, name: &str) -> Option<&ItemStruct> {
@@ -115,7 +125,11 @@ pub fn comment(attributes: &[Attribute]) -> String {
 }
 
 pub fn text(expression: &Expr) -> Option<String> {
-    if let Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) = expression { Some(text.value()) } else { None }
+    if let Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) = expression {
+        Some(text.value())
+    } else {
+        None
+    }
 }
 
 pub fn name_of(field: &Field) -> String {

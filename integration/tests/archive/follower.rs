@@ -31,7 +31,8 @@ use super::{commit_one, make_recovery, place, read_all};
 
 type Lie = fn(&mut Vec<CertifiedBlock>);
 
-/// Answers as node 0 does, with its certificate, but `lie` changes the answer for a path. Returns its URL.
+/// Answers as node 0 does, with its certificate, but `lie` changes the answer for a path. Returns
+/// its URL.
 pub fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static) -> String {
     let mut tls = SslAcceptor::mozilla_modern_v5(SslMethod::tls_server()).unwrap();
     tls.set_certificate_chain_file(cluster.node(0).join("tls.crt")).unwrap();
@@ -41,7 +42,10 @@ pub fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static
     let (user, node) = (cluster.user("trader"), cluster.api(0));
     thread::spawn(move || {
         for mut stream in listener.incoming().filter_map(|stream| tls.accept(stream.ok()?).ok()) {
-            let head = BufReader::new(&mut stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+            let head = BufReader::new(&mut stream)
+                .lines()
+                .map_while(Result::ok)
+                .take_while(|line| !line.is_empty());
             let head: String = head.collect();
             let Some(path) = head.split(' ').nth(1) else { continue };
             let mut curl = Command::new("curl");
@@ -59,7 +63,10 @@ pub fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static
             let answer = curl.arg(format!("{node}{path}")).current_dir(&user).output().unwrap();
             let (mut body, code) = (answer.stdout, String::from_utf8(answer.stderr).unwrap());
             lie(path, &mut body);
-            let head = format!("HTTP/1.1 {code} X\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", body.len());
+            let head = format!(
+                "HTTP/1.1 {code} X\r\nconnection: close\r\ncontent-length: {}\r\n\r\n",
+                body.len()
+            );
             let _may_be_gone = stream.write_all(&[head.into_bytes(), body].concat());
         }
     });
@@ -88,11 +95,16 @@ pub fn change_status(path: &str, body: &mut Vec<u8>, lie: impl Fn(&mut Value)) {
 type Followed = Vec<(Position, Vec<ExecutionResult>)>;
 
 /// Follows these nodes until it has all. Also returns the warnings.
-fn follow(cluster: &Cluster, nodes: &[String], after: Option<Position>) -> (Result<Followed, FollowError>, String) {
+fn follow(
+    cluster: &Cluster,
+    nodes: &[String],
+    after: Option<Position>,
+) -> (Result<Followed, FollowError>, String) {
     let (warn, warnings) = mpsc::channel();
     let followed = block_on(async {
         let notices = Notices::to(move |notice| warn.send(notice.to_string()).unwrap());
-        let mut follower = Follower::new(Session::open(&cluster.user("trader"), None, nodes, notices)?, after)?;
+        let mut follower =
+            Follower::new(Session::open(&cluster.user("trader"), None, nodes, notices)?, after)?;
         let mut followed = Vec::new();
         while let Step::Block(block) = follower.next().await? {
             followed.push((block.position, block.results));
@@ -121,21 +133,34 @@ fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
         (truth.len() as u64, last.hash.to_string().into()),
         (height, cluster.get(0, "/v1/status")["head"].take())
     );
-    assert_eq!(follow(&cluster, &[cluster.api(0)], Some(truth[2].0)).0.unwrap(), truth[3..], "it resumes");
+    assert_eq!(
+        follow(&cluster, &[cluster.api(0)], Some(truth[2].0)).0.unwrap(),
+        truth[3..],
+        "it resumes"
+    );
     let astray = Position { hash: Hash::ZERO, ..truth[2].0 };
-    assert!(matches!(follow(&cluster, &[cluster.api(0)], Some(astray)).0, Err(FollowError::OtherChain(_))));
+    assert!(matches!(
+        follow(&cluster, &[cluster.api(0)], Some(astray)).0,
+        Err(FollowError::OtherChain(_))
+    ));
 
     fn failed() -> Vec<ExecutionResult> {
         vec![ExecutionResult::Failed { reason: "no".into() }]
     }
     let lies: [(Lie, &str); 8] = [
-        (|page| page[0].block.header.created = Timestamp::default(), "block 1: its certificate is for another block"),
+        (
+            |page| page[0].block.header.created = Timestamp::default(),
+            "block 1: its certificate is for another block",
+        ),
         (|page| page[1].certificate.signatures.clear(), "block 2: its certificate: 0 precommits"),
         (
             |page| page[5].certificate.signatures = page[0].certificate.signatures.clone(),
             "block 6: its certificate: the",
         ),
-        (|page| page[0].block.transactions = page[2].block.transactions.clone(), "block 1: its transactions are not"),
+        (
+            |page| page[0].block.transactions = page[2].block.transactions.clone(),
+            "block 1: its transactions are not",
+        ),
         (|page| page[0].results = failed(), "block 1: its results do not match"),
         (|page| page[2].results = failed(), "block 3: its results are not those"),
         (Vec::clear, "reports that it has block 1, but does not return it"),
@@ -143,12 +168,18 @@ fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
     ];
     let told = Arc::new(Mutex::new(lies[0].0));
     let lie = told.clone();
-    let nodes = [liar(&cluster, move |path, body| change_page(path, body, *lie.lock().unwrap())), cluster.api(0)];
+    let nodes = [
+        liar(&cluster, move |path, body| change_page(path, body, *lie.lock().unwrap())),
+        cluster.api(0),
+    ];
     for (lie, expected) in lies {
         *told.lock().unwrap() = lie;
         let (followed, warnings) = follow(&cluster, &nodes, None);
         assert_eq!(followed.unwrap(), truth, "{expected}");
-        assert!(warnings.contains(&nodes[0]) && warnings.contains(expected), "{expected}: {warnings}");
+        assert!(
+            warnings.contains(&nodes[0]) && warnings.contains(expected),
+            "{expected}: {warnings}"
+        );
     }
 }
 
@@ -170,11 +201,21 @@ fn follower_only_warns_of_a_recovery_while_the_chain_can_go_on() {
     let (followed, warnings) = follow(&cluster, &[recovered.clone(), cluster.api(0)], None);
     assert!(followed.unwrap().len() as u64 >= height);
     let expected = format!("{recovered} says that the network was recovered after block {height}");
-    assert!(warnings.contains(&expected) && warnings.contains("your own administrators"), "{warnings}");
+    assert!(
+        warnings.contains(&expected) && warnings.contains("your own administrators"),
+        "{warnings}"
+    );
 
     let stranded = liar(&cluster, |path, body| {
         change_status(path, body, |status| {
-            let peer = |state| json!({"name": "node1", "organisation": "Org01", "address": "", "state": state});
+            let peer = |state| {
+                json!({
+                    "name": "node1",
+                    "organisation": "Org01",
+                    "address": "",
+                    "state": state,
+                })
+            };
             status["peers"] = json!(["connected", "disconnected", "disconnected"].map(peer));
         });
     });

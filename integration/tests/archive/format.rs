@@ -28,7 +28,9 @@ fn archive_of_the_first_format_is_read_and_written_alike() {
     let at = |name: &str| directory.path().join(name);
     let sample = root().join("integration/data/archive-1.tar.gz");
     run(Command::new("tar").arg("-xzf").arg(sample).current_dir(&directory));
-    let said = run(program(&[]).args(["verify", "archive", "--private-key", "archive.key"]).current_dir(&directory));
+    let said = run(program(&[])
+        .args(["verify", "archive", "--private-key", "archive.key"])
+        .current_dir(&directory));
     assert_eq!(said, fs::read_to_string(at("expected.verify")).unwrap());
     rewrite(&at("archive"), &at("again"), None);
     let pinned = segments(&at("archive"));
@@ -36,6 +38,9 @@ fn archive_of_the_first_format_is_read_and_written_alike() {
 
     rewrite(&at("archive"), &at("forged"), Some(1));
     let output = program(&[]).arg("verify").arg(at("forged")).output().unwrap();
-    let (said, expected) = (String::from_utf8_lossy(&output.stderr), format!("{}: height 1: the results", pinned[0].0));
+    let (said, expected) = (
+        String::from_utf8_lossy(&output.stderr),
+        format!("{}: height 1: the results", pinned[0].0),
+    );
     assert!(output.status.code() == Some(1) && said.contains(&expected), "{said}");
 }

@@ -26,14 +26,21 @@ const VERIFY: &str = "verify backup --private-key archive.key";
 const RESTORE: &str = "restore network/node0 --from backup --private-key archive.key";
 
 fn files(directory: &Path) -> Vec<PathBuf> {
-    let mut paths = Vec::from_iter(fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()));
+    let mut paths =
+        Vec::from_iter(fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()));
     paths.sort();
     paths
 }
 
 /// Archives at a node that changes its answers. The command must end with this code, and say this.
 #[track_caller]
-fn save_at_liar(cluster: &Cluster, lie: fn(&mut [ArchivedContent]), flags: &str, code: i32, part: &str) {
+fn save_at_liar(
+    cluster: &Cluster,
+    lie: fn(&mut [ArchivedContent]),
+    flags: &str,
+    code: i32,
+    part: &str,
+) {
     let url = liar(cluster, move |path, body| {
         if path.starts_with("/v1/archive/contents") {
             let mut page: ArchivedContents = codec::decode(body, body.len()).unwrap();
@@ -53,7 +60,8 @@ fn archive_names_and_fills_its_gaps_and_restores_around_bad_files() {
     cluster.configure(0, "private: {archive_to: ../../archive.crt}\n");
     give_logins(&cluster, &["laptop"]);
     cluster.start_all();
-    let [first, _, _, purged] = ["a", "b", "c", "purged"].map(|number| submit(&cluster, number, ""));
+    let [first, _, _, purged] =
+        ["a", "b", "c", "purged"].map(|number| submit(&cluster, number, ""));
     expect(&cluster, Some("admin"), &format!("private purge {purged}"), 0, " purged in block ");
     let height = cluster.wait_agreed();
     let assert_gauge = |count: u64| {
@@ -71,7 +79,13 @@ fn archive_names_and_fills_its_gaps_and_restores_around_bad_files() {
         "incomplete: 1 private record and 0 attachments of Org01 can be decrypted; 2 missing",
     );
     let withhold: fn(&mut [ArchivedContent]) = |contents| contents[0] = ArchivedContent::NotHeld;
-    save_at_liar(&cluster, withhold, "", 1, &format!("1 private object, beginning with record {first}"));
+    save_at_liar(
+        &cluster,
+        withhold,
+        "",
+        1,
+        &format!("1 private object, beginning with record {first}"),
+    );
     save_at_liar(&cluster, withhold, " --skip-missing", 0, "is skipped");
     assert_gauge(1);
     let lacks_first = format!("the archive lacks private record {first}");
@@ -81,7 +95,11 @@ fn archive_names_and_fills_its_gaps_and_restores_around_bad_files() {
     let folder = files(&here.join("backup/private")).remove(0);
     fs::rename(folder.join("indexes"), here.join("indexes")).unwrap();
     for (file, position) in files(&folder.join("records")).iter().zip(0..) {
-        fs::rename(file, file.with_file_name(format!("{:012}.{position}-{:012}.0.cms", 1, height + 1))).unwrap();
+        fs::rename(
+            file,
+            file.with_file_name(format!("{:012}.{position}-{:012}.0.cms", 1, height + 1)),
+        )
+        .unwrap();
     }
     expect(&cluster, None, VERIFY, 1, &lacks_first);
     fs::rename(here.join("indexes"), folder.join("indexes")).unwrap();
@@ -112,14 +130,30 @@ fn archive_names_and_fills_its_gaps_and_restores_around_bad_files() {
     let list = Content::Logins(LoginMessage::Have(Vec::new()));
     let key = SecretKey::from_bytes(&[7; 32]).unwrap();
     let now = minidlt_client::time::now();
-    let list = Message::sign_message(&cluster.genesis().id(), node, message::Recipient::All, now, &list, &key);
+    let list = Message::sign_message(
+        &cluster.genesis().id(),
+        node,
+        message::Recipient::All,
+        now,
+        &list,
+        &key,
+    );
     let forged = folder.join("logins/forged.list.cms");
     let recipient = Recipient::load(&here.join("archive.crt")).unwrap();
     fs::write(&forged, recipient.encrypt(&codec::encode(&list)).unwrap()).unwrap();
     expect(&cluster, None, &format!("{RESTORE} --skip-damaged"), 0, "restored 2 private records");
     fs::rename(intact, newest).unwrap();
-    let said = expect(&cluster, None, RESTORE, 1, "forged.list.cms is not signed by a node of this organisation");
-    assert!(said.contains("restored 1 private record") && !data.join("logins.json").exists(), "{said}");
+    let said = expect(
+        &cluster,
+        None,
+        RESTORE,
+        1,
+        "forged.list.cms is not signed by a node of this organisation",
+    );
+    assert!(
+        said.contains("restored 1 private record") && !data.join("logins.json").exists(),
+        "{said}"
+    );
     fs::remove_file(forged).unwrap();
     expect(&cluster, None, RESTORE, 0, "restored 1 login");
 }

@@ -10,7 +10,8 @@ use std::{fs, path::Path, process::Command};
 
 use minidlt_client::archive::Archive;
 use minidlt_integration::{
-    Author, CBOR, Cluster, Foreground, Mode, PATIENCE, commands::done, free_base_port, program, run, until,
+    Author, CBOR, Cluster, Foreground, Mode, PATIENCE, commands::done, free_base_port, program,
+    run, until,
 };
 use minidlt_protocol::{
     transaction::{Body, Content, Operation},
@@ -22,7 +23,8 @@ use serde_json::json;
 fn commit(cluster: &Cluster, node: usize, nonce: u64, records: Vec<Content>) {
     let trader = Author::of(cluster, "trader");
     let body = Body { operation: Operation::records(records), ..trader.body(nonce, &json!({})) };
-    let answer = cluster.post(node, "trader", "?wait=committed&timeout=60s", CBOR, &trader.sign(&body));
+    let answer =
+        cluster.post(node, "trader", "?wait=committed&timeout=60s", CBOR, &trader.sign(&body));
     assert_eq!(answer.status, 200, "{answer:?}");
 }
 
@@ -45,9 +47,12 @@ pub fn read_all(directory: &Path) -> u64 {
 
 /// The names and contents of an archive's segments.
 pub fn segments(directory: &Path) -> Vec<(String, Vec<u8>)> {
-    let paths = fs::read_dir(directory.join("segments")).unwrap().map(|entry| entry.unwrap().path());
+    let paths =
+        fs::read_dir(directory.join("segments")).unwrap().map(|entry| entry.unwrap().path());
     let paths = paths.filter(|path| path.extension().is_some_and(|ending| ending == "blocks"));
-    paths.map(|path| (path.file_name().unwrap().display().to_string(), fs::read(&path).unwrap())).collect()
+    paths
+        .map(|path| (path.file_name().unwrap().display().to_string(), fs::read(&path).unwrap()))
+        .collect()
 }
 
 fn place(cluster: &Cluster, name: &str) -> String {
@@ -56,9 +61,20 @@ fn place(cluster: &Cluster, name: &str) -> String {
 
 /// Runs a command in the directory of the test. It must end with this code, and say this.
 #[track_caller]
-pub fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, part: &str) -> String {
-    let command = user.map_or(command.into(), |user| format!("{command} --as network/users/{user}"));
-    let output = program(&[]).args(command.split(' ')).current_dir(cluster.directory.path()).output().unwrap();
+pub fn expect(
+    cluster: &Cluster,
+    user: Option<&str>,
+    command: &str,
+    code: i32,
+    part: &str,
+) -> String {
+    let command =
+        user.map_or(command.into(), |user| format!("{command} --as network/users/{user}"));
+    let output = program(&[])
+        .args(command.split(' '))
+        .current_dir(cluster.directory.path())
+        .output()
+        .unwrap();
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(
         output.status.code() == Some(code) && said.contains(part),
@@ -71,23 +87,34 @@ pub fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, p
 /// Writes a recovery genesis, `next.yaml`, from the ledger of node 0, which is stopped.
 pub fn make_recovery(cluster: &Cluster) {
     let from = "--from network/node0/data/ledger";
-    expect(cluster, None, &format!("recover create {from} --genesis network/genesis.yaml --out next.yaml"), 0, "");
+    expect(
+        cluster,
+        None,
+        &format!("recover create {from} --genesis network/genesis.yaml --out next.yaml"),
+        0,
+        "",
+    );
     expect(cluster, Some("admin"), &format!("recover sign next.yaml {from}"), 0, "");
 }
 
 fn gauge(metrics: &str, name: &str) -> Option<u64> {
-    metrics.lines().find_map(|line| line.strip_prefix(&format!("minidlt_archive_{name} "))?.parse().ok())
+    metrics
+        .lines()
+        .find_map(|line| line.strip_prefix(&format!("minidlt_archive_{name} "))?.parse().ok())
 }
 
 #[test]
 #[ignore = "full"]
 fn archive_is_equal_from_all_nodes_and_is_kept_up_when_one_fails() {
     let mut cluster = Cluster::start(4, Mode::Bft);
-    let [kept, other, metrics] = ["kept", "other", "archive.prom"].map(|name| place(&cluster, name));
+    let [kept, other, metrics] =
+        ["kept", "other", "archive.prom"].map(|name| place(&cluster, name));
     let address = format!("127.0.0.1:{}", free_base_port(1));
     let mut command = program(&[]);
     command.args(["archive", &kept, "--follow", "--every", "50ms", "--health-listen", &address]);
-    command.args(["--node", &cluster.api(3), "--node", &cluster.api(2), "--as"]).arg(cluster.user("trader"));
+    command
+        .args(["--node", &cluster.api(3), "--node", &cluster.api(2), "--as"])
+        .arg(cluster.user("trader"));
     let mut following = Foreground::start(command);
     following.wait_for("has all blocks up to 0", PATIENCE);
     let served = |name: &str| {
@@ -97,8 +124,15 @@ fn archive_is_equal_from_all_nodes_and_is_kept_up_when_one_fails() {
     assert!(served("last_success_timestamp_seconds") > Some(1_700_000_000));
 
     let height = fill_a_segment(&cluster);
-    let said = done(&cluster, "trader", &["archive", &other, "--node", &cluster.api(1), "--metrics-file", &metrics]);
-    assert!(said.contains(&format!("has all blocks up to {height}, {height} of them new")), "{said}");
+    let said = done(
+        &cluster,
+        "trader",
+        &["archive", &other, "--node", &cluster.api(1), "--metrics-file", &metrics],
+    );
+    assert!(
+        said.contains(&format!("has all blocks up to {height}, {height} of them new")),
+        "{said}"
+    );
     assert_eq!(gauge(&fs::read_to_string(&metrics).unwrap(), "height"), Some(height));
     until("the archive follows", || served("height") == Some(height));
     let of_other = segments(other.as_ref());
@@ -118,7 +152,9 @@ fn archive_is_equal_from_all_nodes_and_is_kept_up_when_one_fails() {
 #[ignore = "full"]
 fn archive_goes_on_across_a_recovery() {
     let mut cluster = Cluster::start(1, Mode::Bft);
-    let save = |cluster: &Cluster, code, part: &str| expect(cluster, Some("trader"), "archive backup", code, part);
+    let save = |cluster: &Cluster, code, part: &str| {
+        expect(cluster, Some("trader"), "archive backup", code, part)
+    };
     commit_one(&cluster, 0, 1);
     save(&cluster, 0, "has all blocks");
     // The archive lacks the last blocks of the old network.
@@ -128,7 +164,13 @@ fn archive_goes_on_across_a_recovery() {
     let make = "recover create --from backup --genesis network/genesis.yaml --out next.yaml";
     expect(&cluster, None, make, 2, "backup is an archive; restore a node from it");
     make_recovery(&cluster);
-    expect(&cluster, None, "restore network/node0 --from network/node0/data/ledger --genesis next.yaml", 0, "");
+    expect(
+        &cluster,
+        None,
+        "restore network/node0 --from network/node0/data/ledger --genesis next.yaml",
+        0,
+        "",
+    );
     cluster.start_node_with(0, &["--genesis", &place(&cluster, "next.yaml")]);
     cluster.wait_ready(0);
     save(&cluster, 2, &format!("the network was recovered after block {last}, and its id is now "));
@@ -145,7 +187,13 @@ fn archive_goes_on_across_a_recovery() {
     fs::rename(away, newest).unwrap();
     cluster.kill_node(0);
     fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
-    expect(&cluster, None, "restore network/node0 --from backup", 0, &format!("{height} blocks, 3 transactions"));
+    expect(
+        &cluster,
+        None,
+        "restore network/node0 --from backup",
+        0,
+        &format!("{height} blocks, 3 transactions"),
+    );
     cluster.start_node_with(0, &["--vote-from", &(height + 1).to_string()]);
     cluster.wait_ready(0);
     commit_one(&cluster, 0, 4);

@@ -14,7 +14,9 @@ use crate::private::is_somewhere;
 pub const PRICE: &str = "39.81 for the buyer alone";
 
 pub fn make_key(directory: &Path, name: &str) {
-    let words = format!("req -x509 -newkey rsa:2048 -noenc -subj /CN=archive -keyout {name}.key -out {name}.crt");
+    let words = format!(
+        "req -x509 -newkey rsa:2048 -noenc -subj /CN=archive -keyout {name}.key -out {name}.crt"
+    );
     run(std::process::Command::new("openssl").args(words.split(' ')).current_dir(directory));
 }
 
@@ -31,7 +33,11 @@ pub fn start_holder() -> Cluster {
 
 /// Commits a private record with this number and [`PRICE`]. Returns its id.
 pub fn submit(cluster: &Cluster, number: &str, flags: &str) -> String {
-    fs::write(cluster.directory.path().join(number), json!({"number": number, "price": PRICE}).to_string()).unwrap();
+    fs::write(
+        cluster.directory.path().join(number),
+        json!({"number": number, "price": PRICE}).to_string(),
+    )
+    .unwrap();
     let command = format!("submit {number} --format json --private-to Org01 --wait{flags}");
     let said = expect(cluster, Some("trader"), &command, 0, "transaction ");
     said.split_once("transaction ").unwrap().1[..64].to_owned()
@@ -43,12 +49,14 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     let mut cluster = start_holder();
     let here = cluster.directory.path().to_owned();
     make_key(&here, "other");
-    let as_trader =
-        |cluster: &Cluster, command: &str, code, part: &str| expect(cluster, Some("trader"), command, code, part);
+    let as_trader = |cluster: &Cluster, command: &str, code, part: &str| {
+        expect(cluster, Some("trader"), command, code, part)
+    };
     // More than one piece.
     let scan: Vec<u8> = (0..(16 << 20) + 5_u32).map(|at| (at % 251) as u8).collect();
     fs::write(here.join("scan.bin"), &scan).unwrap();
-    let (attached, purged) = (submit(&cluster, "attached", " --attach scan.bin"), submit(&cluster, "purged", ""));
+    let (attached, purged) =
+        (submit(&cluster, "attached", " --attach scan.bin"), submit(&cluster, "purged", ""));
     submit(&cluster, "D-1", " --type deal");
     fs::write(here.join("batch.csv"), "number,note\nD-2,early\nD-3,overdue\n").unwrap();
     let batch = "submit batch.csv --type deal --private-to Org01 --records-per-transaction 2";
@@ -66,7 +74,9 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
         assert!(file.path().exists(), "{missing}");
     }
     as_trader(&cluster, "archive backup --private other.crt", 1, "its setting private.archive_to");
-    let verify = |key: &str| expect(&cluster, None, &format!("verify backup --private-key {key}.key"), 0, "decrypted");
+    let verify = |key: &str| {
+        expect(&cluster, None, &format!("verify backup --private-key {key}.key"), 0, "decrypted")
+    };
     let unsaved = "the private records of Org01 from block 1 on are not saved";
     assert!(verify("other").contains(unsaved) && !verify("archive").contains("not saved"));
     expect(&cluster, Some("admin"), &format!("private purge {purged}"), 0, " purged in block ");
@@ -80,9 +90,11 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     cluster.kill_node(0);
     fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
     let restore = "restore network/node0 --from backup --private-key archive.key";
-    let folders = fs::read_dir(here.join("backup/private")).unwrap().map(|entry| entry.unwrap().path());
+    let folders =
+        fs::read_dir(here.join("backup/private")).unwrap().map(|entry| entry.unwrap().path());
     let files = folders.map(|folder| folder.join(format!("attachments/{attached}-0.cms")));
-    let mut files: Vec<_> = files.filter(|file| file.exists()).map(|file| (fs::read(&file).unwrap(), file)).collect();
+    let mut files: Vec<_> =
+        files.filter(|file| file.exists()).map(|file| (fs::read(&file).unwrap(), file)).collect();
     for (sound, file) in &mut files {
         fs::remove_file(&file).unwrap();
         fs::write(file, &sound[..sound.len() - 1]).unwrap();
@@ -107,9 +119,11 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
 #[test]
 #[ignore = "full"]
 fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
-    let network = "organisations: [Org01]\nnodes: [{organisation: Org01}, {organisation: Org01}]\nusers:\n\
+    let network = "organisations: [Org01]\nnodes: [{organisation: Org01}, {organisation: Org01}]\n\
+                   users:\n\
                    - {name: admin, organisation: Org01, roles: [admin]}\n\
-                   - {name: trader, organisation: Org01, roles: [submitter], gateways: [node0, node1]}\n";
+                   - {name: trader, organisation: Org01, roles: [submitter], gateways: [node0, \
+                   node1]}\n";
     let mut cluster = Cluster::init_from(network, 2, Mode::Bft);
     cluster.start_all();
     make_key(cluster.directory.path(), "archive");
@@ -122,15 +136,21 @@ fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
     (0..2).for_each(|node| assert_eq!(cluster.stop_node(node), 0));
     // No peer finds it there, so node 0 does not get the record back.
     let start_apart = |cluster: &mut Cluster, node| {
-        cluster.start_node_with(node, &["--peers-listen", &format!("127.0.0.1:{}", free_base_port(1))]);
+        cluster.start_node_with(
+            node,
+            &["--peers-listen", &format!("127.0.0.1:{}", free_base_port(1))],
+        );
         cluster.wait_answers(node);
     };
     cluster.lose_private_records(0);
     (0..2).for_each(|node| start_apart(&mut cluster, node));
     // The follower needs one node that does not say that it is cut off.
-    let sociable = liar(&cluster, |path, body| change_status(path, body, |status| status["peers"] = json!([])));
+    let sociable = liar(&cluster, |path, body| {
+        change_status(path, body, |status| status["peers"] = json!([]))
+    });
     let save = |cluster: &Cluster, words: &str, code, part: &str| {
-        let nodes = format!("--node {} --node {} --node {sociable}", cluster.api(0), cluster.api(1));
+        let nodes =
+            format!("--node {} --node {} --node {sociable}", cluster.api(0), cluster.api(1));
         let command = format!("archive {words} --private archive.crt {nodes}");
         expect(cluster, Some("trader"), &command, code, part)
     };

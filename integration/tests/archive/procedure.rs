@@ -1,5 +1,6 @@
-//! The manual's steps for backup and recovery, as they are printed. Org01 hosts Farm and has logins, Org02 buys from Farm,
-//! Org03 keeps a book, and Org04 reads the invoices. After a restore, nothing is waited for but what the manual names.
+//! The manual's steps for backup and recovery, as they are printed. Org01 hosts Farm and has
+//! logins, Org02 buys from Farm, Org03 keeps a book, and Org04 reads the invoices. After a restore,
+//! nothing is waited for but what the manual names.
 
 use std::{fs, os::unix::fs::symlink, path::PathBuf};
 
@@ -29,7 +30,11 @@ fn office(cluster: &Cluster, name: &str) -> PathBuf {
 
 /// The command that creates the key, and those that archive and verify.
 fn backup_commands() -> (String, String) {
-    let script = marked("node/docs/operate/archive.md", "<!-- run by integration/tests/manual.rs: archive -->", &[]);
+    let script = marked(
+        "node/docs/operate/archive.md",
+        "<!-- run by integration/tests/manual.rs: archive -->",
+        &[],
+    );
     let (key, rest) = script.split_once('\n').unwrap();
     (key.into(), rest.into())
 }
@@ -58,7 +63,10 @@ fn step(cluster: &Cluster, name: &str, node: usize, step: &str) -> String {
 
 fn network() -> Cluster {
     let mut cluster = Cluster::init(4, Mode::Bft);
-    let invoice = json!({"key": ["number"], "private": {"holders": ["/seller", "/buyer"], "readers": ["Org04"]}});
+    let invoice = json!({
+        "key": ["number"],
+        "private": {"holders": ["/seller", "/buyer"], "readers": ["Org04"]},
+    });
     let memo = json!({"key": ["number"], "private": {"holders": ["/owner"]}});
     let deposit = json!({
         "key": ["number"], "private": {"holders": ["Org03", "/to"]},
@@ -66,14 +74,21 @@ fn network() -> Cluster {
     });
     let of = |keyed| json!({"schema": {"type": "object"}, "keyed": keyed});
     let types = json!({"invoice": of(invoice), "memo": of(memo), "deposit": of(deposit)});
-    let cash = json!({"decimals": 0, "keeper": "Org03", "issue": {"organisation": "Org03", "role": "admin"}});
+    let cash = json!({
+        "decimals": 0,
+        "keeper": "Org03",
+        "issue": {"organisation": "Org03", "role": "admin"},
+    });
     cluster.change_genesis(|genesis| {
         genesis.books = serde_json::from_value(json!({"cash": cash})).unwrap();
         genesis.record_types = serde_json::from_value(types).unwrap();
     });
     for (node, admin) in ADMINS.iter().enumerate() {
         open_office(&cluster, admin);
-        cluster.configure(node, &format!("private: {{archive_to: ../../office-{admin}/archive.crt}}\n"));
+        cluster.configure(
+            node,
+            &format!("private: {{archive_to: ../../office-{admin}/archive.crt}}\n"),
+        );
     }
     give_logins(&cluster, &["laptop", "stolen"]);
     cluster.start_all();
@@ -85,16 +100,25 @@ fn network() -> Cluster {
 
 /// Gives node 0 sign-in, and its admin passkeys with these ids.
 pub fn give_logins(cluster: &Cluster, ids: &[&str]) {
-    let key = cluster.genesis().users.iter().find(|user| user.name.as_str() == "admin").unwrap().public_key;
+    let key = cluster
+        .genesis()
+        .users
+        .iter()
+        .find(|user| user.name.as_str() == "admin")
+        .unwrap()
+        .public_key;
     let login = |id| {
         json!({
-            "id": id, "credential": {"passkey": {"id": id, "public_key": ""}}, "user": "admin", "public_key": key,
+            "id": id, "credential": {
+                "passkey": {"id": id, "public_key": ""},
+            }, "user": "admin", "public_key": key,
             "sealed_key": null, "device": id, "created": 1,
         })
     };
     let logins = json!({"logins": Vec::from_iter(ids.iter().map(login)), "invitations": {}});
     fs::write(cluster.node(0).join("data/logins.json"), logins.to_string()).unwrap();
-    cluster.configure(0, &format!("sign_in: {{address: '127.0.0.1:{}'}}\n", cluster.api_port(0) + 6));
+    cluster
+        .configure(0, &format!("sign_in: {{address: '127.0.0.1:{}'}}\n", cluster.api_port(0) + 6));
 }
 
 fn host_farm(cluster: &Cluster, directory: &str, node: usize, flags: &str) {
@@ -114,8 +138,18 @@ fn submit(cluster: &Cluster, user: &str, rows: &str, flags: &str) {
 
 /// Needs the secrets of both types, and the keeper's book.
 fn trade(cluster: &Cluster, round: u64) {
-    submit(cluster, FARM, &format!("number,seller,buyer\nINV-{round},Farm,Org02\n"), "--type invoice");
-    submit(cluster, ADMINS[2], &format!("number,to,amount\nD-{round},Farm,111\n"), "--type deposit");
+    submit(
+        cluster,
+        FARM,
+        &format!("number,seller,buyer\nINV-{round},Farm,Org02\n"),
+        "--type invoice",
+    );
+    submit(
+        cluster,
+        ADMINS[2],
+        &format!("number,to,amount\nD-{round},Farm,111\n"),
+        "--type deposit",
+    );
     eventually(cluster, ADMINS[3], "record list invoice", &format!("INV-{round}"));
     eventually(cluster, FARM, "balance list cash", &(111 * round).to_string());
     cluster.wait_agreed();
@@ -176,17 +210,32 @@ fn manual_recovery_loses_nothing_with_one_disk_each_in_turn_all_or_a_host() {
     submit(&cluster, ADMINS[2], "number,to,amount\nD-0,Org03,7007\n", "--type deposit");
     trade(&cluster, 1);
     let verified = back_up(&cluster, "admin", "trader");
-    assert!(verified.contains("1 attachment of Org01 and 1 hosted member can be decrypted"), "{verified}");
-    assert_eq!(cluster.request(0, "admin", "/v1/logins/stolen/remove", &["--request", "POST"]).0, 204);
+    assert!(
+        verified.contains("1 attachment of Org01 and 1 hosted member can be decrypted"),
+        "{verified}"
+    );
+    assert_eq!(
+        cluster.request(0, "admin", "/v1/logins/stolen/remove", &["--request", "POST"]).0,
+        204
+    );
     back_up(&cluster, "admin", "trader");
     assert!(
-        ![TERMS, "laptop"].iter().any(|text| is_somewhere(&office(&cluster, "admin").join("backup"), text.as_bytes()))
+        ![TERMS, "laptop"]
+            .iter()
+            .any(|text| is_somewhere(&office(&cluster, "admin").join("backup"), text.as_bytes()))
     );
 
     // One disk, with an archive that lacks the last records.
     trade(&cluster, 2);
-    let check = "private check-copies --archive office-admin/backup --private-key office-admin/archive.key";
-    expect(&cluster, "admin", check, 1, &["record of type invoice, for Farm", "the only safe copy of 3 items"]);
+    let check =
+        "private check-copies --archive office-admin/backup --private-key office-admin/archive.key";
+    expect(
+        &cluster,
+        "admin",
+        check,
+        1,
+        &["record of type invoice, for Farm", "the only safe copy of 3 items"],
+    );
     replace_disk(&mut cluster, 0);
     assert_nothing_is_lost(&cluster, 2);
 
@@ -225,9 +274,21 @@ fn only_farms_admin_chooses_a_key(cluster: &Cluster) {
     assert!(cluster.log(0).contains("admin-Farm@Farm archives private records to the key "));
 
     let archive = "archive other --private office-Farm/archive.crt";
-    expect(cluster, "admin", archive, 0, &["of hosted members", "the logins of a node are not saved"]);
+    expect(
+        cluster,
+        "admin",
+        archive,
+        0,
+        &["of hosted members", "the logins of a node are not saved"],
+    );
     let verify = "verify other --private-key office-Farm/archive.key";
-    super::expect(cluster, None, verify, 1, "incomplete: 0 private records and 0 attachments of Org01");
+    super::expect(
+        cluster,
+        None,
+        verify,
+        1,
+        "incomplete: 0 private records and 0 attachments of Org01",
+    );
     expect(cluster, FARM, "user enrol clerk@Farm --new Farm/users/clerk --roles submitter", 0, &[]);
     type_in(cluster, "minidlt renew Farm/users/clerk --ca network/organisations/Org01");
     expect(cluster, "../../Farm/users/clerk", archive, 1, &["archive as your admin"]);
@@ -235,12 +296,25 @@ fn only_farms_admin_chooses_a_key(cluster: &Cluster) {
 
 fn farm_leaves_its_lost_host(cluster: &mut Cluster) {
     lose_disk(cluster, 0);
-    let foreign = "restore network/node0 --from office-admin-Org02/backup --private-key office-admin-Org02/archive.key";
-    super::expect(cluster, None, foreign, 2, "has no private records of Org01 or its hosted members");
+    let foreign = "restore network/node0 --from office-admin-Org02/backup --private-key \
+                   office-admin-Org02/archive.key";
+    super::expect(
+        cluster,
+        None,
+        foreign,
+        2,
+        "has no private records of Org01 or its hosted members",
+    );
     assert!(!cluster.node(0).join("data").exists());
 
     host_farm(cluster, "moved", 1, "--recovery-key Farm/recovery.key");
-    expect(cluster, ADMINS[1], "organisation admit moved/request.json", 0, &["organisation Farm moved"]);
+    expect(
+        cluster,
+        ADMINS[1],
+        "organisation admit moved/request.json",
+        0,
+        &["organisation Farm moved"],
+    );
     assert_eq!(cluster.stop_node(1), 0);
     step(cluster, "Farm", 1, "restore");
     cluster.start_node(1);

@@ -36,8 +36,15 @@ fn depository_settles_without_the_nodes_of_the_parties() {
     let directory = market.0.directory.path().to_owned();
     let write = |name: &str, text: &str| fs::write(directory.join(name), text).expect("written");
     write("escrow.yaml", ESCROW);
-    agree(&market.0, 0, &["record-type", "set", "escrow", "--from", "escrow.yaml"], DEPOSITORY, &[HARBOUR, NORTHWIND]);
-    let escrow = r#"{"number": "E-1", "from": "Harbour", "to": "Northwind", "amount": 7, "status": "held"}"#;
+    agree(
+        &market.0,
+        0,
+        &["record-type", "set", "escrow", "--from", "escrow.yaml"],
+        DEPOSITORY,
+        &[HARBOUR, NORTHWIND],
+    );
+    let escrow =
+        r#"{"number": "E-1", "from": "Harbour", "to": "Northwind", "amount": 7, "status": "held"}"#;
     write("held.json", escrow);
     market.run(HARBOUR, "submit held.json --type escrow", 0, &["1 new"]);
     let report = |market: &Market, rows| {
@@ -57,8 +64,14 @@ fn depository_settles_without_the_nodes_of_the_parties() {
     market.run(DEPOSITORY, SETTLE, 0, &["2 records settled"]);
     write("paid.json", &escrow.replace("held", "paid"));
     write("note.txt", "delivered");
-    market.run(NORTHWIND, "submit paid.json --type escrow --amend --attach note.txt --propose", 0, &[]);
-    let proposal = || market.0.get(0, "/v1/proposals")["proposals"][0]["id"].as_str().map(str::to_owned);
+    market.run(
+        NORTHWIND,
+        "submit paid.json --type escrow --amend --attach note.txt --propose",
+        0,
+        &[],
+    );
+    let proposal =
+        || market.0.get(0, "/v1/proposals")["proposals"][0]["id"].as_str().map(str::to_owned);
     until("the depository has the proposal", || proposal().is_some());
     let id = proposal().expect("an id");
     market.run(DEPOSITORY, &format!("proposals sign {id}"), 0, &[]);
@@ -68,7 +81,9 @@ fn depository_settles_without_the_nodes_of_the_parties() {
         market.0.start_node(node);
         market.0.wait_ready(node);
         market.catch_up();
-        until("the party has checked all steps", || minidlt(&market.0, user, &["book", "check"]).0 == 0);
+        until("the party has checked all steps", || {
+            minidlt(&market.0, user, &["book", "check"]).0 == 0
+        });
         market.run(user, "book check", 0, &["no difference"]);
         market.run(user, "balance list cash", 0, &[cash]);
     }

@@ -14,7 +14,8 @@ const NETWORK: &str = "
 organisations: [Org01, Org02]
 nodes: [{organisation: Org01}, {organisation: Org02, roles: [peer]}]
 ";
-const BOOKS: &str = "cash: {decimals: 0, keeper: Org01, authority: {organisation: Org01, role: admin}}";
+const BOOKS: &str =
+    "cash: {decimals: 0, keeper: Org01, authority: {organisation: Org01, role: admin}}";
 const TYPES: &str = r#"
 notice:
   schema: {type: object}

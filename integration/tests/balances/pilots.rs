@@ -12,7 +12,8 @@ use crate::{
 const CLEARING: &str = "<!-- run by integration/tests/manual.rs: clearing -->";
 const PAYMENT: &str = "<!-- run by integration/tests/balances/pilots.rs: payment -->";
 
-/// A script is faster than a person, so each command waits until all nodes have the blocks of the last one.
+/// A script is faster than a person, so each command waits until all nodes have the blocks of the
+/// last one.
 const IN_STEP: &str = r#"
     exec 2>&1
     heights() { for user in ../users/*; do command minidlt status --json --as "$user" | grep -o '"height": *[0-9]*' | head -1; done; }
@@ -26,7 +27,8 @@ const IN_STEP: &str = r#"
 #[ignore = "full"]
 fn clearing_example_shows_a_debt_nets_a_ring_and_keeps_a_closed_month() {
     let directory = tempfile::tempdir().expect("a directory");
-    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("pool/node{node}/node.pid"))));
+    let _nodes = [0, 1, 2, 3]
+        .map(|node| PidFile(directory.path().join(format!("pool/node{node}/node.pid"))));
     let detach = format!("--detach --base-port {}", free_base_port(4));
     let page = marked("node/docs/use/authority.md", CLEARING, &[]).replace("--detach", &detach);
     let afterwards = r#"
@@ -60,10 +62,12 @@ fn clearing_example_shows_a_debt_nets_a_ring_and_keeps_a_closed_month() {
 #[ignore = "full"]
 fn tour_leaves_a_shortfall_that_the_python_example_settles_once() {
     let directory = tempfile::tempdir().expect("a directory");
-    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("accounts/node{node}/node.pid"))));
+    let _nodes = [0, 1, 2, 3]
+        .map(|node| PidFile(directory.path().join(format!("accounts/node{node}/node.pid"))));
     let detach = format!("--detach --base-port {}", free_base_port(4));
     let tour = marked("node/docs/use/tour.md", PAYMENT, &[]).replace("--detach", &detach);
-    let printed = type_at(directory.path(), &(IN_STEP.replace("../users", "accounts/users") + &tour));
+    let printed =
+        type_at(directory.path(), &(IN_STEP.replace("../users", "accounts/users") + &tour));
     let expected = [
         "only the accounts of Cedar are listed",
         "Cedar    EUR     300.00",
@@ -104,23 +108,36 @@ moves: [{when: has(self.batch), book: energy, asset: /batch, from: /holder, amou
     ),
     (
         "transfer",
-        "references: {batch: batch}\nmoves: [{book: energy, asset: /batch, from: Farm, to: /holder, amount: /mwh}]",
+        "references: {batch: batch}\nmoves: [{book: energy, asset: /batch, from: Farm, to: \
+         /holder, amount: /mwh}]",
     ),
 ];
 
 fn start_registry(is_private: bool) -> Cluster {
     let files = tempfile::tempdir().expect("a directory");
-    let write = |name: &str, text: String| fs::write(files.path().join(format!("{name}.yaml")), text).expect("written");
+    let write = |name: &str, text: String| {
+        fs::write(files.path().join(format!("{name}.yaml")), text).expect("written")
+    };
     let keeper = if is_private { "keeper: Registry" } else { "" };
     let holders = if is_private { "private: {holders: [Registry, /holder]}" } else { "" };
     let admin = "{organisation: Registry, role: admin}";
-    write("energy", format!("decimals: 0\nassets: batch\nissue: {admin}\nauthority: {admin}\n{keeper}"));
-    let fields =
-        "{id: {type: string}, holder: {type: string}, batch: {type: string, minLength: 1}, mwh: {type: integer}}";
+    write(
+        "energy",
+        format!("decimals: 0\nassets: batch\nissue: {admin}\nauthority: {admin}\n{keeper}"),
+    );
+    let fields = "{id: {type: string}, holder: {type: string}, batch: {type: string, minLength: \
+                  1}, mwh: {type: integer}}";
     for (name, rest) in TYPES {
-        write(name, format!("schema: {{properties: {fields}}}\nkey: [id]\ncommon: true\n{holders}\n{rest}"));
+        write(
+            name,
+            format!("schema: {{properties: {fields}}}\nkey: [id]\ncommon: true\n{holders}\n{rest}"),
+        );
     }
-    let mut cluster = Cluster::init_from(&REGISTRY.replace("FILES", &files.path().display().to_string()), 2, Mode::Bft);
+    let mut cluster = Cluster::init_from(
+        &REGISTRY.replace("FILES", &files.path().display().to_string()),
+        2,
+        Mode::Bft,
+    );
     cluster.start_all();
     cluster
 }
@@ -135,8 +152,11 @@ fn registry_withdraws_an_over_issue_freezes_an_account_and_expires_certificates(
             expect(&cluster, user, line, code, &[part])
         };
         let load = |user: &str, record_type: &str, rows: &str, code: i32, part: &str| {
-            fs::write(cluster.directory.path().join("rows.csv"), format!("id,holder,batch,mwh\n{rows}\n"))
-                .expect("written");
+            fs::write(
+                cluster.directory.path().join("rows.csv"),
+                format!("id,holder,batch,mwh\n{rows}\n"),
+            )
+            .expect("written");
             run(user, &format!("submit rows.csv --type {record_type}"), code, part)
         };
         load("admin", "batch", "W-1,Farm,,1000", 0, "1 new");
@@ -149,7 +169,13 @@ fn registry_withdraws_an_over_issue_freezes_an_account_and_expires_certificates(
         load("farmer", "transfer", "T-2,Farm/sold,W-1,1", 2, "the account Farm is frozen");
         run("farmer", "record set transfer T-1 mwh=100", 1, "the account Farm is frozen");
 
-        load("admin", "ruling", "R-3,Farm,W-1,70\nR-4,Farm/sold,W-1,31", 2, "Farm/sold has 30 of W-1");
+        load(
+            "admin",
+            "ruling",
+            "R-3,Farm,W-1,70\nR-4,Farm/sold,W-1,31",
+            2,
+            "Farm/sold has 30 of W-1",
+        );
         load("admin", "ruling", "R-3,Farm,W-1,70\nR-4,Farm/sold,W-1,30", 0, "2 new");
         run("admin", "balance list energy --outstanding --zero --format csv", 0, "W-1,0");
         run("farmer", "balance history energy --account Farm --asset W-1", 0, "forced");

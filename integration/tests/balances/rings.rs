@@ -24,7 +24,9 @@ fn private_books_settle_as_public_ones() {
     a_private_type_needs_a_private_book(&market);
     an_unsent_row_holds_back_no_break(&mut market);
     market.0.kill_node(0);
-    until("the keeper is missed", || expect(&market.0, HARBOUR, "status", 0, &[]).contains("so the book waits"));
+    until("the keeper is missed", || {
+        expect(&market.0, HARBOUR, "status", 0, &[]).contains("so the book waits")
+    });
 }
 
 const TWO_KEEPER_NODES: &str = "
@@ -80,15 +82,23 @@ fn ring_settles_and_asset_is_resold_without_showing_others_the_records() {
     });
     cluster.start_all();
     let market = Market(cluster, true);
-    // Only one of the keeper's nodes endorses, and no party need endorse a step. The others fetch after the block.
+    // Only one of the keeper's nodes endorses, and no party need endorse a step. The others fetch
+    // after the block.
     let wait_for_contents = |user| market.run(user, "book check", 0, &[]);
 
-    market.load(HARBOUR, "debt", "debt-1,Harbour,Northwind,30 debt-2,Harbour,Northwind,40", 0, &["2 new"]);
+    market.load(
+        HARBOUR,
+        "debt",
+        "debt-1,Harbour,Northwind,30 debt-2,Harbour,Northwind,40",
+        0,
+        &["2 new"],
+    );
     market.load(NORTHWIND, "debt", "debt-3,Northwind,Baltic,70", 0, &["1 new"]);
     market.load(BALTIC, "debt", "debt-4,Baltic,Harbour,70", 0, &["1 new"]);
     wait_for_contents(DEPOSITORY);
     market.run(DEPOSITORY, "record step debt settled", 0, &[]);
-    let debts = market.list("/v1/records/debt?private=true", "records", ["/key", "/content/status"]);
+    let debts =
+        market.list("/v1/records/debt?private=true", "records", ["/key", "/content/status"]);
     assert_eq!(debts.matches("settled").count(), 4, "{debts}");
     wait_for_contents(HARBOUR);
     assert!(!market.run(HARBOUR, "record list debt", 0, &["debt-1", "debt-4"]).contains("debt-3"));
@@ -99,7 +109,8 @@ fn ring_settles_and_asset_is_resold_without_showing_others_the_records() {
         (NORTHWIND, "sale", "{number: S-2, invoice: INV-1@Harbour, from: Northwind, to: Baltic}"),
     ] {
         wait_for_contents(user);
-        fs::write(market.0.directory.path().join("row.json"), yaml(row).to_string()).expect("written");
+        fs::write(market.0.directory.path().join("row.json"), yaml(row).to_string())
+            .expect("written");
         market.run(user, &format!("submit row.json --type {record_type}"), 0, &["1 new"]);
     }
     wait_for_contents(DEPOSITORY);

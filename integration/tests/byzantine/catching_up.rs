@@ -1,8 +1,10 @@
-//! Byzantine answers to a node that lost its data and catches up. At first only the Byzantine node is there to answer.
-//! Each time it gives another invalid answer. The node must still catch up, from the others.
+//! Byzantine answers to a node that lost its data and catches up. At first only the Byzantine node
+//! is there to answer. Each time it gives another invalid answer. The node must still catch up,
+//! from the others.
 //!
-//! With one node wiped and one Byzantine, the other two have no quorum. So the Byzantine node copies the votes of one
-//! of them, and the network continues to commit. The wiped node needs new blocks before it votes again.
+//! With one node wiped and one Byzantine, the other two have no quorum. So the Byzantine node
+//! copies the votes of one of them, and the network continues to commit. The wiped node needs new
+//! blocks before it votes again.
 
 use std::{
     fs,
@@ -104,7 +106,8 @@ impl Lie {
         match self {
             Self::ChangedTransaction => {
                 let full = |one: &CertifiedBlock| !one.block.transactions.is_empty();
-                let other = blocks.iter().rev().find(|one| full(one))?.block.transactions[0].clone();
+                let other =
+                    blocks.iter().rev().find(|one| full(one))?.block.transactions[0].clone();
                 let changed = blocks.iter_mut().filter(|one| full(one)).nth(1)?;
                 changed.block.transactions[0] = other;
             }
@@ -151,15 +154,17 @@ pub fn lie(cluster: &mut Cluster, load: &Load) {
     byzantine.end();
 }
 
-/// Checks that the victim counts the answer once, under the right reason. `catch-up-slow` may occur more often, since
-/// honest nodes can be slow, too.
+/// Checks that the victim counts the answer once, under the right reason. `catch-up-slow` may occur
+/// more often, since honest nodes can be slow, too.
 fn is_counted(cluster: &Cluster, lie: Lie) {
     let count = |reason| cluster.samples(VICTIM, &[REFUSED]).value(&counted(REFUSED, reason));
     for reason in lie.reasons() {
         until(&format!("{lie:?} is counted as {reason}"), || count(reason) >= 1.0);
     }
     let samples = cluster.samples(VICTIM, &[REFUSED]);
-    for reason in ["catch-up-lied", "catch-up-empty", "catch-up-stalled", "unasked-blocks", "bad-standing"] {
+    for reason in
+        ["catch-up-lied", "catch-up-empty", "catch-up-stalled", "unasked-blocks", "bad-standing"]
+    {
         let times = f64::from(u8::from(lie.reasons().contains(&reason)));
         assert_eq!(samples.value(&counted(REFUSED, reason)), times, "{lie:?}: {samples:?}");
     }
@@ -185,7 +190,8 @@ struct Validator {
 impl Validator {
     fn start(byzantine: ByzantineNode) -> Self {
         let (orders, (lied, lies)) = (Arc::new(Orders::default()), channel());
-        let mut mind = Mind { byzantine, orders: orders.clone(), lied, chain: Vec::new(), standing: None };
+        let mut mind =
+            Mind { byzantine, orders: orders.clone(), lied, chain: Vec::new(), standing: None };
         Self { orders, lies, thread: thread::spawn(move || mind.go_on()) }
     }
 
@@ -226,9 +232,10 @@ impl Mind {
             if asked.elapsed() >= ASK_EVERY {
                 asked = Instant::now();
                 let from = Height::new(self.chain.len() as u64).next();
-                for question in
-                    [SyncContent::Synchronise { at: None }, SyncContent::GetBlocks { from, bytes: MOST_BYTES as u64 }]
-                {
+                for question in [
+                    SyncContent::Synchronise { at: None },
+                    SyncContent::GetBlocks { from, bytes: MOST_BYTES as u64 },
+                ] {
                     self.byzantine.say(MODEL, &Content::Sync(question));
                 }
             }
@@ -237,17 +244,17 @@ impl Mind {
 
     fn hear(&mut self, Delivery { from: node, content, .. }: Delivery) {
         match content {
-            Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(SignedVote {
-                voter,
-                vote,
-                ..
-            }))) if voter == self.byzantine.name(MODEL) => {
-                self.byzantine.wire_to_all(&ConsensusMessage::Vote(self.byzantine.route(MODEL).vote(vote)));
+            Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(
+                SignedVote { voter, vote, .. },
+            ))) if voter == self.byzantine.name(MODEL) => {
+                self.byzantine
+                    .wire_to_all(&ConsensusMessage::Vote(self.byzantine.route(MODEL).vote(vote)));
             }
-            // A head is shown only if its block is in `chain`. Otherwise the answer to the following request would have
-            // no blocks, which is counted as invalid.
+            // A head is shown only if its block is in `chain`. Otherwise the answer to the
+            // following request would have no blocks, which is counted as invalid.
             Content::Sync(SyncContent::HeadProof(standing)) if node == MODEL => {
-                let has = |shown: &CertifiedHeader| shown.header.height.get() <= self.chain.len() as u64;
+                let has =
+                    |shown: &CertifiedHeader| shown.header.height.get() <= self.chain.len() as u64;
                 self.standing = standing.filter(has).or(self.standing.take());
             }
             Content::Sync(SyncContent::Blocks { from, blocks })
@@ -257,7 +264,9 @@ impl Mind {
             }
             Content::Sync(SyncContent::Synchronise { at: None }) => self.show(node),
             Content::Sync(SyncContent::Synchronise { at: Some(at) }) => self.show_at(node, at),
-            Content::Sync(SyncContent::GetBlocks { from, .. }) if node == VICTIM => self.answer(from),
+            Content::Sync(SyncContent::GetBlocks { from, .. }) if node == VICTIM => {
+                self.answer(from)
+            }
             _ => {}
         }
     }
@@ -274,10 +283,11 @@ impl Mind {
         self.byzantine.say(node, &Content::Sync(SyncContent::HeadProof(standing)));
     }
 
-    /// Shows the certified header at a height for which the asking node knows the validators. A wiped node cannot
-    /// verify a head that is far ahead.
+    /// Shows the certified header at a height for which the asking node knows the validators. A
+    /// wiped node cannot verify a head that is far ahead.
     fn show_at(&self, node: usize, at: Height) {
-        let known = at.get().checked_sub(1).and_then(|place| self.chain.get(usize::try_from(place).ok()?));
+        let known =
+            at.get().checked_sub(1).and_then(|place| self.chain.get(usize::try_from(place).ok()?));
         let mut shown = known.map(|CertifiedBlock { block, certificate }| {
             let ByzantineNode { network, validators, .. } = &self.byzantine;
             CertifiedHeader::new(network, block.header.clone(), certificate.clone(), validators)
@@ -293,7 +303,8 @@ impl Mind {
         self.tell_of(lie);
     }
 
-    /// Changes the header's height, and makes the hash and the certificate fit, but not the signatures.
+    /// Changes the header's height, and makes the hash and the certificate fit, but not the
+    /// signatures.
     fn made_up(&self, mut shown: CertifiedHeader, height: Height) -> CertifiedHeader {
         shown.header.height = height;
         shown.hash = shown.header.hash(&self.byzantine.network);
@@ -302,7 +313,8 @@ impl Mind {
     }
 
     fn answer(&self, from: Height) {
-        let lie = if from == Height::new(1) { self.take_lie(|lie| lie != Lie::MadeUpHead) } else { None };
+        let lie =
+            if from == Height::new(1) { self.take_lie(|lie| lie != Lie::MadeUpHead) } else { None };
         let known = self.chain.get(from.get() as usize - 1..).unwrap_or_default();
         let truth = || Some(SyncContent::Blocks { from, blocks: known.to_vec() });
         let answer = lie.map_or_else(truth, |lie| lie.answer(&self.byzantine.network, &self.chain));
@@ -313,7 +325,8 @@ impl Mind {
         self.tell_of(lie);
     }
 
-    /// Takes the pending invalid answer, if it meets the condition and there is a session with the victim.
+    /// Takes the pending invalid answer, if it meets the condition and there is a session with the
+    /// victim.
     fn take_lie(&self, wanted: impl Fn(Lie) -> bool) -> Option<Lie> {
         self.byzantine.line(VICTIM)?;
         self.orders.lie.lock().expect("no panic").take_if(|lie| wanted(*lie))

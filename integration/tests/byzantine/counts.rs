@@ -7,15 +7,16 @@ use minidlt_integration::{Cluster, Samples, counted, until};
 use super::HONEST;
 
 pub const REFUSED: &str = "minidlt_messages_refused_total";
-/// Only reasons that begin with `gossip-` are checked. Clients cause other refusals when they submit a transaction
-/// again.
+/// Only reasons that begin with `gossip-` are checked. Clients cause other refusals when they
+/// submit a transaction again.
 const SUBMISSIONS: &str = "minidlt_submissions_refused_total";
 const CONNECTIONS: &str = "minidlt_connections_refused_total";
 const ENDED: &str = "minidlt_sessions_ended_total";
-/// Reasons that also occur in normal operation: an honest proposer repeats its block if a height takes long, and a node that is
-/// a block behind may ask the Byzantine node, which answers nothing. On a busy machine, honest nodes answer late, and some
-/// are asked once more.
-const ORDINARY: [&str; 5] = ["unasked-body", "catch-up-stalled", "catch-up-slow", "asked-too-soon", "unasked-standing"];
+/// Reasons that also occur in normal operation: an honest proposer repeats its block if a height
+/// takes long, and a node that is a block behind may ask the Byzantine node, which answers nothing.
+/// On a busy machine, honest nodes answer late, and some are asked once more.
+const ORDINARY: [&str; 5] =
+    ["unasked-body", "catch-up-stalled", "catch-up-slow", "asked-too-soon", "unasked-standing"];
 
 /// The metrics of each honest node after the previous check.
 pub struct Counts<'a> {
@@ -61,15 +62,19 @@ impl<'a> Counts<'a> {
         }
     }
 
-    /// Checks that each node refused exactly `times` messages, for any reason, and then ended the session.
+    /// Checks that each node refused exactly `times` messages, for any reason, and then ended the
+    /// session.
     pub fn all_refused(&self, what: &str, times: u32) {
         let ended = counted(ENDED, "too-many-refused");
         for (i, node) in HONEST.into_iter().enumerate() {
             let now = || samples(self.cluster, node);
             let before = self.before.borrow()[i].clone();
-            until(&format!("node {node} ends the session"), || now().value(&ended) > before.value(&ended));
+            until(&format!("node {node} ends the session"), || {
+                now().value(&ended) > before.value(&ended)
+            });
             let changes = now().since(&before);
-            let refused: f64 = changes.iter().filter(|(name, _)| is_exact(name)).map(|(_, times)| times).sum();
+            let refused: f64 =
+                changes.iter().filter(|(name, _)| is_exact(name)).map(|(_, times)| times).sum();
             assert_eq!(refused, f64::from(times), "node {node}: {what}: {changes:?}");
             self.before.borrow_mut()[i] = now();
         }
@@ -86,7 +91,8 @@ impl<'a> Counts<'a> {
     }
 
     fn all(&self, what: &str, names: &[String], times: u32) {
-        let expected: BTreeMap<String, f64> = names.iter().map(|name| (name.clone(), f64::from(times))).collect();
+        let expected: BTreeMap<String, f64> =
+            names.iter().map(|name| (name.clone(), f64::from(times))).collect();
         for (i, node) in HONEST.into_iter().enumerate() {
             let changes = || {
                 let now = samples(self.cluster, node);
@@ -95,7 +101,9 @@ impl<'a> Counts<'a> {
                 (now, changes)
             };
             let enough = |changes: &BTreeMap<String, f64>| {
-                expected.iter().all(|(name, times)| changes.get(name).is_some_and(|counted| counted >= times))
+                expected
+                    .iter()
+                    .all(|(name, times)| changes.get(name).is_some_and(|counted| counted >= times))
             };
             until(&format!("node {node} counts {what}: {expected:?}"), || enough(&changes().1));
             let (now, changes) = changes();

@@ -21,7 +21,9 @@ pub fn lie(counts: &Counts, byzantine: &mut ByzantineNode) {
         counts.refused(what, reason, 1);
     }
     for (what, content) in contents() {
-        HONEST.into_iter().for_each(|to| byzantine.send(to, &byzantine.route(to).stamped(&content, now())));
+        HONEST
+            .into_iter()
+            .for_each(|to| byzantine.send(to, &byzantine.route(to).stamped(&content, now())));
         counts.refused(what, "malformed", 1);
     }
     of_any_content(counts, byzantine);
@@ -42,10 +44,13 @@ fn broken() -> [(&'static str, &'static str, Make); 6] {
             bytes.truncate(bytes.len() - 1);
             bytes
         }),
-        ("a message with more behind it", "malformed", |message| [codec::encode(&message), vec![0]].concat()),
+        ("a message with more behind it", "malformed", |message| {
+            [codec::encode(&message), vec![0]].concat()
+        }),
         ("a message in another encoding", "malformed", |message| {
             let bytes = codec::encode(&message);
-            // The head of the CBOR map, with its length in a separate byte. That is not the shortest form.
+            // The head of the CBOR map, with its length in a separate byte. That is not the
+            // shortest form.
             [&[0xb8, bytes[0] & 0x1f], &bytes[1..]].concat()
         }),
         ("another size than it says", "size", |mut message| {
@@ -76,8 +81,8 @@ fn contents() -> [(&'static str, Vec<u8>); 5] {
     ]
 }
 
-/// Sends as many invalid messages in each session as it takes to end it: with a changed byte, cut short, or with random
-/// bytes.
+/// Sends as many invalid messages in each session as it takes to end it: with a changed byte, cut
+/// short, or with random bytes.
 fn of_any_content(counts: &Counts, byzantine: &mut ByzantineNode) {
     let mut random = Random::seeded();
     for _ in 0..SESSIONS {

@@ -1,8 +1,10 @@
-//! A Byzantine validator among four. The test plays it, with its keys, and breaks the protocol in many ways: with
-//! blocks, votes, claims about its head, answers to nodes that catch up, private records, and invalid frames.
+//! A Byzantine validator among four. The test plays it, with its keys, and breaks the protocol in
+//! many ways: with blocks, votes, claims about its head, answers to nodes that catch up, private
+//! records, and invalid frames.
 //!
-//! The three honest nodes are real processes under load. They count each invalid message under the right reason and
-//! continue to commit. At the end, the chains of all four nodes are compared with the answers that clients received.
+//! The three honest nodes are real processes under load. They count each invalid message under the
+//! right reason and continue to commit. At the end, the chains of all four nodes are compared with
+//! the answers that clients received.
 //!
 //! Equivocation and flooding have their own tests, `equivocation` and `fairness`.
 
@@ -20,7 +22,8 @@ use minidlt_integration::{Cluster, Load, Memory, Mode, Plan, checker, until};
 use counts::Counts;
 use node::ByzantineNode;
 
-/// The node that the test plays. It opens all its connections, since the node with the smaller name does that.
+/// The node that the test plays. It opens all its connections, since the node with the smaller name
+/// does that.
 const BYZANTINE: usize = 0;
 const HONEST: [usize; 3] = [1, 2, 3];
 const PLAN: Plan = Plan { clients: 4, per_second: 30, most: 100_000, through: &HONEST };
@@ -42,7 +45,8 @@ fn commits_on(load: &Load) {
     until("the load is being committed", || load.known() > known);
 }
 
-/// Starts the Byzantine node's own process, waits until it has the same chain, and compares all ledgers.
+/// Starts the Byzantine node's own process, waits until it has the same chain, and compares all
+/// ledgers.
 fn compare_all(mut cluster: Cluster, memory: &Memory, byzantine: Option<usize>) {
     cluster.wait_agreed();
     cluster.start_node(BYZANTINE);

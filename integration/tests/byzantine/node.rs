@@ -1,4 +1,5 @@
-//! The Byzantine node. It has a session with each honest node, receives their messages, and can sign as a validator.
+//! The Byzantine node. It has a session with each honest node, receives their messages, and can
+//! sign as a validator.
 
 use std::{
     sync::{
@@ -54,9 +55,13 @@ impl ByzantineNode {
         let (hand_on, heard) = channel();
         let genesis = cluster.genesis();
         let routes: Vec<_> = HONEST.map(|to| Route::of(cluster, BYZANTINE, to)).into();
-        let lines = routes.iter().map(|route| Some(Line::open(route, &hand_on).expect("a session"))).collect();
+        let lines = routes
+            .iter()
+            .map(|route| Some(Line::open(route, &hand_on).expect("a session")))
+            .collect();
         let names: Vec<_> = genesis.nodes.iter().map(|node| node.identity()).collect();
-        let (network, validators, me) = (genesis.id(), genesis.registry().orderers(), names[BYZANTINE].clone());
+        let (network, validators, me) =
+            (genesis.id(), genesis.registry().orderers(), names[BYZANTINE].clone());
         Self { network, validators, me, names, routes, lines, hand_on, heard }
     }
 
@@ -129,14 +134,17 @@ impl ByzantineNode {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let heard = self.next(left).unwrap_or_else(|| panic!("not heard of within {PATIENCE:?}: {what}"));
+            let heard = self
+                .next(left)
+                .unwrap_or_else(|| panic!("not heard of within {PATIENCE:?}: {what}"));
             if let Some(found) = wanted(self, heard) {
                 return found;
             }
         }
     }
 
-    /// Asks a node for its head, or for the certified header at a height. None if it has no such block.
+    /// Asks a node for its head, or for the certified header at a height. None if it has no such
+    /// block.
     pub fn standing(&self, of: usize, at: Option<Height>) -> Option<CertifiedHeader> {
         self.say(of, &Content::Sync(SyncContent::Synchronise { at }));
         self.listen("a standing", |_, heard| match heard.content {
@@ -149,7 +157,9 @@ impl ByzantineNode {
     pub fn block(&self, of: usize, height: Height) -> CertifiedBlock {
         self.say(of, &Content::Sync(SyncContent::GetBlocks { from: height, bytes: 1 }));
         self.listen("a block", |_, heard| match heard.content {
-            Content::Sync(SyncContent::Blocks { from, mut blocks }) if heard.from == of && from == height => {
+            Content::Sync(SyncContent::Blocks { from, mut blocks })
+                if heard.from == of && from == height =>
+            {
                 Some(blocks.swap_remove(0))
             }
             _ => None,
@@ -157,11 +167,13 @@ impl ByzantineNode {
     }
 
     pub fn is_my_turn(&self, height: Height) -> bool {
-        self.validators.proposer(height, Round::ZERO).is_some_and(|proposer| proposer.identity == self.me)
+        self.validators
+            .proposer(height, Round::ZERO)
+            .is_some_and(|proposer| proposer.identity == self.me)
     }
 
-    /// Waits until the Byzantine node is the first proposer of the next height, and can compute the results root that
-    /// its block needs.
+    /// Waits until the Byzantine node is the first proposer of the next height, and can compute the
+    /// results root that its block needs.
     pub fn turn(&self) -> Turn {
         self.forget();
         let mut awaited = None;
@@ -184,10 +196,12 @@ impl ByzantineNode {
         }
     }
 
-    /// Nobody waits for a proposer that is behind, or silent. So this claims to be far ahead, and votes in a round that is
-    /// never reached. Returns its next turn, unless that may have begun before all nodes heard this.
+    /// Nobody waits for a proposer that is behind, or silent. So this claims to be far ahead, and
+    /// votes in a round that is never reached. Returns its next turn, unless that may have begun
+    /// before all nodes heard this.
     fn attend(&self, head: Height) -> Option<Height> {
-        let (network, height, rules) = (self.network, Height::new(head.get() + 1_000), RulesVersion::FIRST);
+        let (network, height, rules) =
+            (self.network, Height::new(head.get() + 1_000), RulesVersion::FIRST);
         self.sync_to_all(&SyncContent::Alive(Alive {
             network,
             height,
@@ -196,24 +210,35 @@ impl ByzantineNode {
             rules,
             program: None,
         }));
-        let vote =
-            Vote { phase: Phase::Precommit, height: head.max(Height::new(1)), round: Round::new(9), block: None };
+        let vote = Vote {
+            phase: Phase::Precommit,
+            height: head.max(Height::new(1)),
+            round: Round::new(9),
+            block: None,
+        };
         self.wire_to_all(&ConsensusMessage::Vote(self.route(HONEST[0]).vote(vote)));
-        let heads = HONEST.map(|node| self.standing(node, None).map_or(0, |standing| standing.header.height.get()));
+        let heads = HONEST.map(|node| {
+            self.standing(node, None).map_or(0, |standing| standing.header.height.get())
+        });
         let highest = heads.into_iter().max().unwrap_or_default();
         let turn = (highest + 1..).map(Height::new).find(|height| self.is_my_turn(*height));
         turn.filter(|turn| turn.get() > highest + 1)
     }
 
-    /// Returns the header of an empty block after `head`. Returns none if `head` holds other transactions than records,
-    /// since their results are not computed here.
+    /// Returns the header of an empty block after `head`. Returns none if `head` holds other
+    /// transactions than records, since their results are not computed here.
     fn follow(&self, head: &CertifiedBlock) -> Option<Header> {
         let transactions = head.block.parse(&self.network).expect("a committed block");
         let count = transactions.len() as u64;
         let results = transactions.iter().zip(0..).map(|(transaction, position)| {
-            let is_record =
-                matches!(transaction.effect, Effect::Records { .. }) || !transaction.private_records().is_empty();
-            let leaf = ResultLeaf { transaction: transaction.id, position, count, outcome: ExecutionResult::Ok };
+            let is_record = matches!(transaction.effect, Effect::Records { .. })
+                || !transaction.private_records().is_empty();
+            let leaf = ResultLeaf {
+                transaction: transaction.id,
+                position,
+                count,
+                outcome: ExecutionResult::Ok,
+            };
             is_record.then(|| leaf.hash())
         });
         let results: Vec<Hash> = results.collect::<Option<_>>()?;

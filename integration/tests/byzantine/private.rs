@@ -47,12 +47,13 @@ fn record(cluster: &Cluster, nonce: u64, content: &PrivateContent) -> (Hash, Vec
     let author = Author::of(cluster, "trader");
     let root = content.root().expect("it has fields");
     let private = PrivateRecord::new(root, vec![name("Org01"), name("Org03")]);
-    let body = Body { operation: Operation::Private(private.into()), ..author.body(nonce, &json!(null)) };
+    let body =
+        Body { operation: Operation::Private(private.into()), ..author.body(nonce, &json!(null)) };
     (author.id(&body).parse().expect("an id"), author.sign(&body))
 }
 
-/// Proposes a private record to its holder, as the author's gateway. Returns why it is not endorsed. `other` hears all
-/// that comes before the answer.
+/// Proposes a private record to its holder, as the author's gateway. Returns why it is not
+/// endorsed. `other` hears all that comes before the answer.
 pub fn refusal(
     byzantine: &ByzantineNode,
     transaction: Vec<u8>,
@@ -65,10 +66,12 @@ pub fn refusal(
     }]);
     byzantine.say(HOLDER, &Content::Endorsement(proposal));
     byzantine.listen("an answer", |_, heard| match heard.content {
-        Content::Endorsement(EndorsementContent::Answers(mut answers)) => match answers.remove(0).verdict {
-            Verdict::Refused(reason) => Some(reason),
-            Verdict::Endorsed(_) => panic!("it was endorsed"),
-        },
+        Content::Endorsement(EndorsementContent::Answers(mut answers)) => {
+            match answers.remove(0).verdict {
+                Verdict::Refused(reason) => Some(reason),
+                Verdict::Endorsed(_) => panic!("it was endorsed"),
+            }
+        }
         content => {
             other(&content);
             None
@@ -88,28 +91,37 @@ fn byzantine_gateway_has_nothing_kept_that_the_author_did_not_sign() {
     let reason = refusal(&byzantine, transaction, content(2), |_| {});
     assert_eq!(reason.kind, "bad-private-content", "{}", reason.reason);
 
-    // Now the content is right, and the file another one than the author attached, or too short. More of them than the
-    // holder fetches at a time, because none may keep its place.
+    // Now the content is right, and the file another one than the author attached, or too short.
+    // More of them than the holder fetches at a time, because none may keep its place.
     for (nonce, bytes) in (2..).zip([&b"other"[..], b"", b"four"].into_iter().cycle().take(9)) {
         let attachment = Attachment { name: "invoice.pdf".into(), bytes: 5, sha256: Hash::ZERO };
         let attached = content(nonce as u8).with_attachments(vec![attachment]);
         let (id, transaction) = record(&cluster, nonce, &attached);
         let leaf = attached.attached().expect("leaves")[0].0;
         let bytes = bytes.to_vec().into();
-        let piece = Content::Private(PrivateMessage::Piece { record: id, attachment: leaf, number: 0, bytes });
+        let piece = Content::Private(PrivateMessage::Piece {
+            record: id,
+            attachment: leaf,
+            number: 0,
+            bytes,
+        });
         let before = [count(&cluster, "unasked-piece"), count(&cluster, "private-content")];
         byzantine.say(HOLDER, &piece);
         until("an unasked piece is counted", || count(&cluster, "unasked-piece") > before[0]);
         let reason = refusal(&byzantine, transaction, attached, |heard| {
             if let Content::Private(asked) = heard {
-                assert_eq!(*asked, PrivateMessage::GetPieces { record: id, attachment: leaf, from: 0 });
+                assert_eq!(
+                    *asked,
+                    PrivateMessage::GetPieces { record: id, attachment: leaf, from: 0 }
+                );
                 byzantine.say(HOLDER, &piece);
             }
         });
         assert_eq!(reason.kind, "attachment-missing", "{}", reason.reason);
         assert_eq!(count(&cluster, "private-content"), before[1] + 1.0);
     }
-    let files = fs::read_dir(cluster.node(HOLDER).join("data/private.attachments")).expect("a directory");
+    let files =
+        fs::read_dir(cluster.node(HOLDER).join("data/private.attachments")).expect("a directory");
     assert_eq!(files.count(), 0, "nothing of it is left");
     drop(byzantine);
     cluster.stop_and_verify(HOLDER);
@@ -119,12 +131,19 @@ fn byzantine_gateway_has_nothing_kept_that_the_author_did_not_sign() {
 #[ignore = "full"]
 fn byzantine_holder_cannot_pass_off_a_content_nor_get_that_of_others() {
     let (mut cluster, byzantine) = network();
-    done(&cluster, "admin-Org02", &["user", "change", "admin-Org02@Org02", "--roles", "admin,submitter"]);
+    done(
+        &cluster,
+        "admin-Org02",
+        &["user", "change", "admin-Org02@Org02", "--roles", "admin,submitter"],
+    );
     let submit = |cluster: &Cluster, to: &str| {
         let file = cluster.directory.path().join(format!("for-{to}.json"));
         fs::write(&file, json!({"price": SECRET, "to": to}).to_string()).expect("written");
         let mut submit = Command::new(binary());
-        submit.args(["submit", "--wait", "--private-to", to, "--as"]).arg(cluster.user("admin-Org02")).arg(&file);
+        submit
+            .args(["submit", "--wait", "--private-to", to, "--as"])
+            .arg(cluster.user("admin-Org02"))
+            .arg(&file);
         submit.stdout(Stdio::piped()).spawn().expect("it runs")
     };
     let id = |submitting: Child| -> Hash {
@@ -140,7 +159,10 @@ fn byzantine_holder_cannot_pass_off_a_content_nor_get_that_of_others() {
     let (transaction, held) = byzantine.listen("a proposal", |_, heard| match heard.content {
         Content::Endorsement(EndorsementContent::ProposePrivate(mut all)) => {
             let WithContent { transaction, content } = all.remove(0);
-            Some((Transaction::parse(transaction, &byzantine.network).expect("a transaction"), content[0].clone()))
+            Some((
+                Transaction::parse(transaction, &byzantine.network).expect("a transaction"),
+                content[0].clone(),
+            ))
         }
         _ => None,
     });
@@ -185,7 +207,9 @@ fn byzantine_holder_cannot_pass_off_a_content_nor_get_that_of_others() {
     until("the lie is counted", || count(&cluster, "private-content") > 0.0);
     for id in [others, shared] {
         let show = ["private", "show", &id.to_string()];
-        until("the holder has it again", || minidlt(&cluster, "admin-Org03", &show).1.contains(SECRET));
+        until("the holder has it again", || {
+            minidlt(&cluster, "admin-Org03", &show).1.contains(SECRET)
+        });
     }
     drop(byzantine);
     cluster.stop_and_verify(HOLDER);

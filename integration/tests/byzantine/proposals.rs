@@ -1,5 +1,5 @@
-//! Invalid blocks from the Byzantine node when it is the proposer. It also proposes valid blocks in the same way, and
-//! these are committed. So an invalid block fails only because of its fault.
+//! Invalid blocks from the Byzantine node when it is the proposer. It also proposes valid blocks in
+//! the same way, and these are committed. So an invalid block fails only because of its fault.
 
 use std::{collections::BTreeSet, iter, time::Duration};
 
@@ -44,7 +44,9 @@ impl Offer {
     fn of(turn: &Turn, transactions: Vec<TransactionBytes>) -> Self {
         let block = CompactBlock { header: turn.header.clone(), leaves: Vec::new() };
         let mut offer = Self { block, transactions, says_body: true };
-        offer.list(offer.transactions.iter().map(|bytes| merkle::leaf_hash(bytes.as_slice())).collect());
+        offer.list(
+            offer.transactions.iter().map(|bytes| merkle::leaf_hash(bytes.as_slice())).collect(),
+        );
         offer
     }
 
@@ -108,14 +110,17 @@ pub fn lie(cluster: &Cluster, counts: &Counts, byzantine: &mut ByzantineNode) {
     let mut at = 0;
     loop {
         let turn = byzantine.turn();
-        let Some(Lie { what, seen, offer }) = lies(&turn, &mut pen, &mut admin, &committed).into_iter().nth(at) else {
+        let Some(Lie { what, seen, offer }) =
+            lies(&turn, &mut pen, &mut admin, &committed).into_iter().nth(at)
+        else {
             break;
         };
         let log = HONEST.map(|node| cluster.log(node).len());
         let sent = now();
         HONEST.into_iter().for_each(|to| propose(byzantine, to, &offer));
         if not_committed(byzantine, what, &[offer]) < sent {
-            // On a busy machine it came after the next round's block, and not all have looked at it.
+            // On a busy machine it came after the next round's block, and not all have looked at
+            // it.
             counts.begin_anew();
             continue;
         }
@@ -123,8 +128,9 @@ pub fn lie(cluster: &Cluster, counts: &Counts, byzantine: &mut ByzantineNode) {
             Report::Refused(reason) => counts.refused(what, reason, 1),
             Report::TransactionRefused(reason) => counts.transaction_refused(what, reason),
             Report::Logged(line) => {
-                let logged =
-                    |i: usize| cluster.log_since(HONEST[i], log[i]).lines().any(|logged| logged.contains(line));
+                let logged = |i: usize| {
+                    cluster.log_since(HONEST[i], log[i]).lines().any(|logged| logged.contains(line))
+                };
                 until(&format!("all tell of {what}"), || (0..HONEST.len()).all(logged));
                 counts.nothing(what);
             }
@@ -149,9 +155,15 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
     };
     let mut sound = || Offer::of(turn, vec![pen.transaction()]);
 
-    tell("another block before", refused("invalid-block"), sound(), &|o| o.block.header.previous = elsewhere);
-    tell("another state", refused("invalid-block"), sound(), &|o| o.block.header.state_root = elsewhere);
-    tell("other results", refused("invalid-block"), sound(), &|o| o.block.header.results_root = elsewhere);
+    tell("another block before", refused("invalid-block"), sound(), &|o| {
+        o.block.header.previous = elsewhere
+    });
+    tell("another state", refused("invalid-block"), sound(), &|o| {
+        o.block.header.state_root = elsewhere
+    });
+    tell("other results", refused("invalid-block"), sound(), &|o| {
+        o.block.header.results_root = elsewhere
+    });
     tell("another proposer", refused("invalid-block"), sound(), &|o| {
         o.block.header.proposer = turn.head.block.header.proposer.clone();
     });
@@ -161,16 +173,28 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
     tell("a time to come", Report::Logged("must wait"), sound(), &|o| {
         o.block.header.created = o.block.header.created.plus_millis(2 * CLOCK_WINDOW_MILLIS);
     });
-    tell("an old time under another of its rounds", Report::Logged("its round is 4"), sound(), &|o| {
-        (o.block.header.round, o.block.header.created) = (Round::new(4), turn.head.block.header.created);
+    tell(
+        "an old time under another of its rounds",
+        Report::Logged("its round is 4"),
+        sound(),
+        &|o| {
+            (o.block.header.round, o.block.header.created) =
+                (Round::new(4), turn.head.block.header.created);
+        },
+    );
+    tell("a transaction twice", refused("invalid-block"), sound(), &|o| {
+        o.list([o.block.leaves[0]; 2].into())
     });
-    tell("a transaction twice", refused("invalid-block"), sound(), &|o| o.list([o.block.leaves[0]; 2].into()));
-    tell("another tree", refused("bad-content"), sound(), &|o| o.block.header.transactions_root = elsewhere);
+    tell("another tree", refused("bad-content"), sound(), &|o| {
+        o.block.header.transactions_root = elsewhere
+    });
     tell("more transactions than allowed", refused("bad-content"), sound(), &|o| {
         o.list(vec![elsewhere; MAX_BLOCK_TRANSACTIONS + 1]);
     });
     tell("a block that it keeps to itself", Report::Nothing, sound(), &|o| o.says_body = false);
-    tell("a transaction that it keeps to itself", Report::Nothing, sound(), &|o| o.transactions.clear());
+    tell("a transaction that it keeps to itself", Report::Nothing, sound(), &|o| {
+        o.transactions.clear()
+    });
 
     let mut with = |what, reason, transaction| {
         tell(what, Report::TransactionRefused(reason), Offer::of(turn, vec![transaction]), &|_| {});
@@ -182,22 +206,28 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
     let body = Body { author: nobody, ..pen.body() };
     let unknown = pen.sign(&body);
     with("an unknown author", "gossip-unknown-author", unknown);
-    let (begun, over) = (turn.header.created.minus_millis(1_000), turn.header.created.minus_millis(1));
+    let (begun, over) =
+        (turn.header.created.minus_millis(1_000), turn.header.created.minus_millis(1));
     let body = Body { created: begun, expires: over, ..pen.body() };
     let expired = pen.sign(&body);
     with("an expired transaction", "gossip-expired-transaction", expired);
     with("a transaction that is committed", "gossip-already-committed", committed.clone());
-    with("a change by who has not the role", "gossip-role-missing", pen.change(suspend("admin@Org01", 0)));
+    with(
+        "a change by who has not the role",
+        "gossip-role-missing",
+        pen.change(suspend("admin@Org01", 0)),
+    );
 
-    // Well-formed changes, signed by a member with the right role. Only the execution of the block shows that they are
-    // not permitted.
+    // Well-formed changes, signed by a member with the right role. Only the execution of the block
+    // shows that they are not permitted.
     let mut change = |what, change| {
         let transaction = admin.change(change);
         tell(what, refused("invalid-block"), Offer::of(turn, vec![transaction]), &|_| {});
     };
     change("a change of another organisation's user", suspend("admin-Org02@Org02", 0));
     let removed = "Org02".parse().expect("a name");
-    let remove = Change::RemoveOrganisation(RemoveOrganisation { organisation: removed, revision: 0 });
+    let remove =
+        Change::RemoveOrganisation(RemoveOrganisation { organisation: removed, revision: 0 });
     change("a change without the consent that it needs", remove);
     lies
 }
@@ -213,12 +243,15 @@ fn suspend(user: &str, revision: u64) -> Change {
     })
 }
 
-/// Changes that a gateway would refuse, but that a block may contain. They are committed as failed, with the same
-/// reason on every node, and change nothing.
+/// Changes that a gateway would refuse, but that a block may contain. They are committed as failed,
+/// with the same reason on every node, and change nothing.
 fn changes_that_fail(cluster: &Cluster, byzantine: &ByzantineNode, admin: &mut Pen) {
     let lies = [
         (suspend("trader@Org01", 7), "this is a change of revision 7; look at it and sign anew"),
-        (suspend("admin@Org01", 0), "Org01 would be left without an admin who is active; enrol another first"),
+        (
+            suspend("admin@Org01", 0),
+            "Org01 would be left without an admin who is active; enrol another first",
+        ),
     ];
     for (change, reason) in lies {
         let transaction = commits(byzantine, || admin.change(change.clone()));
@@ -229,20 +262,33 @@ fn changes_that_fail(cluster: &Cluster, byzantine: &ByzantineNode, admin: &mut P
             until("it is told", || cluster.get(node, &at)["status"] == "committed");
             let result = cluster.get(node, &at)["result"].clone();
             assert_eq!(result["status"], "failed", "{result}");
-            assert!(result["reason"].as_str().is_some_and(|logged| logged.contains(reason)), "{result}");
+            assert!(
+                result["reason"].as_str().is_some_and(|logged| logged.contains(reason)),
+                "{result}"
+            );
         }
     }
     let users = HONEST.map(|node| cluster.get(node, "/v1/users"));
     assert!(users.iter().all(|list| *list == users[0]), "the same on all");
-    let standings = users[0]["users"].as_array().expect("users").iter().map(|user| &user["standing"]);
-    assert!(standings.into_iter().all(|standing| standing.is_null()), "nobody was suspended: {users:?}");
+    let standings =
+        users[0]["users"].as_array().expect("users").iter().map(|user| &user["standing"]);
+    assert!(
+        standings.into_iter().all(|standing| standing.is_null()),
+        "nobody was suspended: {users:?}"
+    );
 }
 
 fn propose(byzantine: &ByzantineNode, to: usize, offer: &Offer) {
     let (height, round) = (turn_of(offer), Round::ZERO);
     let block = offer.block.header.hash(&byzantine.network);
-    let proposal = byzantine.route(to).proposal(Proposal { height, round, polka_round: None, block });
-    byzantine.say(to, &Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Proposal(proposal))));
+    let proposal =
+        byzantine.route(to).proposal(Proposal { height, round, polka_round: None, block });
+    byzantine.say(
+        to,
+        &Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Proposal(
+            proposal,
+        ))),
+    );
     if offer.says_body {
         byzantine.say(to, &Content::Consensus(ConsensusContent::Body(offer.block.clone())));
     }
@@ -252,23 +298,32 @@ fn turn_of(offer: &Offer) -> Height {
     offer.block.header.height
 }
 
-/// Answers requests for transactions of these blocks until the height is decided. Returns the header of the decided
-/// block.
+/// Answers requests for transactions of these blocks until the height is decided. Returns the
+/// header of the decided block.
 fn decided(byzantine: &ByzantineNode, offers: &[Offer]) -> CertifiedHeader {
     let height = turn_of(&offers[0]);
-    byzantine.listen("the height is decided", |byzantine, Delivery { from, content, .. }| match content {
-        Content::Pool(PoolContent::Get { block, leaves }) => {
-            let asked = offers.iter().filter(|offer| offer.block.header.hash(&byzantine.network) == block);
-            let wanted = |bytes: &&TransactionBytes| leaves.contains(&merkle::leaf_hash(bytes.as_slice()));
-            let transactions: Vec<_> = asked.flat_map(|offer| &offer.transactions).filter(wanted).cloned().collect();
-            if !transactions.is_empty() {
-                byzantine.say(from, &Content::Pool(PoolContent::Got { block, transactions }));
+    byzantine.listen("the height is decided", |byzantine, Delivery { from, content, .. }| {
+        match content {
+            Content::Pool(PoolContent::Get { block, leaves }) => {
+                let asked = offers
+                    .iter()
+                    .filter(|offer| offer.block.header.hash(&byzantine.network) == block);
+                let wanted = |bytes: &&TransactionBytes| {
+                    leaves.contains(&merkle::leaf_hash(bytes.as_slice()))
+                };
+                let transactions: Vec<_> =
+                    asked.flat_map(|offer| &offer.transactions).filter(wanted).cloned().collect();
+                if !transactions.is_empty() {
+                    byzantine.say(from, &Content::Pool(PoolContent::Got { block, transactions }));
+                }
+                None
             }
-            None
+            Content::Consensus(ConsensusContent::ConsensusMessage(wire)) => {
+                (wire.height() > height).then_some(())
+            }
+            Content::Sync(SyncContent::Alive(alive)) => (alive.height >= height).then_some(()),
+            _ => None,
         }
-        Content::Consensus(ConsensusContent::ConsensusMessage(wire)) => (wire.height() > height).then_some(()),
-        Content::Sync(SyncContent::Alive(alive)) => (alive.height >= height).then_some(()),
-        _ => None,
     });
     HONEST.iter().find_map(|node| byzantine.standing(*node, Some(height))).expect("it is decided")
 }
@@ -277,7 +332,10 @@ fn decided(byzantine: &ByzantineNode, offers: &[Offer]) -> CertifiedHeader {
 fn not_committed(byzantine: &ByzantineNode, what: &str, offers: &[Offer]) -> Timestamp {
     let decided = decided(byzantine, offers);
     let (header, certificate) = (&decided.header, &decided.certificate);
-    assert!(header.proposer != byzantine.me && certificate.round > Round::ZERO, "{what} was committed: {header:?}");
+    assert!(
+        header.proposer != byzantine.me && certificate.round > Round::ZERO,
+        "{what} was committed: {header:?}"
+    );
     header.created
 }
 
@@ -287,20 +345,26 @@ fn is_committed_without_a_lie(byzantine: &ByzantineNode, pen: &mut Pen) -> Trans
 }
 
 /// Has a block with such a transaction committed. Returns the transaction.
-fn commits(byzantine: &ByzantineNode, mut make: impl FnMut() -> TransactionBytes) -> TransactionBytes {
+fn commits(
+    byzantine: &ByzantineNode,
+    mut make: impl FnMut() -> TransactionBytes,
+) -> TransactionBytes {
     for _ in 0..TRIES {
         let transaction = make();
         let offer = Offer::of(&byzantine.turn(), vec![transaction.clone()]);
         HONEST.into_iter().for_each(|to| propose(byzantine, to, &offer));
-        if decided(byzantine, std::slice::from_ref(&offer)).hash == offer.block.header.hash(&byzantine.network) {
+        if decided(byzantine, std::slice::from_ref(&offer)).hash
+            == offer.block.header.hash(&byzantine.network)
+        {
             return transaction;
         }
     }
     panic!("none of {TRIES} sound blocks was committed");
 }
 
-/// Proposes two valid blocks in one round. One node gets them in another order than the others. Each node reports the
-/// equivocation, neither block is committed, and the evidence is recorded on the ledger.
+/// Proposes two valid blocks in one round. One node gets them in another order than the others.
+/// Each node reports the equivocation, neither block is committed, and the evidence is recorded on
+/// the ledger.
 fn proposes_two(cluster: &Cluster, counts: &Counts, byzantine: &ByzantineNode, pen: &mut Pen) {
     let turn = byzantine.turn();
     let offers = [(); 2].map(|()| Offer::of(&turn, vec![pen.transaction()]));
@@ -316,7 +380,9 @@ fn proposes_two(cluster: &Cluster, counts: &Counts, byzantine: &ByzantineNode, p
         let status = cluster.get(*node, "/v1/status");
         let entries = status["evidence"].as_array().into_iter().flatten();
         let kinds: BTreeSet<String> = entries
-            .filter(|entry| entry["voter"]["name"] == format!("node{BYZANTINE}") && entry["height"] == height)
+            .filter(|entry| {
+                entry["voter"]["name"] == format!("node{BYZANTINE}") && entry["height"] == height
+            })
             .map(|entry| entry["kind"].to_string())
             .collect();
         kinds.contains("\"proposal\"")
@@ -334,20 +400,38 @@ fn block_of_another_round_waits_for_its_polka() {
     // Alone, the node stays in this round.
     [second, third].into_iter().for_each(|other| cluster.kill_node(other));
     offer.block.header.round = Round::new(4);
-    let (height, round, block) = (turn_of(&offer), Round::ZERO, offer.block.header.hash(&byzantine.network));
+    let (height, round, block) =
+        (turn_of(&offer), Round::ZERO, offer.block.header.hash(&byzantine.network));
     // A node fetches the transactions only if it accepts the header.
-    let is_fetch =
-        |heard: Delivery| matches!(heard.content, Content::Pool(PoolContent::Get { block: of, .. }) if of == block);
+    let is_fetch = |heard: Delivery| {
+        matches!(
+            heard.content,
+            Content::Pool(PoolContent::Get { block: of, .. }) if of == block
+        )
+    };
     propose(&byzantine, node, &offer);
     until("the block waits", || cluster.log(node).contains("must wait for a quorum's prevotes"));
-    assert!(!iter::from_fn(|| byzantine.next(Duration::ZERO)).any(is_fetch), "it was accepted without a polka");
+    assert!(
+        !iter::from_fn(|| byzantine.next(Duration::ZERO)).any(is_fetch),
+        "it was accepted without a polka"
+    );
 
     let signatures = [BYZANTINE, second, third].map(|voter| {
-        let signed =
-            Route::of(&cluster, voter, node).vote(Vote { phase: Phase::Prevote, height, round, block: Some(block) });
+        let signed = Route::of(&cluster, voter, node).vote(Vote {
+            phase: Phase::Prevote,
+            height,
+            round,
+            block: Some(block),
+        });
         CommitSignature { voter: signed.voter, signature: signed.signature }
     });
-    let polka = ConsensusMessage::Polka(PolkaCertificate { height, round, block, signatures: signatures.into() });
+    let polka = ConsensusMessage::Polka(PolkaCertificate {
+        height,
+        round,
+        block,
+        signatures: signatures.into(),
+    });
     byzantine.say(node, &Content::Consensus(ConsensusContent::ConsensusMessage(polka)));
-    byzantine.listen("the block's transactions are fetched", |_, heard| is_fetch(heard).then_some(()));
+    byzantine
+        .listen("the block's transactions are fetched", |_, heard| is_fetch(heard).then_some(()));
 }

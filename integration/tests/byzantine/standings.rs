@@ -1,5 +1,5 @@
-//! False claims about the Byzantine node's head, and answers to requests that were never made. The honest nodes
-//! continue to vote and do not report a fork.
+//! False claims about the Byzantine node's head, and answers to requests that were never made. The
+//! honest nodes continue to vote and do not report a fork.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +41,8 @@ pub fn lie(cluster: &Cluster, counts: &Counts, byzantine: &mut ByzantineNode) {
     }
 }
 
-/// Returns forged headers. A height is given if the header is to be shown as another block at that past height.
+/// Returns forged headers. A height is given if the header is to be shown as another block at that
+/// past height.
 fn made_up(
     byzantine: &ByzantineNode,
     genuine: &CertifiedHeader,
@@ -54,8 +55,12 @@ fn made_up(
     let mut signed = ahead.clone();
     let digest = signed.certificate.vote();
     let by_me = byzantine.route(HONEST[0]).vote(digest).signature;
-    signed.certificate.signatures =
-        ahead.certificate.signatures.iter().map(|one| CommitSignature { signature: by_me, ..one.clone() }).collect();
+    signed.certificate.signatures = ahead
+        .certificate
+        .signatures
+        .iter()
+        .map(|one| CommitSignature { signature: by_me, ..one.clone() })
+        .collect();
     let mut fewer = genuine.clone();
     fewer.certificate.signatures.truncate(2);
     fewer.header.height = fewer.header.height.next();
@@ -77,8 +82,8 @@ fn named(byzantine: &ByzantineNode, mut shown: CertifiedHeader) -> CertifiedHead
     shown
 }
 
-/// Shows a head so far ahead that its validators are not known yet. Each node then asks for a header that it can
-/// verify, and gets a forged one.
+/// Shows a head so far ahead that its validators are not known yet. Each node then asks for a
+/// header that it can verify, and gets a forged one.
 fn claims_far_ahead(byzantine: &ByzantineNode, genuine: &CertifiedHeader) {
     let shown_at = |height| {
         let mut shown = genuine.clone();
@@ -99,9 +104,14 @@ fn claims_far_ahead(byzantine: &ByzantineNode, genuine: &CertifiedHeader) {
     });
 }
 
-/// Claims to have a block at this height until each node has asked for proof: for the head, or for the height `at`.
-/// Answers with the headers in `shown`.
-fn claims_and_shows(byzantine: &ByzantineNode, height: Height, at: Option<Height>, shown: &[Option<CertifiedHeader>]) {
+/// Claims to have a block at this height until each node has asked for proof: for the head, or for
+/// the height `at`. Answers with the headers in `shown`.
+fn claims_and_shows(
+    byzantine: &ByzantineNode,
+    height: Height,
+    at: Option<Height>,
+    shown: &[Option<CertifiedHeader>],
+) {
     let claim = Alive {
         network: byzantine.network,
         height,
@@ -116,13 +126,17 @@ fn claims_and_shows(byzantine: &ByzantineNode, height: Height, at: Option<Height
     byzantine.say_to_all(&claim);
     byzantine.listen("all have asked for proof", |byzantine, heard| {
         match heard.content {
-            Content::Sync(SyncContent::Synchronise { at: asked }) if asked == at && waiting.remove(&heard.from) => {
-                shown
-                    .iter()
-                    .for_each(|shown| byzantine.say(heard.from, &Content::Sync(SyncContent::HeadProof(shown.clone()))));
+            Content::Sync(SyncContent::Synchronise { at: asked })
+                if asked == at && waiting.remove(&heard.from) =>
+            {
+                shown.iter().for_each(|shown| {
+                    byzantine.say(heard.from, &Content::Sync(SyncContent::HeadProof(shown.clone())))
+                });
             }
             // A node that has asked recently does not react to a claim. So the claim is repeated.
-            Content::Sync(SyncContent::Alive(_)) if waiting.contains(&heard.from) => byzantine.say(heard.from, &claim),
+            Content::Sync(SyncContent::Alive(_)) if waiting.contains(&heard.from) => {
+                byzantine.say(heard.from, &claim)
+            }
             _ => {}
         }
         waiting.is_empty().then_some(())
@@ -137,7 +151,8 @@ fn answers_nobody_asked_for(cluster: &Cluster, counts: &Counts, byzantine: &Byza
     let junk = vec![TransactionBytes::from(vec![0]); MAX_BLOCK_TRANSACTIONS + 1];
     byzantine.say_to_all(&Content::Pool(PoolContent::Gossip(junk)));
     counts.refused("more gossip than a block holds", "too-many-transactions", 1);
-    (0..QUESTIONS).for_each(|_| byzantine.sync_to_all(&SyncContent::GetBlocks { from, bytes: u64::MAX }));
+    (0..QUESTIONS)
+        .for_each(|_| byzantine.sync_to_all(&SyncContent::GetBlocks { from, bytes: u64::MAX }));
     counts.refused_some("more questions than are answered", "asked-too-soon");
     assert!(HONEST.iter().all(|node| cluster.is_ready(*node)));
 }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use minidlt_integration::{Cluster, Delivery, now, peer::closed};
 use minidlt_protocol::{
     codec,
-    consensus::{ConsensusMessage, LAST_ROUND, PolkaCertificate, RoundCertificate, RoundReason, RoundVote},
+    consensus::{
+        ConsensusMessage, LAST_ROUND, PolkaCertificate, RoundCertificate, RoundReason, RoundVote,
+    },
     limits::CLOCK_WINDOW_MILLIS,
     message::{ConsensusContent, Content, Message, Recipient},
     types::{Hash, Height, Identity, Round},
@@ -33,7 +35,8 @@ fn genuine(byzantine: &ByzantineNode) -> [SignedVote; 2] {
     let mut votes: BTreeMap<Vote, BTreeMap<Identity, SignedVote>> = BTreeMap::new();
     byzantine.forget();
     let pair = byzantine.listen("two prevotes for one block", |_, heard| {
-        let Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(signed))) = heard.content
+        let Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(signed))) =
+            heard.content
         else {
             return None;
         };
@@ -48,7 +51,10 @@ fn genuine(byzantine: &ByzantineNode) -> [SignedVote; 2] {
 }
 
 /// Returns messages that are invalid at any node, whatever its state.
-fn forged(byzantine: &ByzantineNode, genuine: &[SignedVote; 2]) -> Vec<(&'static str, ConsensusMessage)> {
+fn forged(
+    byzantine: &ByzantineNode,
+    genuine: &[SignedVote; 2],
+) -> Vec<(&'static str, ConsensusMessage)> {
     let [one, two] = genuine;
     let (vote, route) = (&one.vote, byzantine.route(HONEST[0]));
     let (height, round, block) = (vote.height, vote.round, vote.block.expect("it is for a block"));
@@ -60,7 +66,10 @@ fn forged(byzantine: &ByzantineNode, genuine: &[SignedVote; 2]) -> Vec<(&'static
         .expect("a third");
     let stranger: Identity = "node9@Org09".parse().expect("an identity");
     let by = |voter: &Identity| SignedVote { voter: voter.clone(), ..mine.clone() };
-    let commit = |vote: &SignedVote| CommitSignature { voter: vote.voter.clone(), signature: vote.signature };
+    let commit = |vote: &SignedVote| CommitSignature {
+        voter: vote.voter.clone(),
+        signature: vote.signature,
+    };
     let polka = |votes: &[&SignedVote]| {
         let signatures = votes.iter().map(|vote| commit(vote)).collect();
         ConsensusMessage::Polka(PolkaCertificate { height, round, block, signatures })
@@ -72,11 +81,22 @@ fn forged(byzantine: &ByzantineNode, genuine: &[SignedVote; 2]) -> Vec<(&'static
             block: vote.vote.block,
             signature: vote.signature,
         };
-        ConsensusMessage::Round(RoundCertificate { height, round, reason, votes: votes.iter().map(part).collect() })
+        ConsensusMessage::Round(RoundCertificate {
+            height,
+            round,
+            reason,
+            votes: votes.iter().map(part).collect(),
+        })
     };
-    let my_turn = (0..).map(Height::new).find(|height| byzantine.is_my_turn(*height)).expect("one of four");
+    let my_turn =
+        (0..).map(Height::new).find(|height| byzantine.is_my_turn(*height)).expect("one of four");
     let proposal = |height, round, polka_round| {
-        ConsensusMessage::Proposal(route.proposal(Proposal { height, round, polka_round, block: Hash::ZERO }))
+        ConsensusMessage::Proposal(route.proposal(Proposal {
+            height,
+            round,
+            polka_round,
+            block: Hash::ZERO,
+        }))
     };
     let absurd = Round::new(LAST_ROUND.get() + 1);
     vec![
@@ -100,7 +120,8 @@ fn forged(byzantine: &ByzantineNode, genuine: &[SignedVote; 2]) -> Vec<(&'static
     ]
 }
 
-/// Sends correctly signed votes for heights and rounds that are far from the current ones. The nodes ignore them.
+/// Sends correctly signed votes for heights and rounds that are far from the current ones. The
+/// nodes ignore them.
 fn says_what_is_far(counts: &Counts, byzantine: &ByzantineNode) {
     let here = byzantine.standing(HONEST[0], None).expect("blocks were committed").header.height;
     let far_heights = [here.next().next(), Height::new(here.get() + 1_000), Height::new(u64::MAX)];
@@ -109,20 +130,23 @@ fn says_what_is_far(counts: &Counts, byzantine: &ByzantineNode) {
         for round in far_rounds {
             for phase in [Phase::Prevote, Phase::Precommit] {
                 let vote = Vote { phase, height, round, block: Some(Hash::from_bytes([0xee; 32])) };
-                byzantine.wire_to_all(&ConsensusMessage::Vote(byzantine.route(HONEST[0]).vote(vote)));
+                byzantine
+                    .wire_to_all(&ConsensusMessage::Vote(byzantine.route(HONEST[0]).vote(vote)));
             }
         }
     }
-    // Messages are processed in order. Once this one is counted, the votes before it have been processed.
+    // Messages are processed in order. Once this one is counted, the votes before it have been
+    // processed.
     HONEST.into_iter().for_each(|to| byzantine.send(to, b"not a message"));
     counts.refused("the word after what is far", "malformed", 1);
 }
 
-/// Replays messages of the Byzantine node and of others: to the same nodes, to other nodes, later, and on new
-/// connections.
+/// Replays messages of the Byzantine node and of others: to the same nodes, to other nodes, later,
+/// and on new connections.
 fn replays(counts: &Counts, byzantine: &mut ByzantineNode, genuine: &[SignedVote; 2]) {
     let heard = byzantine.listen("something said to all", |_, heard: Delivery| {
-        let message: Message = codec::decode(&heard.message, heard.message.len()).expect("a message");
+        let message: Message =
+            codec::decode(&heard.message, heard.message.len()).expect("a message");
         (message.recipient == Recipient::All).then_some(heard)
     });
     HONEST.into_iter().for_each(|to| byzantine.send(to, &heard.message));
@@ -132,8 +156,9 @@ fn replays(counts: &Counts, byzantine: &mut ByzantineNode, genuine: &[SignedVote
         Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(vote.clone())))
     };
     let nil = Vote { block: None, ..genuine[0].vote.clone() };
-    let mine: Vec<_> =
-        HONEST.map(|to| byzantine.route(to).message(&wire(&byzantine.route(to).vote(nil.clone())))).into();
+    let mine: Vec<_> = HONEST
+        .map(|to| byzantine.route(to).message(&wire(&byzantine.route(to).vote(nil.clone()))))
+        .into();
     for (at, to) in HONEST.into_iter().enumerate() {
         let others = &mine[(at + 1) % mine.len()];
         byzantine.send(to, others);
@@ -147,7 +172,8 @@ fn replays(counts: &Counts, byzantine: &mut ByzantineNode, genuine: &[SignedVote
     counts.refused("what was said long ago", "time-window", 1);
 
     // Repeating a valid message has no effect.
-    let firsts: Vec<_> = HONEST.map(|to| byzantine.line(to).expect("a session").first.clone()).into();
+    let firsts: Vec<_> =
+        HONEST.map(|to| byzantine.line(to).expect("a session").first.clone()).into();
     for again in [false, true] {
         if again {
             byzantine.open_anew();

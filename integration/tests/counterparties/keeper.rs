@@ -21,7 +21,12 @@ impl Example {
     }
 
     /// Signs a private record again with another value, as a client without checks could.
-    pub(super) fn with_field(&mut self, valid: &Submission, field: &str, value: &str) -> Submission {
+    pub(super) fn with_field(
+        &mut self,
+        valid: &Submission,
+        field: &str,
+        value: &str,
+    ) -> Submission {
         let mut private = self.network.verify(valid).expect("valid").private_records()[0].clone();
         let mut content = valid.contents[0].clone();
         let mut record = content.record.to_json().expect("JSON");
@@ -36,7 +41,11 @@ impl Example {
     pub(super) fn is_refused_by_keeper(&mut self, submission: &Submission) -> bool {
         self.network.settle().expect("blocks");
         let result = self.network.result_of(&submission.id);
-        result.inspect_err(|error| assert!(error.to_string().contains("the keeper of its books"), "{error}")).is_err()
+        result
+            .inspect_err(|error| {
+                assert!(error.to_string().contains("the keeper of its books"), "{error}")
+            })
+            .is_err()
     }
 
     pub(super) fn set_running(&mut self, organisation: &str, is_running: bool) {
@@ -48,9 +57,13 @@ impl Example {
     pub(super) fn decided(&mut self) -> Vec<SharedTransaction> {
         let network = &mut self.network;
         let author = network.nodes[&name("Depository")].identity.clone();
-        let draft = network.draft_decision(&author.organisation).expect("books").expect("a decision");
+        let draft =
+            network.draft_decision(&author.organisation).expect("books").expect("a decision");
         let signed = network.sign_decision(&author, draft).expect("signed");
-        [network.verify(&signed).expect("valid")].into_iter().chain(network.mempool.undecided().cloned()).collect()
+        [network.verify(&signed).expect("valid")]
+            .into_iter()
+            .chain(network.mempool.undecided().cloned())
+            .collect()
     }
 }
 
@@ -102,7 +115,8 @@ fn bought_asset_can_be_sold_but_not_read() {
 
 #[test]
 fn long_history_does_not_redirect_a_link() {
-    for (first_link, refusal) in [("O", "those of the order"), ("O@Buyer", "fits several records")] {
+    for (first_link, refusal) in [("O", "those of the order"), ("O@Buyer", "fits several records")]
+    {
         let mut trade = Example::changed("invoices", |genesis| {
             genesis["record_types"]["invoice"]["keyed"]["fixed"] = json!(["buyer"])
         });
@@ -144,14 +158,26 @@ fn former_issuer_issues_nothing_that_still_waits() {
         let mut market = securities(rules);
         let deposit = market.endorsed("Northwind", DEPOSIT);
         let held_back = market.decided();
-        let basis = |market: &Example| Basis::read(&*market.network.chain.state, &name("Depository")).expect("read");
+        let basis = |market: &Example| {
+            Basis::read(&*market.network.chain.state, &name("Depository")).expect("read")
+        };
         let before = basis(&market);
         market.set_running("Depository", false);
         let issue = json!({"organisation": "Fjord", "role": "admin"});
-        let book = json!({"name": "cash", "revision": 0, "decimals": 2, "keeper": "Depository", "issue": issue});
-        market.operate("Northwind Depository Baltic Fjord Harbour", json!({"change": {"set_book": book}}));
+        let book = json!({
+            "name": "cash",
+            "revision": 0,
+            "decimals": 2,
+            "keeper": "Depository",
+            "issue": issue,
+        });
+        market.operate(
+            "Northwind Depository Baltic Fjord Harbour",
+            json!({"change": {"set_book": book}}),
+        );
         assert_eq!(basis(&market).keeper != before.keeper, rules == 5);
-        let late = market.clone().network.commit_block(held_back, market.network.chain.registry.rules);
+        let late =
+            market.clone().network.commit_block(held_back, market.network.chain.registry.rules);
         assert_eq!(late.is_err(), rules == 5);
         market.set_running("Depository", true);
         assert_eq!(market.is_refused_by_keeper(&deposit), rules == 5);
@@ -163,7 +189,8 @@ fn key_is_used_once_whoever_holds_it() {
     for rules in [4, 5] {
         let mut market = securities(rules);
         let for_baltic = DEPOSIT.replace("Fjord", "Baltic");
-        let [second, third] = [(); 2].map(|()| market.sign("Northwind", &for_baltic).expect("signed"));
+        let [second, third] =
+            [(); 2].map(|()| market.sign("Northwind", &for_baltic).expect("signed"));
         let first = market.endorsed("Northwind", DEPOSIT);
 
         let mut race = market.clone();

@@ -1,4 +1,5 @@
-//! Dishonest counterparties in memory, where the examples' scenarios cannot reach: races, other rules, dishonest nodes.
+//! Dishonest counterparties in memory, where the examples' scenarios cannot reach: races, other
+//! rules, dishonest nodes.
 
 mod authority;
 mod keeper;
@@ -36,7 +37,8 @@ impl Example {
     fn changed(example: &str, change: impl FnOnce(&mut Value)) -> Self {
         let folder = root().join("node/samples").join(example);
         let mistakes = &mut Mistakes::default();
-        let network = Application::read(&folder, mistakes).and_then(|application| application.found(now(), mistakes));
+        let network = Application::read(&folder, mistakes)
+            .and_then(|application| application.found(now(), mistakes));
         let Network { chain, keyring, .. } = network.expect("a valid example");
         let mut genesis = serde_json::json!(*chain.genesis);
         change(&mut genesis);
@@ -46,13 +48,19 @@ impl Example {
 
     fn users(&self, organisations: &str) -> Vec<Identity> {
         let users = &self.network.chain.registry.users;
-        let user_of = |organisation| users.keys().find(|user| user.organisation == name(organisation)).cloned();
-        organisations.split(' ').map(|organisation| user_of(organisation).expect("a user")).collect()
+        let user_of = |organisation| {
+            users.keys().find(|user| user.organisation == name(organisation)).cloned()
+        };
+        organisations
+            .split(' ')
+            .map(|organisation| user_of(organisation).expect("a user"))
+            .collect()
     }
 
     /// The first of the `signers` is the author. `edit` is `[cancel] TYPE[@OWNER] {FIELDS}`.
     fn sign(&mut self, signers: &str, edit: &str) -> Result<Submission> {
-        let (subject, fields) = edit.trim_start_matches("cancel ").split_once(' ').expect("a type and fields");
+        let (subject, fields) =
+            edit.trim_start_matches("cancel ").split_once(' ').expect("a type and fields");
         let mut names = subject.split('@').map(name);
         let row = RowEdit {
             record_type: names.next().expect("a type"),
@@ -93,7 +101,10 @@ impl Example {
     /// Returns all that the author is told.
     #[track_caller]
     fn refuses(&mut self, signers: &str, edit: &str, cause: &str) -> String {
-        let refusal = self.sign(signers, edit).and_then(|submission| self.commit(&submission)).expect_err(edit);
+        let refusal = self
+            .sign(signers, edit)
+            .and_then(|submission| self.commit(&submission))
+            .expect_err(edit);
         assert!(refusal.to_string().contains(cause), "{edit}: {refusal}");
         format!("{refusal:?}")
     }
@@ -106,7 +117,8 @@ impl Example {
     }
 }
 
-const GOODS: &str = "supplier: Supplier, currency: JPY, total: 777, lines: [{item: Bolt, quantity: 1, price: 777}]";
+const GOODS: &str =
+    "supplier: Supplier, currency: JPY, total: 777, lines: [{item: Bolt, quantity: 1, price: 777}]";
 const PAYMENT: &str = "invoice@Supplier {number: I, status: paid, paid: 777, paid_on: 2020-01-02}";
 const ACCEPTANCE: &str = "financing@Supplier {number: NorthBank, status: accepted}";
 
@@ -116,7 +128,10 @@ fn order(buyer: &str) -> String {
 
 fn invoice(number: &str, buyer: &str) -> String {
     let dates = "issued: 2020-01-01, due: 2020-02-01";
-    format!("invoice {{number: {number}, buyer: {buyer}, order: O@Buyer, status: issued, {dates}, {GOODS}}}")
+    format!(
+        "invoice {{number: {number}, buyer: {buyer}, order: O@Buyer, status: issued, {dates}, \
+         {GOODS}}}"
+    )
 }
 
 /// Its number is the name of the bank.

@@ -53,7 +53,8 @@ pub(super) fn clearing(rules: u32, debts: &[&str]) -> Example {
 /// The signers and the edit for `ID FROM TO AMOUNT`.
 fn debt(words: &str, status: &str) -> (String, String) {
     let [id, from, to, amount] = Vec::from_iter(words.split(' '))[..] else { panic!("{words}") };
-    let edit = format!("debt {{id: {id}, from: {from}, to: {to}, amount: {amount}, status: {status}}}");
+    let edit =
+        format!("debt {{id: {id}, from: {from}, to: {to}, amount: {amount}, status: {status}}}");
     (format!("{from} {to}"), edit)
 }
 
@@ -82,9 +83,16 @@ impl Example {
         assert_eq!(self.network.mempool.undecided().count(), 0);
         for (organisation, node) in &self.network.nodes {
             node.bookkeeping(&self.network.chain, |books| {
-                assert_eq!(books.audit(&name("cash")).expect("an audit").difference, None, "{organisation}");
+                assert_eq!(
+                    books.audit(&name("cash")).expect("an audit").difference,
+                    None,
+                    "{organisation}"
+                );
                 let own = BalanceId::new(&name("cash"), organisation.as_str(), "USD");
-                assert_eq!(BookTable::at(books.books, Moment::LATEST).balance(&own).expect("read"), Default::default());
+                assert_eq!(
+                    BookTable::at(books.books, Moment::LATEST).balance(&own).expect("read"),
+                    Default::default()
+                );
             });
         }
     }
@@ -94,7 +102,9 @@ impl Example {
         let waiting = || self.network.mempool.undecided().map(|shared| &***shared);
         let now = self.network.now.plus_millis(1_000 * seconds);
         let keeper = &self.network.nodes[&name("Depository")];
-        keeper.bookkeeping(&self.network.chain, |books| groups.update(waiting(), books, now)).expect("labels");
+        keeper
+            .bookkeeping(&self.network.chain, |books| groups.update(waiting(), books, now))
+            .expect("labels");
         waiting().filter(|transaction| groups.is_held(&transaction.id)).count()
     }
 }
@@ -126,16 +136,25 @@ fn netting_skips_no_other_check() {
     assert_eq!(example.clone().decide_together(twice), [true, true, true, false, false, false]);
 
     let cancellation = ("Baltic Fjord".into(), "cancel debt {id: A}".into());
-    assert_eq!(example.clone().decide_together([a, b, c, cancellation]), [false, false, false, true]);
+    assert_eq!(
+        example.clone().decide_together([a, b, c, cancellation]),
+        [false, false, false, true]
+    );
 
-    for (last, nets) in [("F Harbour Baltic 5", true), ("D Harbour Baltic 5", false), ("F Harbour Baltic 4", false)] {
-        let mut ring = ["D Baltic Fjord 5", "E Fjord Harbour 5", last].map(|words| debt(words, "settled"));
+    for (last, nets) in
+        [("F Harbour Baltic 5", true), ("D Harbour Baltic 5", false), ("F Harbour Baltic 4", false)]
+    {
+        let mut ring =
+            ["D Baltic Fjord 5", "E Fjord Harbour 5", last].map(|words| debt(words, "settled"));
         ring[2].0 = "Baltic Harbour".into();
         assert_eq!(example.clone().decide_together(ring), [nets; 3], "{last}");
     }
 
     let with_self_transfer = ["D Baltic Fjord 5", "E Fjord Fjord 5", "F Fjord Baltic 5"];
-    assert_eq!(example.decide_together(with_self_transfer.map(|words| debt(words, "settled"))), [true, false, true]);
+    assert_eq!(
+        example.decide_together(with_self_transfer.map(|words| debt(words, "settled"))),
+        [true, false, true]
+    );
 }
 
 #[test]
@@ -167,7 +186,10 @@ fn keeper_awaits_the_rest_of_a_group_for_a_while_and_nothing_else() {
     example.run_steps(Some(3));
     assert_eq!(example.held(groups, 20), 0);
     example.network.settle().expect("blocks");
-    assert!(example.network.result_of(&ordinary.id).is_err(), "it has claimed what the ring passes around");
+    assert!(
+        example.network.result_of(&ordinary.id).is_err(),
+        "it has claimed what the ring passes around"
+    );
     let report = example.run_steps(None).expect("a report");
     assert_eq!(json!([report["stepped"], report["errors"]]), json!([0, []]));
     example.assert_sound_and_empty();
@@ -179,5 +201,8 @@ fn many_uncovered_payments_of_one_account_do_not_stop_a_ring() {
         let uncovered = format!("X{number} Larkspur Meridian 1");
         debt(RING.get(number).copied().unwrap_or(&uncovered), "settled")
     });
-    assert_eq!(clearing(5, &[]).decide_together(edits), std::array::from_fn(|number| number < RING.len()));
+    assert_eq!(
+        clearing(5, &[]).decide_together(edits),
+        std::array::from_fn(|number| number < RING.len())
+    );
 }

@@ -30,7 +30,8 @@ impl Day {
 
     /// Returns the report of each command.
     pub fn run(&mut self, phase: Phase) -> Vec<Value> {
-        let actions = self.market.prepare(phase, self.directory.path()).expect("the sheets are written");
+        let actions =
+            self.market.prepare(phase, self.directory.path()).expect("the sheets are written");
         actions.into_iter().map(|action| self.act(action)).collect()
     }
 
@@ -39,12 +40,16 @@ impl Day {
         let mut client = Client::new(&mut self.network, Identity::new(name.clone(), name));
         let Some(sheet) = sheet else {
             let task = json!({"step": {"state": SETTLED}});
-            return client.run(&task, json!({"type": record_type}), &json!([])).expect("the run succeeds");
+            return client
+                .run(&task, json!({"type": record_type}), &json!([]))
+                .expect("the run succeeds");
         };
         let text = fs::read_to_string(self.directory.path().join(sheet)).expect("the sheet");
         let mut lines = text.lines().map(|line| line.split(','));
         let heading = lines.next().expect("a heading");
-        let rows = lines.map(|cells| Value::from_iter(heading.clone().zip(cells.map(cell_value)))).collect();
+        let rows = lines
+            .map(|cells| Value::from_iter(heading.clone().zip(cells.map(cell_value))))
+            .collect();
         let columns = Value::from_iter(heading.map(|field| json!({"path": [field]})));
         let options = json!({"type": record_type, "columns": columns});
         client.run(&json!({"load": {}}), options, &rows).expect("the load succeeds")
@@ -57,8 +62,10 @@ fn cell_value(cell: &str) -> Value {
 
 /// Replaces all that is random in a new genesis, so that each run has the same hashes.
 fn found(directory: &Path) -> Network {
-    let layout = network::Network::load(&directory.join(NETWORK_FILE), None, DEFAULT_BASE_PORT).expect("a network");
-    let mut genesis = lay_out(&layout, &directory.join("network"), &Stop::default()).expect("a genesis");
+    let layout = network::Network::load(&directory.join(NETWORK_FILE), None, DEFAULT_BASE_PORT)
+        .expect("a network");
+    let mut genesis =
+        lay_out(&layout, &directory.join("network"), &Stop::default()).expect("a genesis");
     let mut keyring = Keyring::default();
     genesis.created = MORNING;
     for organisation in &mut genesis.organisations {

@@ -13,7 +13,8 @@ const COLUMNS: [&str; 7] = [
     "allocations",
     "bytes written",
 ];
-/// Compilers and libraries change the allocations a little, and another genesis changes the shape of the state's tree.
+/// Compilers and libraries change the allocations a little, and another genesis changes the shape
+/// of the state's tree.
 const TOLERANCE: f64 = 1.03;
 /// The text has one decimal.
 const PRECISION: f64 = 0.1;
@@ -30,7 +31,10 @@ impl Table {
     pub fn parse(text: &str) -> Self {
         let row = |line: &str| {
             let cells = Vec::from_iter(line.split('|').map(str::trim));
-            Row { label: cells[0].into(), cells: array::from_fn(|at| cells[at + 1].parse().expect("a number")) }
+            Row {
+                label: cells[0].into(),
+                cells: array::from_fn(|at| cells[at + 1].parse().expect("a number")),
+            }
         };
         Self(text.lines().skip(1).map(row).collect())
     }
@@ -67,10 +71,18 @@ impl Table {
     pub fn excesses(&self, bounds: &Self) -> Vec<String> {
         let mut excesses = Vec::new();
         for Row { label, cells } in &self.0 {
-            let allowed = bounds.0.iter().find(|row| row.label == *label).map(|row| row.cells).unwrap_or_default();
+            let allowed = bounds
+                .0
+                .iter()
+                .find(|row| row.label == *label)
+                .map(|row| row.cells)
+                .unwrap_or_default();
             for (at, column) in COLUMNS.iter().enumerate() {
                 if cells[at] > allowed[at] * TOLERANCE + PRECISION {
-                    excesses.push(format!("{label}: {:.1} {column} instead of {}", cells[at], allowed[at]));
+                    excesses.push(format!(
+                        "{label}: {:.1} {column} instead of {}",
+                        cells[at], allowed[at]
+                    ));
                 }
             }
         }

@@ -1,6 +1,7 @@
-//! A full disk, or a failed write. The node stops and reports in one line what it could not write. It has not reported
-//! anything as committed that is not on its disk. The other nodes continue. Once there is space again, the node starts,
-//! catches up and takes part. Long before, it says that it is short of room.
+//! A full disk, or a failed write. The node stops and reports in one line what it could not write.
+//! It has not reported anything as committed that is not on its disk. The other nodes continue.
+//! Once there is space again, the node starts, catches up and takes part. Long before, it says that
+//! it is short of room.
 
 pub mod small_disk;
 
@@ -20,11 +21,12 @@ const VICTIM: usize = 3;
 /// Characters of a record, and the number of records that certainly exceeds the size of the disk.
 const RECORD_CHARS: usize = 50_000;
 const MOST_RECORDS: u64 = 200;
-/// Runs a program that cannot make any file larger than `$1` blocks of 512 bytes. Writing beyond that fails, as on a
-/// full disk. It also raises SIGXFSZ, which would kill the program before it could report anything. The shell ignores
-/// that signal, and the program inherits this.
+/// Runs a program that cannot make any file larger than `$1` blocks of 512 bytes. Writing beyond
+/// that fails, as on a full disk. It also raises SIGXFSZ, which would kill the program before it
+/// could report anything. The shell ignores that signal, and the program inherits this.
 const LIMITED: &str = r#"trap "" XFSZ; ulimit -f "$1"; shift; exec "$@""#;
-/// 1.5 MiB: more than the initial size of the signer's two files, but less than the ledger will need.
+/// 1.5 MiB: more than the initial size of the signer's two files, but less than the ledger will
+/// need.
 const LEDGER_BLOCKS: &str = "3072";
 /// 1 MiB: the initial size of the signer's two files.
 const SIGNER_BLOCKS: &str = "2048";
@@ -56,8 +58,9 @@ fn the_ledger_cannot_grow(cluster: &mut Cluster, author: &Author) {
     load.assert_whole_again(cluster, author);
 }
 
-/// Three of four nodes decide. If another one is down, nothing is decided without this node's vote. Before it sends the
-/// vote, it must write the block to its log, but the block is larger than the log may become.
+/// Three of four nodes decide. If another one is down, nothing is decided without this node's vote.
+/// Before it sends the vote, it must write the block to its log, but the block is larger than the
+/// log may become.
 fn the_signers_log_cannot_grow(cluster: &mut Cluster, author: &Author) {
     let bystander = 2;
     assert_eq!(cluster.stop_node(VICTIM), 0);
@@ -102,7 +105,11 @@ fn disk_full_stops_the_node_and_it_recovers() {
     disk.fill();
     let log = cluster.log(VICTIM).len();
     let load = submit_until_it_stops(&cluster, &author, vec![before]);
-    assert_stopped(&mut cluster, log, &["cannot be committed", "data/ledger", "No space left on device"]);
+    assert_stopped(
+        &mut cluster,
+        log,
+        &["cannot be committed", "data/ledger", "No space left on device"],
+    );
     let kept = OnDisk::of(&cluster, &words);
     load.assert_told_only_what_is_kept(&cluster, &kept);
     assert_others_go_on(&cluster, &author, &kept);
@@ -131,7 +138,11 @@ fn disk_that_runs_short_is_reported_without_flooding_the_log() {
     // The node is alone on the disk.
     assert!((bytes("data") + bytes("disk_free")).abs_diff(4 << 30) < 1 << 20, "{}", status());
     let said = done(&cluster, "trader", &["status"]);
-    assert!(said.contains("\ndisk       40") && said.contains(" MiB of 4096 MiB are free, the node's data"), "{said}");
+    assert!(
+        said.contains("\ndisk       40")
+            && said.contains(" MiB of 4096 MiB are free, the node's data"),
+        "{said}"
+    );
     assert_eq!(warnings(), 0);
 
     // The second size shows that the node has looked again.
@@ -144,7 +155,11 @@ fn disk_that_runs_short_is_reported_without_flooding_the_log() {
     }
     assert_eq!(cluster.metric(0, "minidlt_disk_short"), 1.0);
     let said = done(&cluster, "trader", &["status"]);
-    assert!(said.contains("\nDISK       only 17") && said.contains(" MiB of 1800 MiB are free; make room"), "{said}");
+    assert!(
+        said.contains("\nDISK       only 17")
+            && said.contains(" MiB of 1800 MiB are free; make room"),
+        "{said}"
+    );
 
     disk.resize("4g");
     until("there is room again", || status()["short"] == false);
@@ -173,7 +188,11 @@ struct Load {
 }
 
 /// Has records committed through the node, one by one, until the node does not answer.
-fn submit_until_it_stops(cluster: &Cluster, author: &Author, mut acknowledged: Vec<Acknowledgement>) -> Load {
+fn submit_until_it_stops(
+    cluster: &Cluster,
+    author: &Author,
+    mut acknowledged: Vec<Acknowledgement>,
+) -> Load {
     let text = "x".repeat(RECORD_CHARS);
     for nonce in 0..MOST_RECORDS {
         let transaction = Transaction::new(author, &author.body(nonce, &json!({ "text": text })));
@@ -206,9 +225,11 @@ fn commit(cluster: &Cluster, node: usize, author: &Author, nonce: u64) -> Acknow
 /// Creates a transaction of exactly the largest permitted size.
 fn largest_transaction(author: &Author) -> Transaction {
     let half = MAX_BULK_TRANSACTION_BYTES / 2;
-    // All lengths above 65,535 have the same size in CBOR. So the missing bytes can be added to the second record.
+    // All lengths above 65,535 have the same size in CBOR. So the missing bytes can be added to the
+    // second record.
     let make = |second: usize| {
-        let records = [half - 1_000, second].map(|chars| Content::from_json(&json!("x".repeat(chars))));
+        let records =
+            [half - 1_000, second].map(|chars| Content::from_json(&json!("x".repeat(chars))));
         let mut body = author.body(0, &Value::Null);
         body.operation = Operation::records(records.into());
         body
@@ -219,7 +240,8 @@ fn largest_transaction(author: &Author) -> Transaction {
     largest
 }
 
-/// Checks that the node ended by itself with exit code 1, and that one line of its log since then gives the reason.
+/// Checks that the node ended by itself with exit code 1, and that one line of its log since then
+/// gives the reason.
 fn assert_stopped(cluster: &mut Cluster, log: usize, parts: &[&str]) {
     let code = cluster.exit_code(VICTIM);
     let log = cluster.log_since(VICTIM, log);
@@ -243,7 +265,8 @@ impl OnDisk {
     fn of(cluster: &Cluster, words: &[&str]) -> Self {
         let said = run(program(words).arg("verify").arg(cluster.node(VICTIM)));
         let words: Vec<&str> = said.split_whitespace().collect();
-        let ["ok:", blocks, "blocks,", transactions, "transactions,", "head", head] = words[..] else {
+        let ["ok:", blocks, "blocks,", transactions, "transactions,", "head", head] = words[..]
+        else {
             panic!("{said}")
         };
         Self {
@@ -255,14 +278,22 @@ impl OnDisk {
 
     /// Checks that the node's head is a block of the other nodes' chain.
     fn assert_is_what_all_hold(&self, cluster: &Cluster) {
-        assert_eq!(cluster.get(0, &format!("/v1/blocks/{}", self.blocks))["hash"], self.head.as_str());
+        assert_eq!(
+            cluster.get(0, &format!("/v1/blocks/{}", self.blocks))["hash"],
+            self.head.as_str()
+        );
     }
 }
 
 impl Load {
     /// Checks that everything that was reported as committed is on the disk.
     fn assert_told_only_what_is_kept(&self, cluster: &Cluster, kept: &OnDisk) {
-        let highest = self.acknowledged.iter().map(|(_, height)| *height).max().expect("some were committed before");
+        let highest = self
+            .acknowledged
+            .iter()
+            .map(|(_, height)| *height)
+            .max()
+            .expect("some were committed before");
         assert!(highest <= kept.blocks, "told of height {highest}, {} are on disk", kept.blocks);
         assert!(
             self.acknowledged.len() <= kept.transactions,
@@ -273,8 +304,8 @@ impl Load {
         kept.assert_is_what_all_hold(cluster);
     }
 
-    /// Checks that the node has caught up and takes part again. All nodes hold the same blocks, with each transaction
-    /// once, at the reported height.
+    /// Checks that the node has caught up and takes part again. All nodes hold the same blocks,
+    /// with each transaction once, at the reported height.
     fn assert_whole_again(&self, cluster: &Cluster, author: &Author) {
         cluster.wait_started(VICTIM);
         // A node that is behind takes no transactions.
@@ -288,7 +319,11 @@ impl Load {
             assert!(cluster.chain(i) == chain, "node {i} holds the same blocks");
         }
         for (id, height) in self.acknowledged.iter().chain([&again, &last]) {
-            assert_eq!(heights_of(&chain, id), [*height], "transaction {id} is there once, where it was told to be");
+            assert_eq!(
+                heights_of(&chain, id),
+                [*height],
+                "transaction {id} is there once, where it was told to be"
+            );
         }
     }
 }

@@ -1,5 +1,5 @@
-//! A small disk for one directory. It is mounted in a mount namespace, where only processes in that namespace see it.
-//! It disappears with the last of them, so nothing has to be cleaned up.
+//! A small disk for one directory. It is mounted in a mount namespace, where only processes in that
+//! namespace see it. It disappears with the last of them, so nothing has to be cleaned up.
 
 use std::{
     io::{BufRead, BufReader, Read},
@@ -9,13 +9,15 @@ use std::{
 
 use minidlt_integration::{command, run};
 
-/// Mounts the disk at `$1`, prints `mounted`, and keeps the namespace until stdin is closed. That also happens when
-/// this process ends.
+/// Mounts the disk at `$1`, prints `mounted`, and keeps the namespace until stdin is closed. That
+/// also happens when this process ends.
 const MOUNT: &str = r#"mount -t tmpfs -o size=8m,mode=0700 tmpfs "$1" && echo mounted && exec cat"#;
-/// Arguments to create and to enter the namespace: as an ordinary user, if user namespaces are permitted, or else as
-/// root.
-const WAYS: [(&[&str], &[&str]); 2] =
-    [(&["--map-root-user", "--mount"], &["--user", "--preserve-credentials", "--mount"]), (&["--mount"], &["--mount"])];
+/// Arguments to create and to enter the namespace: as an ordinary user, if user namespaces are
+/// permitted, or else as root.
+const WAYS: [(&[&str], &[&str]); 2] = [
+    (&["--map-root-user", "--mount"], &["--user", "--preserve-credentials", "--mount"]),
+    (&["--mount"], &["--mount"]),
+];
 
 pub struct SmallDisk {
     holder: Child,
@@ -25,7 +27,8 @@ pub struct SmallDisk {
 }
 
 impl SmallDisk {
-    /// Mounts an empty disk at this directory. Returns the reason if this machine does not permit that.
+    /// Mounts an empty disk at this directory. Returns the reason if this machine does not permit
+    /// that.
     pub fn at(directory: &Path) -> Result<Self, String> {
         let mut reasons = Vec::new();
         for (make, enter) in WAYS {
@@ -40,22 +43,39 @@ impl SmallDisk {
     /// First words of a command that runs a program in the disk's namespace.
     pub fn words(&self) -> Vec<String> {
         let target = self.holder.id().to_string();
-        let words = ["nsenter", "--target", &target].into_iter().chain(self.enter.iter().copied()).chain(["--"]);
+        let words = ["nsenter", "--target", &target]
+            .into_iter()
+            .chain(self.enter.iter().copied())
+            .chain(["--"]);
         words.map(str::to_owned).collect()
     }
 
     /// Sets the size, such as `4g`. Only what is written takes memory.
     pub fn resize(&self, size: &str) {
         let directory = self.filler.parent().expect("the disk's directory");
-        // `mount` would pass on the owner as it is outside of the namespace, where it means nothing.
-        let options = ["--options-source=disable", "-t", "tmpfs", "-o", &format!("remount,size={size}"), "tmpfs"];
+        // `mount` would pass on the owner as it is outside of the namespace, where it means
+        // nothing.
+        let options = [
+            "--options-source=disable",
+            "-t",
+            "tmpfs",
+            "-o",
+            &format!("remount,size={size}"),
+            "tmpfs",
+        ];
         run(command(&self.words(), "mount").args(options).arg(directory));
     }
 
     /// Fills the disk.
     pub fn fill(&self) {
-        let full = self.command(&["sh", "-c", r#"cat /dev/zero > "$1""#, "sh"]).stderr(Stdio::null()).status();
-        assert!(!full.expect("nsenter runs").success(), "writing without end ends with the disk full");
+        let full = self
+            .command(&["sh", "-c", r#"cat /dev/zero > "$1""#, "sh"])
+            .stderr(Stdio::null())
+            .status();
+        assert!(
+            !full.expect("nsenter runs").success(),
+            "writing without end ends with the disk full"
+        );
     }
 
     /// Removes the file that fills the disk.

@@ -1,4 +1,5 @@
-//! A fault at each change to the files of an archive. What it had stays readable, and the same command completes it.
+//! A fault at each change to the files of an archive. What it had stays readable, and the same
+//! command completes it.
 
 use std::process::Command;
 
@@ -17,7 +18,13 @@ fn fault_while_archiving_loses_nothing() {
         Err(why) => return not_run("faults while archiving", &why),
     };
     let run = |mut command: Command| {
-        command.arg("archive").arg(&archive).arg("--as").arg(cluster.user("trader")).output().unwrap()
+        command
+            .arg("archive")
+            .arg(&archive)
+            .arg("--as")
+            .arg(cluster.user("trader"))
+            .output()
+            .unwrap()
     };
     commit_one(&cluster, 0, 100);
     let had = cluster.wait_agreed();
@@ -26,7 +33,10 @@ fn fault_while_archiving_loses_nothing() {
     let height = fill_a_segment(&cluster);
     assert!(run(disk.program(None)).status.success());
     let (changes, whole) = (disk.changes(), segments(&archive));
-    assert!(changes.iter().any(|change| change.call == "unlink"), "recent blocks go into a segment: {changes:?}");
+    assert!(
+        changes.iter().any(|change| change.call == "unlink"),
+        "recent blocks go into a segment: {changes:?}"
+    );
 
     for point in points(&changes, 4) {
         copy(&before, &archive);

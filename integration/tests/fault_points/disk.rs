@@ -1,5 +1,5 @@
-//! Builds `disk.c` and preloads it into a node. It injects a fault, such as an I/O error or a power failure, at a
-//! selected change to the node's files.
+//! Builds `disk.c` and preloads it into a node. It injects a fault, such as an I/O error or a power
+//! failure, at a selected change to the node's files.
 
 use std::{
     fs,
@@ -67,10 +67,12 @@ impl Change {
         self.call == "fdatasync" && self.path.starts_with("signer-")
     }
 
-    /// Tells whether a promise of the node depends on this change: a write or sync of the signer's log or the ledger's
-    /// log. The index does not count, since the node can rebuild it.
+    /// Tells whether a promise of the node depends on this change: a write or sync of the signer's
+    /// log or the ledger's log. The index does not count, since the node can rebuild it.
     pub fn is_of_a_log(&self) -> bool {
-        let of_log = self.path.ends_with(".log") && !self.path.contains("LOG") && !self.path.starts_with("index/");
+        let of_log = self.path.ends_with(".log")
+            && !self.path.contains("LOG")
+            && !self.path.starts_with("index/");
         of_log && matches!(self.call.as_str(), "write" | "pwrite" | "fsync" | "fdatasync")
     }
 }
@@ -79,12 +81,14 @@ impl Change {
 pub struct Disk {
     folder: TempDir,
     data: PathBuf,
-    /// If set, the number of a fault counts only changes by this call to files with this in their path.
+    /// If set, the number of a fault counts only changes by this call to files with this in their
+    /// path.
     pub only: Option<[&'static str; 2]>,
 }
 
 impl Disk {
-    /// Builds the library for the node with this data directory. Returns the reason if that is not possible.
+    /// Builds the library for the node with this data directory. Returns the reason if that is not
+    /// possible.
     pub fn under(data: &Path) -> Result<Self, String> {
         let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
         let source = root().join("integration/tests/fault_points/disk.c");
@@ -102,8 +106,8 @@ impl Disk {
         self.folder.path().join("trace")
     }
 
-    /// First words of a command that runs a program with the library. `fault` is the number of a change, from 1, and
-    /// what happens there. Without it no fault happens.
+    /// First words of a command that runs a program with the library. `fault` is the number of a
+    /// change, from 1, and what happens there. Without it no fault happens.
     pub fn words(&self, fault: Option<(usize, Fault)>) -> Vec<String> {
         // The trace of the previous run must not remain.
         let _none_yet = fs::remove_file(self.trace());
@@ -116,7 +120,12 @@ impl Disk {
         if let Some((at, fault)) = fault {
             words.extend([format!("FAULT_AT={at}"), format!("FAULT_DO={}", fault.word())]);
             let only = self.only.into_iter().flatten();
-            words.extend(["FAULT_CALL", "FAULT_FILE"].iter().zip(only).map(|(name, value)| format!("{name}={value}")));
+            words.extend(
+                ["FAULT_CALL", "FAULT_FILE"]
+                    .iter()
+                    .zip(only)
+                    .map(|(name, value)| format!("{name}={value}")),
+            );
         }
         words
     }

@@ -1,6 +1,6 @@
-//! Injects a fault at each change to a node's files, one fault in each run: from the creation of an empty ledger to the
-//! last flush. In all cases the node has not reported anything as committed that is lost afterwards, and it can start
-//! again.
+//! Injects a fault at each change to a node's files, one fault in each run: from the creation of an
+//! empty ledger to the last flush. In all cases the node has not reported anything as committed
+//! that is lost afterwards, and it can start again.
 //!
 //! | fault at the change | behaviour of the node |
 //! |---|---|
@@ -9,7 +9,8 @@
 //! | I/O error in a log on which promises depend | reports the reason in one line, exit code 1 |
 //! | other I/O error | as above, or continues: in the index, in RocksDB's text log, at the last flush, when a file is removed |
 //!
-//! By default a few points are tested, selected by the seed. `TEST_FAULT_POINTS` sets their number, or `all`.
+//! By default a few points are tested, selected by the seed. `TEST_FAULT_POINTS` sets their number,
+//! or `all`.
 
 mod archive;
 mod disk;
@@ -22,7 +23,8 @@ use std::{collections::BTreeMap, path::Path, process::Command};
 
 use disk::{Change, Disk, Fault};
 use minidlt_integration::{
-    Answer, Author, CBOR, Cluster, Mode, Random, Samples, counted, heights_of, not_run, program, run, until,
+    Answer, Author, CBOR, Cluster, Mode, Random, Samples, counted, heights_of, not_run, program,
+    run, until,
 };
 use serde_json::json;
 
@@ -48,7 +50,10 @@ fn most(everyday: usize) -> usize {
 /// Each of these changes with each fault that suits it, or as many of these as [`most`] allows.
 fn points(changes: &[Change], everyday: usize) -> Vec<(usize, Fault)> {
     let all = changes.iter().zip(1..).flat_map(|(change, at)| {
-        Fault::ALL.into_iter().filter(move |fault| fault.suits(change)).map(move |fault| (at, fault))
+        Fault::ALL
+            .into_iter()
+            .filter(move |fault| fault.suits(change))
+            .map(move |fault| (at, fault))
     });
     let (mut points, mut random) = (Vec::from_iter(all), Random::seeded());
     while points.len() > most(everyday) {
@@ -77,7 +82,12 @@ struct Client {
 
 impl Client {
     fn of(cluster: &Cluster) -> Self {
-        Self { author: Author::of(cluster, "trader"), nonce: 0, acknowledged: Vec::new(), unanswered: Vec::new() }
+        Self {
+            author: Author::of(cluster, "trader"),
+            nonce: 0,
+            acknowledged: Vec::new(),
+            unanswered: Vec::new(),
+        }
     }
 
     /// Submits a record and waits for its commit. Returns false if the result is unknown.
@@ -88,7 +98,8 @@ impl Client {
     }
 
     fn send(&mut self, cluster: &Cluster, node: usize, bytes: Vec<u8>) -> bool {
-        let answer: Answer = cluster.post(node, "trader", "?wait=committed&timeout=30s", CBOR, &bytes);
+        let answer: Answer =
+            cluster.post(node, "trader", "?wait=committed&timeout=30s", CBOR, &bytes);
         // A node that stops while the client waits answers that it does not know the result yet.
         if answer.status != 200 {
             assert!(matches!(answer.status, 0 | 202 | 503), "{answer:?}");
@@ -97,7 +108,10 @@ impl Client {
         }
         let json = answer.json();
         assert_eq!(json["status"], "committed", "{answer:?}");
-        let acknowledged = (json["id"].as_str().expect("an id").to_owned(), json["height"].as_u64().expect("a height"));
+        let acknowledged = (
+            json["id"].as_str().expect("an id").to_owned(),
+            json["height"].as_u64().expect("a height"),
+        );
         self.acknowledged.push(acknowledged);
         true
     }
@@ -113,7 +127,11 @@ impl Client {
     fn assert_kept(&self, cluster: &Cluster, node: usize) {
         let chain = cluster.chain(node);
         for (id, height) in &self.acknowledged {
-            assert_eq!(heights_of(&chain, id), [*height], "{id} stands once, where it was told to be");
+            assert_eq!(
+                heights_of(&chain, id),
+                [*height],
+                "{id} stands once, where it was told to be"
+            );
         }
     }
 }
@@ -121,20 +139,23 @@ impl Client {
 /// The changes to files during a run without a fault.
 struct Course {
     changes: Vec<Change>,
-    /// Number of changes until the node was ready. `stopping` is their number when it was told to stop.
+    /// Number of changes until the node was ready. `stopping` is their number when it was told to
+    /// stop.
     ready: usize,
     stopping: usize,
 }
 
 impl Course {
-    /// Returns the points to test: each change with each fault that suits it. If these are more than `most`, it selects
-    /// some at random: up to a third each from the start, the normal operation and the stop.
+    /// Returns the points to test: each change with each fault that suits it. If these are more
+    /// than `most`, it selects some at random: up to a third each from the start, the normal
+    /// operation and the stop.
     fn points(&self, most: usize, random: &mut Random) -> Vec<(usize, Fault)> {
         let parts = [0..self.ready, self.ready..self.stopping, self.stopping..self.changes.len()];
         let mut points = Vec::new();
         for part in parts {
             let suiting = |at: usize| {
-                let fits = Fault::ALL.into_iter().filter(move |fault| fault.suits(&self.changes[at]));
+                let fits =
+                    Fault::ALL.into_iter().filter(move |fault| fault.suits(&self.changes[at]));
                 fits.map(move |fault| (at + 1, fault))
             };
             let mut of_part: Vec<(usize, Fault)> = part.flat_map(suiting).collect();
@@ -172,21 +193,32 @@ impl Tally {
     fn tell(&self, what: &str, course: &Course) {
         let (lives, changes) = (self.0.values().sum::<usize>(), course.changes.len());
         let (start, stop) = (course.ready, changes - course.stopping);
-        println!("{what}: {lives} lives with a fault; one without changes files {changes} times, {start} of them");
+        println!(
+            "{what}: {lives} lives with a fault; one without changes files {changes} times, \
+             {start} of them"
+        );
         println!("  while it starts, {stop} while it stops");
         self.tell_ends();
     }
 
     fn tell_ends(&self) {
         self.0.iter().for_each(|((fault, end), times)| println!("  {fault:?}: {end:?} {times}"));
-        let reached = self.0.iter().filter(|((_, end), _)| *end != End::NotReached).map(|(_, times)| times);
+        let reached =
+            self.0.iter().filter(|((_, end), _)| *end != End::NotReached).map(|(_, times)| times);
         assert!(reached.sum::<usize>() > 0, "faults were reached");
     }
 }
 
 /// Ends a node that was started with a fault, and checks its exit code and log.
-fn end(cluster: &mut Cluster, node: usize, disk: &Disk, (at, fault): (usize, Fault), log: usize) -> End {
-    let code = if cluster.is_over(node) { cluster.exit_code(node) } else { Some(cluster.stop_node(node)) };
+fn end(
+    cluster: &mut Cluster,
+    node: usize,
+    disk: &Disk,
+    (at, fault): (usize, Fault),
+    log: usize,
+) -> End {
+    let code =
+        if cluster.is_over(node) { cluster.exit_code(node) } else { Some(cluster.stop_node(node)) };
     let said = cluster.log_since(node, log);
     let lines = |part: &str| said.lines().filter(|line| line.contains(part)).count();
     let changes = disk.changes();
@@ -200,7 +232,11 @@ fn end(cluster: &mut Cluster, node: usize, disk: &Disk, (at, fault): (usize, Fau
         // No exit code means that a signal ended the process. `stop_node` returns -1 for that.
         None | Some(-1) if fault.kills() => End::Killed,
         Some(2) if !fault.kills() => {
-            assert_eq!((lines("minidlt: "), lines("serves its API")), (1, 0), "one line says why: {place}");
+            assert_eq!(
+                (lines("minidlt: "), lines("serves its API")),
+                (1, 0),
+                "one line says why: {place}"
+            );
             End::Refused
         }
         Some(1) if !fault.kills() => {
@@ -232,9 +268,13 @@ fn single_node_keeps_committed_records_after_any_disk_fault() {
         Err(why) => return not_run("faults at each point", &why),
     };
     let mut random = Random::seeded();
-    let new = NEW_NODES_LOG.map(|file| std::fs::read(cluster.node(0).join(file)).expect("init writes it"));
+    let new = NEW_NODES_LOG
+        .map(|file| std::fs::read(cluster.node(0).join(file)).expect("init writes it"));
     let (_, course) = live(&mut cluster, &new, &disk, None);
-    assert!(course.changes.iter().any(Change::is_of_a_log), "the library sees what the node writes");
+    assert!(
+        course.changes.iter().any(Change::is_of_a_log),
+        "the library sees what the node writes"
+    );
 
     let mut tally = Tally::default();
     for point in course.points(most(POINTS_ALONE), &mut random) {
@@ -247,13 +287,18 @@ fn single_node_keeps_committed_records_after_any_disk_fault() {
         assert!(client.submit(&cluster, 0), "it goes on");
         client.assert_kept(&cluster, 0);
         assert_eq!(cluster.stop_node(0), 0);
-        assert_eq!(verified(&cluster, 0), client.acknowledged.len(), "nothing else is in it, after {point:?}");
+        assert_eq!(
+            verified(&cluster, 0),
+            client.acknowledged.len(),
+            "nothing else is in it, after {point:?}"
+        );
     }
     tally.tell("a node alone", &course);
 }
 
-/// The sync of a batch of votes fails, or the node is killed before it. The started node finds the batch in memory, but
-/// a power failure could still take it away. So the file must be written again before anything is added to it.
+/// The sync of a batch of votes fails, or the node is killed before it. The started node finds the
+/// batch in memory, but a power failure could still take it away. So the file must be written again
+/// before anything is added to it.
 #[test]
 #[ignore = "full"]
 fn unsynced_votes_are_written_again_before_the_node_goes_on() {
@@ -263,25 +308,33 @@ fn unsynced_votes_are_written_again_before_the_node_goes_on() {
         Err(why) => return not_run("votes that were not synced", &why),
     };
     disk.only = Some(["fdatasync", "signer-"]);
-    let new = NEW_NODES_LOG.map(|file| std::fs::read(cluster.node(0).join(file)).expect("init writes it"));
+    let new = NEW_NODES_LOG
+        .map(|file| std::fs::read(cluster.node(0).join(file)).expect("init writes it"));
     for fault in [Fault::Kill, Fault::Broken] {
         live(&mut cluster, &new, &disk, Some((3, fault)));
         let _ended_by_it = cluster.is_over(0) || cluster.stop_node(0) != 0;
-        let log = disk.changes().into_iter().rfind(Change::syncs_votes).expect("votes are synced").path;
+        let log =
+            disk.changes().into_iter().rfind(Change::syncs_votes).expect("votes are synced").path;
 
         start(&mut cluster, 0, &disk, None);
         cluster.wait_ready(0);
         let changes = disk.changes();
-        let at = |call: &str, path: &str| changes.iter().position(|change| change.call == call && change.path == path);
-        let replaced =
-            at("rename", &log).unwrap_or_else(|| panic!("{fault:?}: {log} is not written again: {changes:?}"));
-        assert!(at("fsync", &format!("{log}.new")).is_some_and(|synced| synced < replaced), "{fault:?}: {changes:?}");
+        let at = |call: &str, path: &str| {
+            changes.iter().position(|change| change.call == call && change.path == path)
+        };
+        let replaced = at("rename", &log)
+            .unwrap_or_else(|| panic!("{fault:?}: {log} is not written again: {changes:?}"));
+        assert!(
+            at("fsync", &format!("{log}.new")).is_some_and(|synced| synced < replaced),
+            "{fault:?}: {changes:?}"
+        );
         assert!(at("pwrite", &log).is_none_or(|added| added > replaced), "{fault:?}: {changes:?}");
         assert_eq!(cluster.stop_node(0), 0);
     }
 }
 
-/// On NFS, an exclusive lock needs a file that is open for writing. The library refuses others, as NFS does.
+/// On NFS, an exclusive lock needs a file that is open for writing. The library refuses others, as
+/// NFS does.
 #[test]
 #[ignore = "full"]
 fn ledger_is_restored_on_nfs() {
@@ -304,9 +357,16 @@ fn ledger_is_restored_on_nfs() {
 const NEW_NODES_LOG: [&str; 2] = ["data/signer-0.log", "data/signer-1.log"];
 
 /// Runs a new node on an empty disk, until the fault ends it or it has served some records.
-fn live(cluster: &mut Cluster, new: &[Vec<u8>; 2], disk: &Disk, fault: Option<(usize, Fault)>) -> (Client, Course) {
+fn live(
+    cluster: &mut Cluster,
+    new: &[Vec<u8>; 2],
+    disk: &Disk,
+    fault: Option<(usize, Fault)>,
+) -> (Client, Course) {
     let data = cluster.node(0).join("data");
-    std::fs::remove_dir_all(&data).and_then(|()| std::fs::create_dir(&data)).expect("an empty disk");
+    std::fs::remove_dir_all(&data)
+        .and_then(|()| std::fs::create_dir(&data))
+        .expect("an empty disk");
     for (file, bytes) in NEW_NODES_LOG.iter().zip(new) {
         std::fs::write(cluster.node(0).join(file), bytes).expect("a new node's log is written");
     }
@@ -328,7 +388,8 @@ fn start(cluster: &mut Cluster, node: usize, disk: &Disk, fault: Option<(usize, 
     until("it is ready or has ended", || cluster.is_over(node) || cluster.is_ready(node));
 }
 
-/// The other three nodes continue. What the node reported and voted before the fault still binds it afterwards.
+/// The other three nodes continue. What the node reported and voted before the fault still binds it
+/// afterwards.
 #[test]
 #[ignore = "full"]
 fn node_of_four_never_equivocates_after_any_disk_fault() {
@@ -363,7 +424,10 @@ fn node_of_four_never_equivocates_after_any_disk_fault() {
         assert!(client.submit(&cluster, VICTIM), "it takes part again");
         for node in 0..VICTIM {
             let refused = cluster.samples(node, &[REFUSED]).since(&Samples::parse("", &[]));
-            assert!(!refused.contains_key(&counted(REFUSED, "equivocation")), "node {node}, {point:?}: {refused:?}");
+            assert!(
+                !refused.contains_key(&counted(REFUSED, "equivocation")),
+                "node {node}, {point:?}: {refused:?}"
+            );
         }
         cluster.wait_agreed();
         assert_eq!(cluster.stop_node(VICTIM), 0);
@@ -373,7 +437,9 @@ fn node_of_four_never_equivocates_after_any_disk_fault() {
     cluster.wait_ready(VICTIM);
     cluster.wait_agreed();
     let chain = cluster.chain(VICTIM);
-    (0..VICTIM).for_each(|node| assert!(cluster.chain(node) == chain, "node {node} holds the same blocks"));
+    (0..VICTIM).for_each(|node| {
+        assert!(cluster.chain(node) == chain, "node {node} holds the same blocks")
+    });
     client.assert_kept(&cluster, VICTIM);
     tally.tell("one of four", &course);
 }

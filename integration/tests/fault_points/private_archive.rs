@@ -1,4 +1,5 @@
-//! Faults while private records go into an archive, and from there into a vault. The same command completes either.
+//! Faults while private records go into an archive, and from there into a vault. The same command
+//! completes either.
 
 use std::{fs, process::Command};
 
@@ -42,7 +43,11 @@ fn fault_while_archiving_private_records_loses_none() {
     // The library knows only absolute paths.
     let save = |mut command: Command| {
         copy(&before, &archive);
-        command.arg("archive").arg(&archive).args(["--private", "archive.crt", "--as"]).arg(cluster.user("trader"));
+        command
+            .arg("archive")
+            .arg(&archive)
+            .args(["--private", "archive.crt", "--as"])
+            .arg(cluster.user("trader"));
         command.current_dir(cluster.directory.path()).output().unwrap()
     };
     submit_with_attachment(&cluster, "first");
@@ -64,7 +69,13 @@ fn fault_while_archiving_private_records_loses_none() {
         let output = save(disk.program(Some(point)));
         println!("{point:?}, {:?}: {output:?}", disk.changes().get(point.0 - 1));
         assert!(matches!(output.status.code(), None | Some(0 | 1)));
-        expect(&cluster, None, VERIFY, 0, if output.status.success() { whole } else { " can be decrypted" });
+        expect(
+            &cluster,
+            None,
+            VERIFY,
+            0,
+            if output.status.success() { whole } else { " can be decrypted" },
+        );
         expect(&cluster, Some("trader"), SAVE, 0, "has all blocks");
         expect(&cluster, None, VERIFY, 0, whole);
     }
@@ -80,7 +91,12 @@ fn fault_while_restoring_private_records_loses_none() {
         Err(why) => return not_run("faults while restoring private records", &why),
     };
     let restore = |mut command: Command| {
-        command.arg("restore").arg(&node).args(["--from", "backup", "--private-key", "archive.key"]);
+        command.arg("restore").arg(&node).args([
+            "--from",
+            "backup",
+            "--private-key",
+            "archive.key",
+        ]);
         command.current_dir(&here).output().unwrap()
     };
     let attached = submit_with_attachment(&cluster, "attached");
@@ -129,17 +145,31 @@ fn fault_while_changing_the_wrapping_key_loses_no_record() {
     copy(&data, &here.join("before"));
     let wrap = |mut command: Command| {
         copy(&here.join("before"), &data);
-        command.arg("restore").arg(data.parent().unwrap()).args(["--from", "backup", "--private-key", "archive.key"]);
-        command.env("MINIDLT_PRIVATE__WRAPPING_KEY", "wrapping.key").current_dir(&here).output().unwrap()
+        command.arg("restore").arg(data.parent().unwrap()).args([
+            "--from",
+            "backup",
+            "--private-key",
+            "archive.key",
+        ]);
+        command
+            .env("MINIDLT_PRIVATE__WRAPPING_KEY", "wrapping.key")
+            .current_dir(&here)
+            .output()
+            .unwrap()
     };
     let (output, changes) = (wrap(disk.program(None)), disk.changes());
-    let last =
-        changes.iter().rposition(|change| change.path.contains(".replaced")).unwrap_or_else(|| panic!("{output:?}"));
+    let last = changes
+        .iter()
+        .rposition(|change| change.path.contains(".replaced"))
+        .unwrap_or_else(|| panic!("{output:?}"));
     for (round, point) in points(&changes[..=last], POINTS).into_iter().enumerate() {
         println!("{point:?}: {:?}", wrap(disk.program(Some(point))));
         // The operator goes on, or goes back.
-        let setting =
-            format!("MINIDLT_PRIVATE__{}WRAPPING_KEY={}/wrapping.key", ["", "FORMER_"][round % 2], here.display());
+        let setting = format!(
+            "MINIDLT_PRIVATE__{}WRAPPING_KEY={}/wrapping.key",
+            ["", "FORMER_"][round % 2],
+            here.display()
+        );
         cluster.start_node_by(0, &["env", &setting]);
         cluster.wait_ready(0);
         wait_shown(&cluster, &attached);

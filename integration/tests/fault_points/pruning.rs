@@ -1,4 +1,5 @@
-//! Faults while a node drops old pages and gives their space back. Each run begins with the same ledger.
+//! Faults while a node drops old pages and gives their space back. Each run begins with the same
+//! ledger.
 
 use minidlt_integration::{Cluster, Mode, Random, contracts::deploy, not_run, until};
 use minidlt_protocol::{
@@ -31,17 +32,23 @@ const FILL: &str = r#"(module
             (call $put (i32.const 0) (i32.const 3) (i32.const 8) (call $input (i32.const 8) (i32.const 64)))
             (br_if 0 (i32.lt_u (local.tee $k (i32.add (local.get $k) (i32.const 1))) (i32.const 1000))))))"#;
 
-/// Each receipt proves its signer in another version of the state, and the history has a value of each.
+/// Each receipt proves its signer in another version of the state, and the history has a value of
+/// each.
 fn answers(cluster: &Cluster, client: &Client) -> Vec<Value> {
     let ids = client.acknowledged.iter().take(CALLS as usize);
     let receipts = ids.map(|(id, _)| format!("/v1/transactions/{id}/receipt"));
-    receipts.chain(["/v1/contracts/fill/state/AAA/history".into()]).map(|path| cluster.get(0, &path)).collect()
+    receipts
+        .chain(["/v1/contracts/fill/state/AAA/history".into()])
+        .map(|path| cluster.get(0, &path))
+        .collect()
 }
 
-/// The changes from the pruner's first write to the removal of a table, once that has happened. An idle node writes
-/// nothing else to the ledger.
+/// The changes from the pruner's first write to the removal of a table, once that has happened. An
+/// idle node writes nothing else to the ledger.
 fn of_pruning(changes: &[Change]) -> Option<std::ops::RangeInclusive<usize>> {
-    let first = changes.iter().position(|change| change.is_of_a_log() && change.path.starts_with("ledger/"))?;
+    let first = changes
+        .iter()
+        .position(|change| change.is_of_a_log() && change.path.starts_with("ledger/"))?;
     let frees = |change: &Change| change.call == "unlink" && change.path.ends_with(".sst");
     Some(first..=first + changes[first..].iter().position(frees)?)
 }
@@ -62,8 +69,11 @@ fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
     for call in 0..CALLS {
         let [contract, function] = ["fill"; 2].map(|name| name.parse().expect("a name"));
         let arguments = Some(Content::from_json(&json!(call)));
-        let operation = Operation::Invoke(Invoke { contract, function, arguments, fuel: MAX_FUEL, needs: None }.into());
-        let bytes = client.author.sign(&Body { operation, ..client.author.body(call, &Value::Null) });
+        let operation = Operation::Invoke(
+            Invoke { contract, function, arguments, fuel: MAX_FUEL, needs: None }.into(),
+        );
+        let bytes =
+            client.author.sign(&Body { operation, ..client.author.body(call, &Value::Null) });
         assert!(client.send(&cluster, 0, bytes));
     }
     let height = cluster.wait_agreed();
@@ -77,7 +87,9 @@ fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
         start(cluster, 0, &disk, fault);
         until("it has met the fault, or given space back", || {
             let changes = disk.changes();
-            cluster.is_over(0) || fault.is_some_and(|(at, _)| changes.len() >= at) || of_pruning(&changes).is_some()
+            cluster.is_over(0)
+                || fault.is_some_and(|(at, _)| changes.len() >= at)
+                || of_pruning(&changes).is_some()
         });
     };
     live(&mut cluster, None);
@@ -85,8 +97,10 @@ fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
     assert_eq!(cluster.stop_node(0), 0);
     let faults = |at| Fault::ALL.map(|fault| (at, fault));
     let points = of_pruning(&changes).expect("it has pruned").flat_map(faults);
-    let points = points.filter(|(at, fault)| fault.suits(&changes[*at])).map(|(at, fault)| (at + 1, fault));
-    let (mut points, mut random, mut tally) = (Vec::from_iter(points), Random::seeded(), Tally::default());
+    let points =
+        points.filter(|(at, fault)| fault.suits(&changes[*at])).map(|(at, fault)| (at + 1, fault));
+    let (mut points, mut random, mut tally) =
+        (Vec::from_iter(points), Random::seeded(), Tally::default());
     // The first is a kill at the pruner's write.
     while points.len() > most(POINTS) {
         points.swap_remove(1 + random.below(points.len() - 1));

@@ -1,4 +1,5 @@
-//! Faults while `minidlt restore` copies and checks a ledger. It makes all of it or none, and the same command completes it.
+//! Faults while `minidlt restore` copies and checks a ledger. It makes all of it or none, and the
+//! same command completes it.
 
 use std::fs;
 
@@ -28,24 +29,39 @@ fn restore_can_be_repeated_after_any_disk_fault() {
     fs::rename(&ledger, &copy).expect("it is moved away");
     let restore = |fault| {
         fs::remove_dir_all(&data).expect("the disk is emptied");
-        disk.program(fault).arg("restore").arg(&node).arg("--from").arg(&copy).output().expect("it runs")
+        disk.program(fault)
+            .arg("restore")
+            .arg(&node)
+            .arg("--from")
+            .arg(&copy)
+            .output()
+            .expect("it runs")
     };
-    let again = || program(&[]).arg("restore").arg(&node).arg("--from").arg(&copy).output().expect("it runs");
+    let again = || {
+        program(&[]).arg("restore").arg(&node).arg("--from").arg(&copy).output().expect("it runs")
+    };
     assert!(restore(None).status.success());
     let changes = disk.changes();
     for (at, fault) in points(&changes, POINTS) {
         let output = restore(Some((at, fault)));
-        let place = format!("{fault:?} at change {at}, {:?}: {output:?}", disk.changes().get(at - 1));
+        let place =
+            format!("{fault:?} at change {at}, {:?}: {output:?}", disk.changes().get(at - 1));
         assert!(matches!(output.status.code(), None | Some(0 | 1)), "{place}");
         if !ledger.exists() {
             let repeated = again();
-            assert!(!output.status.success() && repeated.status.success(), "{place}, then {repeated:?}");
+            assert!(
+                !output.status.success() && repeated.status.success(),
+                "{place}, then {repeated:?}"
+            );
         }
         assert_eq!(verified(&cluster, 0), 1, "{place}");
     }
 
     // The check is complete, and the power fails before the ledger has its name.
-    let named = changes.iter().rposition(|change| change.call == "rename").expect("the ledger gets its name");
+    let named = changes
+        .iter()
+        .rposition(|change| change.call == "rename")
+        .expect("the ledger gets its name");
     assert_eq!(restore(Some((named + 1, Fault::Power))).status.code(), None);
     let said = String::from_utf8(again().stderr).expect("text");
     assert!(said.contains("resuming after block "), "{said}");

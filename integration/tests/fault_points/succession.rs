@@ -1,5 +1,5 @@
-//! Faults while a node's own ledger is handed over to a recovery genesis, and at its first start there. Each run begins
-//! with the same ledger and vault.
+//! Faults while a node's own ledger is handed over to a recovery genesis, and at its first start
+//! there. Each run begins with the same ledger and vault.
 
 use std::{
     fs,
@@ -46,7 +46,13 @@ fn recovery_loses_nothing_after_any_disk_fault() {
     copy(&data, &halted);
 
     let hand_over = |mut command: Command| {
-        command.arg("restore").arg(&node).arg("--from").arg(data.join("ledger")).output().expect("it runs")
+        command
+            .arg("restore")
+            .arg(&node)
+            .arg("--from")
+            .arg(data.join("ledger"))
+            .output()
+            .expect("it runs")
     };
     let goes_on = |cluster: &mut Cluster, client: &mut Client, arguments: &[&str]| {
         cluster.start_node_with(0, arguments);
@@ -61,18 +67,25 @@ fn recovery_loses_nothing_after_any_disk_fault() {
     };
     assert!(hand_over(disk.program(None)).status.success());
     let changes = disk.changes();
-    let kept = fs::read_dir(data.join("predecessors")).expect("it is there").next().expect("a copy").unwrap().path();
+    let kept = fs::read_dir(data.join("predecessors"))
+        .expect("it is there")
+        .next()
+        .expect("a copy")
+        .unwrap()
+        .path();
     copy(&data, &handed_over);
     for point in points(&changes, POINTS_OF_HANDOVER) {
         copy(&halted, &data);
         let output = hand_over(disk.program(Some(point)));
         println!("{point:?}, {:?}: {output:?}", disk.changes().get(point.0 - 1));
         assert!(matches!(output.status.code(), None | Some(0 | 1)));
-        let Output { status, stdout, stderr } = if output.status.success() { output } else { hand_over(program(&[])) };
+        let Output { status, stdout, stderr } =
+            if output.status.success() { output } else { hand_over(program(&[])) };
         assert!(status.success(), "{}", String::from_utf8_lossy(&stderr));
         let has_no_votes = String::from_utf8_lossy(&stdout).contains("--vote-from 1");
         goes_on(&mut cluster, &mut client, if has_no_votes { &["--vote-from", "1"] } else { &[] });
-        let said = run(program(&[]).arg("verify").arg("--data").arg(&kept).arg("--genesis").arg(&genesis));
+        let said =
+            run(program(&[]).arg("verify").arg("--data").arg(&kept).arg("--genesis").arg(&genesis));
         assert!(said.contains(" 2 transactions"), "{said}");
     }
 

@@ -1,6 +1,6 @@
-//! Every limit of the API in `node/docs/reference/limits.md`, tried from outside at ten times its size, or at ten times
-//! the caller's share of it. For a time, the caller goes on until the node ends it. Those that take long are tried with
-//! `TEST_ALL_LIMITS=1`.
+//! Every limit of the API in `node/docs/reference/limits.md`, tried from outside at ten times its
+//! size, or at ten times the caller's share of it. For a time, the caller goes on until the node
+//! ends it. Those that take long are tried with `TEST_ALL_LIMITS=1`.
 
 use std::{
     collections::BTreeSet,
@@ -11,8 +11,8 @@ use std::{
 };
 
 use minidlt_integration::{
-    Author, CBOR, Client, Cluster, Load, Mode, PATIENCE, Plan, commands::done, contracts::deploy, figures::knob,
-    free_base_port, peer::Credentials, root, until,
+    Author, CBOR, Client, Cluster, Load, Mode, PATIENCE, Plan, commands::done, contracts::deploy,
+    figures::knob, free_base_port, peer::Credentials, root, until,
 };
 use minidlt_protocol::transaction::{Content, Operation};
 use serde_json::json;
@@ -23,7 +23,8 @@ use super::{
     wire::{Wire, head, held, loopback, socket, subscription, websocket_head},
 };
 
-/// How much memory all trials may cost, in MiB: one caller's shares, the ledger's buffers, and the engine of contracts.
+/// How much memory all trials may cost, in MiB: one caller's shares, the ledger's buffers, and the
+/// engine of contracts.
 const GROWTH: u64 = 512;
 const KIB: usize = 1 << 10;
 const MIB: usize = 1 << 20;
@@ -37,7 +38,8 @@ enum Trial {
     Slow(fn(&mut Site)),
     /// No caller can ask for more of it.
     Inner,
-    /// It needs a provider, hours or thousands of people. The console's tests of signing in, or its module's, try it.
+    /// It needs a provider, hours or thousands of people. The console's tests of signing in, or its
+    /// module's, try it.
     Elsewhere,
 }
 
@@ -48,7 +50,10 @@ const LIMITS: &[(&str, Trial)] = &[
     ("connections_per_worker", Slow(|site| silent_crowd(site.api(), 10_240, 1_024))),
     ("connections_per_worker", Slow(connections_of_a_member)),
     ("connections_per_worker", Slow(connections_of_strangers)),
-    ("handshakes_per_worker handshake_time", Slow(|site| ends_after(10, Wire::plain(site.api(), 2), b""))),
+    (
+        "handshakes_per_worker handshake_time",
+        Slow(|site| ends_after(10, Wire::plain(site.api(), 2), b"")),
+    ),
     ("BACKLOG", Slow(|site| silent_crowd(site.api(), 10_240, 1_024))),
     ("keep_alive", Slow(|site| ends_after(75, site.sending(head("GET", "/v1/me", "")), b""))),
     ("write_time", Slow(|site| ends_after(30, site.sending(head("GET", &site.large, "")), b""))),
@@ -59,21 +64,40 @@ const LIMITS: &[(&str, Trial)] = &[
     ("body_time", Slow(|site| ends_after(30, site.sending(announcing(MIB)), b"a"))),
     (
         "bodies_bytes",
-        Slow(|site| site.refuses_most_of_80(&[announcing(8 * MIB).into(), vec![0; 8 * MIB - 1]].concat())),
+        Slow(|site| {
+            site.refuses_most_of_80(&[announcing(8 * MIB).into(), vec![0; 8 * MIB - 1]].concat())
+        }),
     ),
-    ("answers_bytes", Slow(|site| site.refuses_most_of_80(head("GET", "/v1/blocks?from=1&limit=100", "").as_bytes()))),
+    (
+        "answers_bytes",
+        Slow(|site| {
+            site.refuses_most_of_80(head("GET", "/v1/blocks?from=1&limit=100", "").as_bytes())
+        }),
+    ),
     ("ask_time", Inner),
     ("LINGER", Quick(|site| ends_after(2, site.sending(announcing(80 * MIB)), b"a"))),
     ("STOP_SECONDS", Slow(stopping)),
     ("batch", Quick(|site| assert_eq!(site.sequence("", 100_000), 413))),
-    ("WAITED_TRANSACTIONS", Quick(|site| assert_eq!(site.sequence("?wait=committed", 10_000), 413))),
+    (
+        "WAITED_TRANSACTIONS",
+        Quick(|site| assert_eq!(site.sequence("?wait=committed", 10_000), 413)),
+    ),
     ("waiters", Slow(waiters)),
     ("max_wait", Quick(|site| assert_eq!(site.sequence("?wait=committed&timeout=600s", 1), 400))),
     ("PREPARATION_BYTES", Quick(|site| site.too_large(&[PREPARE, "/v1/proposals"], 2 * MIB))),
-    ("PREPARATION_OBJECTS", Quick(|site| site.at_once(1, PREPARE, &r#"{"":"#.repeat(327_680), &[413]))),
+    (
+        "PREPARATION_OBJECTS",
+        Quick(|site| site.at_once(1, PREPARE, &r#"{"":"#.repeat(327_680), &[413])),
+    ),
     ("PREPARATIONS", Quick(|site| site.at_once(20, PREPARE, &preparation(60), &[200, 429]))),
-    ("PREPARATIONS_PER_CALLER", Quick(|site| site.at_once(40, PREPARE, &preparation(60), &[200, 429]))),
-    ("DEFAULT_LIFETIME_S", Quick(|site| site.at_once(1, PREPARE, &preparation(77_760_000), &[400]))),
+    (
+        "PREPARATIONS_PER_CALLER",
+        Quick(|site| site.at_once(40, PREPARE, &preparation(60), &[200, 429])),
+    ),
+    (
+        "DEFAULT_LIFETIME_S",
+        Quick(|site| site.at_once(1, PREPARE, &preparation(77_760_000), &[400])),
+    ),
     ("EXPLANATION_BYTES", Quick(|site| site.too_large(&["/v1/transactions/explain"], 2 * MIB))),
     ("SMALL_BODY_BYTES", Quick(|site| site.too_large(&["/v1/admin/backup"], 64 * KIB))),
     ("MESSAGE_BYTES", Quick(long_message)),
@@ -91,7 +115,10 @@ const LIMITS: &[(&str, Trial)] = &[
     ("LISTED_PROPOSALS", Quick(|site| site.refuses("/v1/proposals?limit=10240"))),
     ("WALKED_RECORDS SCANNED_BALANCES", Inner),
     ("COMPARED_ROWS", Quick(many_rows)),
-    ("MAX_CURSOR_BYTES", Quick(|site| site.refuses(&format!("/v1/records/lot?after={}", "a".repeat(10 * KIB))))),
+    (
+        "MAX_CURSOR_BYTES",
+        Quick(|site| site.refuses(&format!("/v1/records/lot?after={}", "a".repeat(10 * KIB)))),
+    ),
     ("SHOWN", Slow(|site| site.at_once(80, &site.large, "", &[200, 429]))),
     ("QUESTIONS", Quick(|site| site.at_once(80, "/v1/transactions?limit=1", "", &[200]))),
     ("PAGE_TRANSACTIONS", Quick(|site| site.refuses("/v1/transactions?limit=1000"))),
@@ -113,14 +140,27 @@ const LIMITS: &[(&str, Trial)] = &[
     ("SIGN_IN_CONNECTIONS", Slow(|site| silent_crowd(site.sign_in, 10_240, 1_024))),
     (
         "LOGIN_FIELD_BYTES",
-        Quick(|site| site.at_once(1, LINKS, &json!({ "sealed_key": "a".repeat(14_000) }).to_string(), &[400])),
+        Quick(|site| {
+            site.at_once(1, LINKS, &json!({ "sealed_key": "a".repeat(14_000) }).to_string(), &[400])
+        }),
     ),
-    ("SIGN_IN_BYTES", Quick(|site| assert_eq!(site.signs_in_with(&"a".repeat(80 * KIB)), Some(413)))),
+    (
+        "SIGN_IN_BYTES",
+        Quick(|site| assert_eq!(site.signs_in_with(&"a".repeat(80 * KIB)), Some(413))),
+    ),
     ("SESSIONS_OF_ONE", Quick(links)),
     ("INVITATIONS", Slow(invitations)),
-    ("ANSWERED_CHALLENGES CHALLENGE_TIME INVITATION_TIME LOGINS LOGINS_OF_ONE REMOVALS SIGNED_IN", Elsewhere),
+    (
+        "ANSWERED_CHALLENGES CHALLENGE_TIME INVITATION_TIME LOGINS LOGINS_OF_ONE REMOVALS \
+         SIGNED_IN",
+        Elsewhere,
+    ),
     ("PROVIDER_TIME PROVIDER_PAUSE PROVIDER_CLOCK ID_TOKEN_BYTES", Elsewhere),
-    ("PROVIDER_BYTES PROVIDER_KEYS_TIME REDEMPTIONS SITE_CERTIFICATE_TIME SESSION_TIME LINK_TIME", Inner),
+    (
+        "PROVIDER_BYTES PROVIDER_KEYS_TIME REDEMPTIONS SITE_CERTIFICATE_TIME SESSION_TIME \
+         LINK_TIME",
+        Inner,
+    ),
     ("CONNECTIONS TIME", Slow(health_port)),
     ("ANSWER", Inner),
     ("UNDECIDED", Inner),
@@ -142,19 +182,27 @@ impl Site {
         let (mut cluster, sign_in) = (Cluster::init(2, Mode::Bft), free_base_port(1));
         cluster.configure(0, &format!("sign_in: {{address: '127.0.0.1:{sign_in}'}}\n"));
         cluster.start_all();
-        let spinner = r#"(module (memory (export "memory") 1) (func (export "spin") (loop (br 0))))"#;
+        let spinner =
+            r#"(module (memory (export "memory") 1) (func (export "spin") (loop (br 0))))"#;
         deploy(&cluster, "spinner", &wat::parse_str(spinner).expect("WebAssembly"));
         let admin = Author::of(&cluster, "admin");
         let mut large = String::new();
         // More than the system's buffers hold for a reader who reads nothing.
         for nonce in 0..if is_long() { 10 } else { 0 } {
             let mut body = admin.body(nonce, &json!({}));
-            body.operation = Operation::records(vec![Content::from_json(&json!("a".repeat(60_000))); 15]);
-            assert_eq!(cluster.post(0, "admin", "?wait=committed&timeout=60s", CBOR, &admin.sign(&body)).status, 200);
+            body.operation =
+                Operation::records(vec![Content::from_json(&json!("a".repeat(60_000))); 15]);
+            assert_eq!(
+                cluster
+                    .post(0, "admin", "?wait=committed&timeout=60s", CBOR, &admin.sign(&body))
+                    .status,
+                200
+            );
             large = format!("/v1/transactions/{}", admin.id(&body));
         }
         fs::write(cluster.directory.path().join("record.json"), r#"{"a": 1}"#).expect("written");
-        let private = ["submit", "record.json", "--private-to", "Org02", "--attach", "record.json", "--wait"];
+        let private =
+            ["submit", "record.json", "--private-to", "Org02", "--attach", "record.json", "--wait"];
         let said = done(&cluster, "admin", &private);
         let id = said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("its id");
         let attachment = format!("/v1/transactions/{id}/attachments/record.json");
@@ -187,7 +235,8 @@ impl Site {
 
     fn signs_in_with(&self, token: &str) -> Option<u16> {
         let body = json!({ "token": token }).to_string();
-        let request = head("POST", "/v1/sign-in/link", &format!("Content-Length: {}\r\n", body.len()));
+        let request =
+            head("POST", "/v1/sign-in/link", &format!("Content-Length: {}\r\n", body.len()));
         let mut wire = Wire::plain(self.sign_in, 2);
         wire.send(request.replace("localhost", &format!("localhost:{}", self.sign_in)) + &body);
         wire.status()
@@ -197,24 +246,39 @@ impl Site {
         self.cluster.post(0, "admin", query, "application/cbor-seq", &vec![0xa0; items]).status
     }
 
-    /// Sends a request many times at once, as a POST if it has a body. Each must get one of these statuses, and one the first.
+    /// Sends a request many times at once, as a POST if it has a body. Each must get one of these
+    /// statuses, and one the first.
     fn at_once(&self, count: usize, path: &str, body: &str, statuses: &[u16]) {
         let method = if body.is_empty() { "GET" } else { "POST" };
         let head = format!("{method} {path} HTTP/1.1\r\ncontent-type: application/json\r\n");
-        let ask = || Client::new(&self.cluster, 0, "admin").patient().request(&head, body.as_bytes(), PATIENCE);
+        let ask = || {
+            Client::new(&self.cluster, 0, "admin").patient().request(
+                &head,
+                body.as_bytes(),
+                PATIENCE,
+            )
+        };
         let answers: Vec<(u16, String)> = thread::scope(|scope| {
             let asking: Vec<_> = (0..count).map(|_| scope.spawn(ask)).collect();
             asking.into_iter().map(|one| one.join().expect("it ends").expect("an answer")).collect()
         });
-        answers.iter().for_each(|(status, body)| assert!(statuses.contains(status), "{path}: {status} {body:.300}"));
-        assert!(answers.iter().any(|(status, _)| *status == statuses[0]), "{path}: {:.300}", answers[0].1);
+        answers.iter().for_each(|(status, body)| {
+            assert!(statuses.contains(status), "{path}: {status} {body:.300}")
+        });
+        assert!(
+            answers.iter().any(|(status, _)| *status == statuses[0]),
+            "{path}: {:.300}",
+            answers[0].1
+        );
     }
 
     /// For a request that holds 8 MiB of a bound, of which one caller has at most 64.
     fn refuses_most_of_80(&self, request: &[u8]) {
         let before = refused(&self.cluster);
         let _crowd: Vec<Wire> = (0..80).map(|_| self.sending(request)).collect();
-        until("those beyond the caller's share are refused", || refused(&self.cluster) - before >= 70);
+        until("those beyond the caller's share are refused", || {
+            refused(&self.cluster) - before >= 70
+        });
     }
 }
 
@@ -229,7 +293,8 @@ fn refused(cluster: &Cluster) -> usize {
     cluster.metric(0, "minidlt_requests_refused_total") as usize
 }
 
-/// Submits bodies that never come. The node takes the caller's share of them, and refuses all others.
+/// Submits bodies that never come. The node takes the caller's share of them, and refuses all
+/// others.
 fn takes_a_share(cluster: &Cluster, share: usize, query: &str) {
     let (before, admin) = (refused(cluster), Credentials::of(&cluster.user("admin")));
     let request = announcing(1).replace(SUBMIT, &format!("{SUBMIT}{query}"));
@@ -251,7 +316,8 @@ fn preparation(lifetime_s: u64) -> String {
     json!({ "record": { "content": vec![0; 10_000] }, "lifetime_s": lifetime_s }).to_string()
 }
 
-/// Sends `trickle` ten times a second, until the node ends the connection. A busy machine may take longer for it.
+/// Sends `trickle` ten times a second, until the node ends the connection. A busy machine may take
+/// longer for it.
 fn ends_after(seconds: u64, mut wire: Wire, trickle: &[u8]) {
     let began = Instant::now();
     // A short limit must not be mistaken for that of a body, which ends the connection after 30 s.
@@ -262,7 +328,11 @@ fn ends_after(seconds: u64, mut wire: Wire, trickle: &[u8]) {
         wire.send(trickle);
         thread::sleep(Duration::from_millis(100));
     }
-    assert!(began.elapsed() >= Duration::from_secs(seconds) / 2, "closed after {:?}, not {seconds} s", began.elapsed());
+    assert!(
+        began.elapsed() >= Duration::from_secs(seconds) / 2,
+        "closed after {:?}, not {seconds} s",
+        began.elapsed()
+    );
 }
 
 fn blocking_threads(site: &mut Site) {
@@ -288,10 +358,12 @@ fn silent_crowd(port: u16, count: usize, most: usize) {
 
 fn connections_of_a_member(site: &mut Site) {
     let served = |number: usize| {
-        let mut wire = Wire::plain(site.api(), 2 + (number % 40) as u8).tls(Some(&site.admin)).ok()?;
+        let mut wire =
+            Wire::plain(site.api(), 2 + (number % 40) as u8).tls(Some(&site.admin)).ok()?;
         (wire.send(head("GET", "/v1/me", "")) && wire.status() == Some(200)).then_some(wire)
     };
-    let mut crowd: Vec<Wire> = (0..256).map(|number| served(number).expect("it is within the share")).collect();
+    let mut crowd: Vec<Wire> =
+        (0..256).map(|number| served(number).expect("it is within the share")).collect();
     for number in 256..2_560 {
         // On a slow machine the first ones have been idle for too long by now.
         if let Some(wire) = served(number) {
@@ -308,7 +380,9 @@ fn connections_of_strangers(site: &mut Site) {
     let mut crowd = Vec::new();
     for source in 2..42 {
         crowd.extend((0..64).filter_map(|_| Wire::plain(site.api(), source).tls(None).ok()));
-        until("those beyond their share are closed", || held(site.api()).len() <= 256 + Plan::default().clients);
+        until("those beyond their share are closed", || {
+            held(site.api()).len() <= 256 + Plan::default().clients
+        });
     }
     let full = r#"minidlt_requests_refused_total{reason="strangers-share-full"}"#;
     assert!(site.cluster.metric(0, full) > 0.0);
@@ -357,7 +431,12 @@ fn waiters(site: &mut Site) {
 }
 
 fn long_message(site: &mut Site) {
-    site.at_once(1, "/v1/admin/message", &json!({ "text": "a".repeat(10 * KIB) }).to_string(), &[413]);
+    site.at_once(
+        1,
+        "/v1/admin/message",
+        &json!({ "text": "a".repeat(10 * KIB) }).to_string(),
+        &[413],
+    );
 }
 
 fn checks_and_backups(site: &mut Site) {
@@ -367,7 +446,11 @@ fn checks_and_backups(site: &mut Site) {
 
 fn conditions(site: &mut Site) {
     let long = "a".repeat(10 * KIB);
-    for query in [["where=a:eq:1"; 80].join("&"), format!("where=a:eq:{long}"), format!("where={long:.1280}:eq:1")] {
+    for query in [
+        ["where=a:eq:1"; 80].join("&"),
+        format!("where=a:eq:{long}"),
+        format!("where={long:.1280}:eq:1"),
+    ] {
         site.refuses(&format!("/v1/transactions?{query}"));
     }
 }
@@ -386,7 +469,8 @@ fn subscribers(site: &mut Site) {
 }
 
 fn slow_readers(site: &mut Site, count: usize) {
-    let closed = || site.cluster.metric(0, r#"minidlt_requests_refused_total{reason="slow-subscriber"}"#);
+    let closed =
+        || site.cluster.metric(0, r#"minidlt_requests_refused_total{reason="slow-subscriber"}"#);
     let before = closed();
     let _readers: Vec<Wire> = (0..count).map(|_| site.sending(subscription("?from=1"))).collect();
     until("one is closed", || closed() > before);
@@ -412,9 +496,14 @@ fn health_port(site: &mut Site) {
 #[ignore = "full"]
 fn every_limit_of_the_page_has_its_trial() {
     let page = fs::read_to_string(root().join("node/docs/reference/limits.md")).expect("the page");
-    let api = page.split("\n## ").find(|part| part.starts_with("API\n")).expect("the limits of the API");
-    let listed: BTreeSet<&str> = api.lines().filter_map(|row| row.strip_prefix("| [`")?.split('`').next()).collect();
-    let tried = LIMITS.iter().filter(|(names, _)| !names.starts_with('(')).flat_map(|(names, _)| names.split(' '));
+    let api =
+        page.split("\n## ").find(|part| part.starts_with("API\n")).expect("the limits of the API");
+    let listed: BTreeSet<&str> =
+        api.lines().filter_map(|row| row.strip_prefix("| [`")?.split('`').next()).collect();
+    let tried = LIMITS
+        .iter()
+        .filter(|(names, _)| !names.starts_with('('))
+        .flat_map(|(names, _)| names.split(' '));
     assert_eq!(listed, tried.collect());
 }
 
@@ -437,31 +526,57 @@ fn limits_hold_at_ten_times_their_size() {
             broken.push(name);
         }
         // The next trial needs the places. Only the load has connections left.
-        until(&format!("the connections are gone after: {name}"), || held(site.api()).len() <= Plan::default().clients);
+        until(&format!("the connections are gone after: {name}"), || {
+            held(site.api()).len() <= Plan::default().clients
+        });
         assert_unharmed(&mut site.cluster, 0, &load, cap, name);
-        println!("{:5.1} s {:4} MiB  {name}", began.elapsed().as_secs_f64(), site.cluster.peak_memory(0));
+        println!(
+            "{:5.1} s {:4} MiB  {name}",
+            began.elapsed().as_secs_f64(),
+            site.cluster.peak_memory(0)
+        );
     }
     assert!(broken.is_empty(), "{broken:?}");
 }
 
 /// The answer of the admin's node to each of these bodies, one after the other.
 fn post_each(site: &Site, path: &str, bodies: impl Iterator<Item = String>) -> Vec<(u16, String)> {
-    let (mut client, head) = (Client::new(&site.cluster, 0, "admin"), format!("POST {path} HTTP/1.1\r\n"));
-    bodies.map(|body| client.request(&head, body.as_bytes(), PATIENCE).expect("an answer")).collect()
+    let (mut client, head) =
+        (Client::new(&site.cluster, 0, "admin"), format!("POST {path} HTTP/1.1\r\n"));
+    bodies
+        .map(|body| client.request(&head, body.as_bytes(), PATIENCE).expect("an answer"))
+        .collect()
 }
 
 fn links(site: &mut Site) {
     let opens = |(_, link): &(u16, String)| {
-        let token = link.split_once("/#/link/").and_then(|(_, rest)| rest.split('"').next()).expect("a token");
+        let token = link
+            .split_once("/#/link/")
+            .and_then(|(_, rest)| rest.split('"').next())
+            .expect("a token");
         site.signs_in_with(token) == Some(200)
     };
-    assert_eq!(post_each(site, LINKS, (0..160).map(|_| "{}".into())).iter().filter(|link| opens(link)).count(), 16);
+    assert_eq!(
+        post_each(site, LINKS, (0..160).map(|_| "{}".into()))
+            .iter()
+            .filter(|link| opens(link))
+            .count(),
+        16
+    );
 }
 
 fn invitations(site: &mut Site) {
-    let answers =
-        post_each(site, "/v1/invitations", (0..10_000).map(|at| json!({ "user": format!("u{at}") }).to_string()));
-    assert!(answers.iter().enumerate().all(|(at, (status, _))| *status == if at < 1_000 { 200 } else { 429 }));
+    let answers = post_each(
+        site,
+        "/v1/invitations",
+        (0..10_000).map(|at| json!({ "user": format!("u{at}") }).to_string()),
+    );
+    assert!(
+        answers
+            .iter()
+            .enumerate()
+            .all(|(at, (status, _))| *status == if at < 1_000 { 200 } else { 429 })
+    );
 }
 
 fn many_rows(site: &mut Site) {

@@ -1,5 +1,6 @@
-//! Request lines, headers, chunks, frames and fragments that are malformed, oversized, endless or slow, chosen by a seed.
-//! They go to the API, with and without a certificate, to the health port and to the peers' port. No answer is read.
+//! Request lines, headers, chunks, frames and fragments that are malformed, oversized, endless or
+//! slow, chosen by a seed. They go to the API, with and without a certificate, to the health port
+//! and to the peers' port. No answer is read.
 
 use std::{
     thread,
@@ -90,20 +91,44 @@ fn letters(_: u32) -> Vec<u8> {
 
 /// Each of these is sent to each port, in every run.
 fn floods() -> Vec<Attack> {
-    let chunked = head("POST", "/v1/transactions", "Content-Type: application/cbor\r\nTransfer-Encoding: chunked\r\n");
+    let chunked = head(
+        "POST",
+        "/v1/transactions",
+        "Content-Type: application/cbor\r\nTransfer-Encoding: chunked\r\n",
+    );
     let subscribed = |first: Vec<u8>| [subscription("").into_bytes(), first].concat();
     vec![
-        attack("a header's name of 66,000 bytes", head("GET", "/", &format!("{}: 1\r\n", "a".repeat(66_000))), None),
+        attack(
+            "a header's name of 66,000 bytes",
+            head("GET", "/", &format!("{}: 1\r\n", "a".repeat(66_000))),
+            None,
+        ),
         attack("an endless request line", "GET /", Some(letters)),
         attack("endless headers", "GET / HTTP/1.1\r\n", Some(|_| b"a: 1\r\n".repeat(2_000))),
-        attack("endless requests", "", Some(|_| head("GET", "/v1/openapi.json", "").repeat(100).into())),
-        attack("endless requests for heads", "", Some(|_| head("HEAD", "/healthz", "").repeat(100).into())),
+        attack(
+            "endless requests",
+            "",
+            Some(|_| head("GET", "/v1/openapi.json", "").repeat(100).into()),
+        ),
+        attack(
+            "endless requests for heads",
+            "",
+            Some(|_| head("HEAD", "/healthz", "").repeat(100).into()),
+        ),
         attack("an endless chunk", format!("{chunked}ffffffffffff\r\n"), Some(letters)),
         attack("endless small chunks", &*chunked, Some(|_| b"1\r\na\r\n".repeat(2_000))),
         attack("an endless extension of a chunk", format!("{chunked}1;"), Some(letters)),
         attack("endless trailers", format!("{chunked}0\r\n"), Some(|_| b"a: 1\r\n".repeat(2_000))),
-        attack("a websocket frame of 1 GiB", subscribed(websocket_head(0x82, 1 << 30)), Some(letters)),
-        attack("endless fragments", subscribed(websocket_head(0x01, 0)), Some(|_| websocket_head(0, 0).repeat(2_000))),
+        attack(
+            "a websocket frame of 1 GiB",
+            subscribed(websocket_head(0x82, 1 << 30)),
+            Some(letters),
+        ),
+        attack(
+            "endless fragments",
+            subscribed(websocket_head(0x01, 0)),
+            Some(|_| websocket_head(0, 0).repeat(2_000)),
+        ),
         attack(
             "endless pings",
             subscribed(vec![]),
@@ -133,20 +158,43 @@ fn chosen(random: &mut Random) -> Attack {
             None,
         ),
         1 => attack("a path", head("GET", &format!("{path}{}", word(random)), ""), None),
-        2 => attack("a header's name", head("GET", path, &format!("{}: {}\r\n", word(random), word(random))), None),
+        2 => attack(
+            "a header's name",
+            head("GET", path, &format!("{}: {}\r\n", word(random), word(random))),
+            None,
+        ),
         3 => {
-            let headers: String =
-                (0..3).map(|_| format!("{}: {}\r\n", random.choose(&HEADERS), word(random))).collect();
-            attack("headers", head(random.choose::<&str>(&["GET", "POST", "OPTIONS"]), path, &headers), None)
+            let headers: String = (0..3)
+                .map(|_| format!("{}: {}\r\n", random.choose(&HEADERS), word(random)))
+                .collect();
+            attack(
+                "headers",
+                head(random.choose::<&str>(&["GET", "POST", "OPTIONS"]), path, &headers),
+                None,
+            )
         }
         4 => {
-            let head =
-                head("POST", "/v1/transactions", "Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n");
-            attack("chunks", format!("{head}{}\r\n{}\r\n0\r\n{}\r\n", word(random), word(random), word(random)), None)
+            let head = head(
+                "POST",
+                "/v1/transactions",
+                "Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n",
+            );
+            attack(
+                "chunks",
+                format!("{head}{}\r\n{}\r\n0\r\n{}\r\n", word(random), word(random), word(random)),
+                None,
+            )
         }
         5 => {
-            let first = websocket_head(random.below(256) as u8, *random.choose(&[0, 1, 125, 4_097, 1 << 31, u64::MAX]));
-            attack("websocket frames", [subscription("").into(), first, bytes(random, 200)].concat(), None)
+            let first = websocket_head(
+                random.below(256) as u8,
+                *random.choose(&[0, 1, 125, 4_097, 1 << 31, u64::MAX]),
+            );
+            attack(
+                "websocket frames",
+                [subscription("").into(), first, bytes(random, 200)].concat(),
+                None,
+            )
         }
         _ => attack("a peer's frame", minidlt_integration::peer::frame(&bytes(random, 300)), None),
     };
@@ -175,8 +223,8 @@ const ENTRANCES: [Entrance; 6] = {
 impl Attack {
     /// With `slowly`, the end of the opening comes byte by byte.
     fn send(&self, cluster: &Cluster, entrance: Entrance, slowly: bool) {
-        let [api, peers] =
-            [cluster.api_port(VICTIM), cluster.peers_port(VICTIM)].map(|port| move || Wire::plain(port, 2));
+        let [api, peers] = [cluster.api_port(VICTIM), cluster.peers_port(VICTIM)]
+            .map(|port| move || Wire::plain(port, 2));
         let wire = match entrance {
             Entrance::Member => api().tls(Some(&Credentials::of(&cluster.user("admin")))),
             Entrance::Stranger => api().tls(None),
@@ -186,14 +234,18 @@ impl Attack {
             Entrance::PeersWithoutTls => Ok(peers()),
         };
         let mut wire = wire.expect("TLS stands").within(FLOOD_TIME / 4);
-        let (at_once, trickle) = self.opening.split_at(self.opening.len().saturating_sub(if slowly { 40 } else { 0 }));
+        let (at_once, trickle) =
+            self.opening.split_at(self.opening.len().saturating_sub(if slowly { 40 } else { 0 }));
         let trickled = |byte: &u8, wire: &mut Wire| {
             thread::sleep(Duration::from_millis(5));
             wire.send([*byte])
         };
-        let mut is_taken = wire.send(at_once) && trickle.iter().all(|byte| trickled(byte, &mut wire));
+        let mut is_taken =
+            wire.send(at_once) && trickle.iter().all(|byte| trickled(byte, &mut wire));
         let (began, mut sent, mut number) = (Instant::now(), 0, 0);
-        while let Some(flood) = self.flood.filter(|_| is_taken && sent < FLOOD_BYTES && began.elapsed() < FLOOD_TIME) {
+        while let Some(flood) =
+            self.flood.filter(|_| is_taken && sent < FLOOD_BYTES && began.elapsed() < FLOOD_TIME)
+        {
             let more = flood(number);
             (is_taken, sent, number) = (wire.send(&more), sent + more.len(), number + 1);
         }
@@ -222,16 +274,24 @@ fn no_port_speaks_http2() {
 fn nothing_that_is_sent_to_a_port_harms_the_node() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     cluster.kill_node(IMPERSONATED);
-    let load = Load::start(&cluster, Plan { through: &[1, 2, VICTIM], per_second: 10, ..Plan::default() });
+    let load =
+        Load::start(&cluster, Plan { through: &[1, 2, VICTIM], per_second: 10, ..Plan::default() });
     let (mut random, cap) = (Random::seeded(), cluster.peak_memory(VICTIM) + GROWTH);
     let mut attacks = floods();
     attacks.extend((0..knob("TEST_ATTACKS", 25)).map(|_| chosen(&mut random)));
     for (number, attack) in attacks.iter().enumerate() {
         let (slowly, victim) = (random.below(4) == 0, &cluster);
         thread::scope(|scope| {
-            ENTRANCES.map(|entrance| drop(scope.spawn(move || attack.send(victim, entrance, slowly))))
+            ENTRANCES
+                .map(|entrance| drop(scope.spawn(move || attack.send(victim, entrance, slowly))))
         });
-        assert_unharmed(&mut cluster, VICTIM, &load, cap, &format!("attack {number}, {}", attack.what));
+        assert_unharmed(
+            &mut cluster,
+            VICTIM,
+            &load,
+            cap,
+            &format!("attack {number}, {}", attack.what),
+        );
     }
     cluster.start_node(IMPERSONATED);
     cluster.wait_ready(IMPERSONATED);

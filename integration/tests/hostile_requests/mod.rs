@@ -1,4 +1,5 @@
-//! Whatever a caller sends to a node's three ports, the node goes on, within its memory, and blocks go on.
+//! Whatever a caller sends to a node's three ports, the node goes on, within its memory, and blocks
+//! go on.
 
 mod limits;
 mod long_reads;

@@ -1,4 +1,5 @@
-//! Connections on which a test writes what no client library would: HTTP and websocket frames, byte by byte.
+//! Connections on which a test writes what no client library would: HTTP and websocket frames, byte
+//! by byte.
 
 use std::{
     fs,
@@ -22,11 +23,13 @@ pub struct Wire {
     stream: Box<dyn Stream>,
 }
 
-/// A socket with the address 127.0.0.`source`, and a small buffer for answers. The load comes from 127.0.0.1, and a node
-/// counts each source by itself.
+/// A socket with the address 127.0.0.`source`, and a small buffer for answers. The load comes from
+/// 127.0.0.1, and a node counts each source by itself.
 pub fn socket(source: u8) -> Socket {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
-    socket.bind(&SocketAddr::from((Ipv4Addr::new(127, 0, 0, source), 0)).into()).expect("an address of the loopback");
+    socket
+        .bind(&SocketAddr::from((Ipv4Addr::new(127, 0, 0, source), 0)).into())
+        .expect("an address of the loopback");
     socket.set_recv_buffer_size(16 << 10).expect("a size");
     socket
 }
@@ -45,14 +48,18 @@ impl Wire {
     }
 
     pub fn tls(self, credentials: Option<&Credentials>) -> io::Result<Self> {
-        let mut stream = SslStream::new(client(credentials, SslVersion::TLS1_3), self.tcp.try_clone()?)?;
+        let mut stream =
+            SslStream::new(client(credentials, SslVersion::TLS1_3), self.tcp.try_clone()?)?;
         stream.connect().map_err(io::Error::other)?;
         Ok(Self { stream: Box::new(stream), ..self })
     }
 
     /// Sets the time for each read and write.
     pub fn within(self, time: Duration) -> Self {
-        self.tcp.set_read_timeout(Some(time)).and_then(|()| self.tcp.set_write_timeout(Some(time))).expect("set");
+        self.tcp
+            .set_read_timeout(Some(time))
+            .and_then(|()| self.tcp.set_write_timeout(Some(time)))
+            .expect("set");
         self
     }
 
@@ -82,11 +89,14 @@ impl Wire {
     }
 }
 
-/// The other ends of the connections that a process has accepted at this port and not closed, as proc_net(5) writes them.
+/// The other ends of the connections that a process has accepted at this port and not closed, as
+/// proc_net(5) writes them.
 pub fn held(port: u16) -> Vec<String> {
     let table = fs::read_to_string("/proc/thread-self/net/tcp").expect("the system's connections");
     let rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let is_held = |row: &Vec<&str>| row[1].ends_with(&format!(":{port:04X}")) && row[3] == "01" && row[9] != "0";
+    let is_held = |row: &Vec<&str>| {
+        row[1].ends_with(&format!(":{port:04X}")) && row[3] == "01" && row[9] != "0"
+    };
     rows.filter(is_held).map(|row| row[2].to_owned()).collect()
 }
 
@@ -97,7 +107,11 @@ pub fn head(method: &str, path: &str, headers: &str) -> String {
 
 pub fn subscription(query: &str) -> String {
     let upgrade = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n";
-    head("GET", &format!("/v1/events{query}"), &format!("{upgrade}Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"))
+    head(
+        "GET",
+        &format!("/v1/events{query}"),
+        &format!("{upgrade}Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"),
+    )
 }
 
 /// The head of a websocket frame of this length, with a mask of zeros (RFC 6455, section 5.2).

@@ -19,15 +19,21 @@ fn neither_the_signer_of_a_purge_nor_a_replaced_admin_reads_what_the_host_keeps(
     expect(cluster, DAIRY, "record set invoice INV-1 buyer=", 0, &[]);
     expect(cluster, DAIRY, "record set invoice INV-1 note=later", 0, &[]);
     expect(cluster, DAIRY, "record proof invoice INV-1 --out proof.json", 0, &[]);
-    let (status, answer) = cluster.request(0, FARM, "/v1/records/invoice/INV-1/proof?disclose=note", &[]);
+    let (status, answer) =
+        cluster.request(0, FARM, "/v1/records/invoice/INV-1/proof?disclose=note", &[]);
     assert!(status == 404 && answer.contains("ask a current holder"), "{answer}");
 
     expect(cluster, DAIRY, "private purge invoice INV-1", 0, &[]);
     let content = format!("/v1/transactions/{id}/private");
     until("the signer has lost it", || cluster.request(0, DAIRY, &content, &[]).0 == 404);
     expect(cluster, DAIRY, &format!("private share {id} --with Org02"), 1, &["destroyed"]);
-    for path in ["/v1/transactions", "/v1/records/invoice", "/v1/records/invoice/INV-1/history?holders=Dairy,Farm"] {
-        let sees = [FARM, DAIRY, "admin"].map(|user| cluster.request(0, user, path, &[]).1.contains(SECRET));
+    for path in [
+        "/v1/transactions",
+        "/v1/records/invoice",
+        "/v1/records/invoice/INV-1/history?holders=Dairy,Farm",
+    ] {
+        let sees = [FARM, DAIRY, "admin"]
+            .map(|user| cluster.request(0, user, path, &[]).1.contains(SECRET));
         assert_eq!(sees, [true, false, false], "{path}");
     }
 
@@ -41,7 +47,13 @@ fn neither_the_signer_of_a_purge_nor_a_replaced_admin_reads_what_the_host_keeps(
     let mut watch = Foreground::start(watch);
     watch.wait_for("", PATIENCE);
     ask_host(cluster, "Farm", "second", 0, "--recovery-key new.key");
-    expect(cluster, "admin", "organisation admit second/request.json", 0, &["revokes the admins' earlier"]);
+    expect(
+        cluster,
+        "admin",
+        "organisation admit second/request.json",
+        0,
+        &["revokes the admins' earlier"],
+    );
     assert_ne!(watch.end(), Some(0));
     assert_eq!(cluster.request(0, FARM, &content, &[]).0, 403);
     eventually(cluster, "../../second/users/admin-Farm", "record list invoice", SECRET);

@@ -1,4 +1,5 @@
-//! Calls every route in the description of the API, with all that another member could know of Farm.
+//! Calls every route in the description of the API, with all that another member could know of
+//! Farm.
 
 use std::collections::BTreeSet;
 
@@ -40,14 +41,21 @@ fn requests(description: &Value, ids: &[String], height: u64) -> Vec<(String, St
     let rows = json!([{"number": "INV-1", "seller": "Dairy", "buyer": "Org02"}]);
     let sheets = [
         json!({"rows": rows, "private": true}),
-        json!({"rows": [{"number": "INV-1"}], "private": true, "cancel": true, "holders": ["Farm", "Org02"]}),
+        json!({
+            "rows": [{"number": "INV-1"}],
+            "private": true,
+            "cancel": true,
+            "holders": ["Farm", "Org02"],
+        }),
     ];
     let mut all = Vec::new();
     for (route, methods) in description["paths"].as_object().expect("routes") {
         let mut paths = vec![route.clone()];
         for name in route.split(['{', '}']).skip(1).step_by(2) {
             let fill = |path: String| {
-                values(name, ids, height).into_iter().map(move |it| path.replace(&format!("{{{name}}}"), &it))
+                values(name, ids, height)
+                    .into_iter()
+                    .map(move |it| path.replace(&format!("{{{name}}}"), &it))
             };
             paths = paths.into_iter().flat_map(fill).collect();
         }
@@ -55,10 +63,16 @@ fn requests(description: &Value, ids: &[String], height: u64) -> Vec<(String, St
             methods.as_object().expect("methods").iter().filter(|(name, _)| *name != "parameters")
         {
             let names = Vec::from_iter(
-                operation["parameters"].as_array().into_iter().flatten().filter_map(|one| one["name"].as_str()),
+                operation["parameters"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|one| one["name"].as_str()),
             );
             let mut subsets = vec![String::new()];
-            for query in queries.iter().filter(|query| names.iter().any(|name| query.starts_with(&format!("{name}="))))
+            for query in queries
+                .iter()
+                .filter(|query| names.iter().any(|name| query.starts_with(&format!("{name}="))))
             {
                 subsets.extend(subsets.clone().iter().map(|others| format!("{query}&{others}")));
             }
@@ -67,11 +81,13 @@ fn requests(description: &Value, ids: &[String], height: u64) -> Vec<(String, St
                 _ if route.ends_with("/compare") => sheets.iter().map(Value::to_string).collect(),
                 _ => vec!["{}".into()],
             };
-            for (path, query) in
-                paths.iter().flat_map(|path| subsets.iter().map(move |query| (path, query.trim_end_matches('&'))))
-            {
-                let head =
-                    format!("{} {path}?{query} HTTP/1.1\r\ncontent-type: application/json\r\n", method.to_uppercase());
+            for (path, query) in paths.iter().flat_map(|path| {
+                subsets.iter().map(move |query| (path, query.trim_end_matches('&')))
+            }) {
+                let head = format!(
+                    "{} {path}?{query} HTTP/1.1\r\ncontent-type: application/json\r\n",
+                    method.to_uppercase()
+                );
                 all.extend(bodies.iter().map(|body| (route.clone(), head.clone(), body.clone())));
             }
         }
@@ -107,8 +123,18 @@ fn no_route_shows_a_member_what_another_on_its_host_holds() {
     eventually(cluster, "admin-Org02", "proposals list --mine", "PO-1");
     let invitation = ["--json", r#"{"user": "clerk", "display_name": "MARKED"}"#];
     assert_eq!(cluster.request(0, FARM, "/v1/invitations", &invitation).0, 200);
-    submit(cluster, DAIRY, json!({"number": "D-1", "seller": "Dairy", "kg": 7}), "--type lot --wait");
-    submit(cluster, DAIRY, json!({"number": "D-2", "seller": "Dairy", "buyer": "Farm"}), "--type invoice --wait");
+    submit(
+        cluster,
+        DAIRY,
+        json!({"number": "D-1", "seller": "Dairy", "kg": 7}),
+        "--type lot --wait",
+    );
+    submit(
+        cluster,
+        DAIRY,
+        json!({"number": "D-2", "seller": "Dairy", "buyer": "Farm"}),
+        "--type invoice --wait",
+    );
     let height = cluster.wait_agreed();
 
     let known = json!(cluster.chain(2)).to_string();
@@ -118,12 +144,19 @@ fn no_route_shows_a_member_what_another_on_its_host_holds() {
     );
     let requests = requests(&cluster.get(0, "/v1/openapi.json"), &Vec::from_iter(ids), height);
     assert_eq!(revealing(cluster, DAIRY, requests.iter()), [].into());
-    let reads = || requests.iter().filter(|(route, head, _)| head.starts_with("GET") || route.ends_with("}/compare"));
+    let reads = || {
+        requests
+            .iter()
+            .filter(|(route, head, _)| head.starts_with("GET") || route.ends_with("}/compare"))
+    };
     assert_eq!(revealing(cluster, "admin", reads()), [].into(), "not even to the host's users");
     // The same requests do find it for its owner.
     let own = revealing(cluster, FARM, reads());
     println!("{} requests; Farm finds its own at {own:#?}", requests.len());
-    assert!(own.len() >= 15 && own.contains("/v1/invitations") && own.contains("/v1/proposals/{id}"), "{own:#?}");
+    assert!(
+        own.len() >= 15 && own.contains("/v1/invitations") && own.contains("/v1/proposals/{id}"),
+        "{own:#?}"
+    );
 
     for (user, sees) in [(FARM, true), (DAIRY, false)] {
         let mut watch = program(&[]);
@@ -132,9 +165,17 @@ fn no_route_shows_a_member_what_another_on_its_host_holds() {
         stream.wait_for("D-2", PATIENCE);
         assert_eq!(stream.saw(SECRET), sees);
     }
-    assert_eq!([0, 1].map(|node| cluster.node(node).join("data/logins.json").exists()), [true, false]);
+    assert_eq!(
+        [0, 1].map(|node| cluster.node(node).join("data/logins.json").exists()),
+        [true, false]
+    );
     // A key that only Farm has is free for Dairy.
-    submit(cluster, DAIRY, json!({"number": "MARKED-2", "seller": "Dairy", "buyer": "Dairy"}), "--type invoice --wait");
+    submit(
+        cluster,
+        DAIRY,
+        json!({"number": "MARKED-2", "seller": "Dairy", "buyer": "Dairy"}),
+        "--type invoice --wait",
+    );
     // One who has left a record gets no later revision, although its node has them.
     expect(cluster, DAIRY, "record set invoice D-2 buyer=Dairy", 0, &[]);
     expect(cluster, DAIRY, "record set invoice D-2 note=LATER", 0, &[]);

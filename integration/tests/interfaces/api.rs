@@ -1,7 +1,8 @@
-//! Compares two descriptions of the API (OpenAPI). A client that was written by the first must work with the second.
+//! Compares two descriptions of the API (OpenAPI). A client that was written by the first must work
+//! with the second.
 //!
-//! The same data can be described in several ways. So both descriptions are first turned into lists of all fields, with
-//! their paths and types.
+//! The same data can be described in several ways. So both descriptions are first turned into lists
+//! of all fields, with their paths and types.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -65,10 +66,19 @@ impl Operation {
         for parameter in list(&operation["parameters"]) {
             let parameter = resolve(api, parameter);
             let at = format!("{} parameter {}", text(&parameter["in"]), text(&parameter["name"]));
-            asked.extend(fields(api, &parameter["schema"], &at, parameter["required"] == true, &mut Vec::new()));
+            asked.extend(fields(
+                api,
+                &parameter["schema"],
+                &at,
+                parameter["required"] == true,
+                &mut Vec::new(),
+            ));
         }
         let answers = object(&operation["responses"]);
-        let answered = answers.iter().flat_map(|(status, answer)| content(api, resolve(api, answer), status)).collect();
+        let answered = answers
+            .iter()
+            .flat_map(|(status, answer)| content(api, resolve(api, answer), status))
+            .collect();
         Self { asked, answered }
     }
 
@@ -85,12 +95,17 @@ fn compare(then: &Fields, now: &Fields, by: By, operation: &str, missing: &mut V
             continue;
         };
         let (wide, narrow) = if by == By::Client { (after, before) } else { (before, after) };
-        if !wide.types.is_empty() && (narrow.types.is_empty() || !narrow.types.is_subset(&wide.types)) {
+        if !wide.types.is_empty()
+            && (narrow.types.is_empty() || !narrow.types.is_subset(&wide.types))
+        {
             missing.push(format!("{operation}: {at} is {:?}, not {:?}", after.types, before.types));
         }
         let narrowed = before.values.is_empty() || !before.values.is_subset(&after.values);
         if by == By::Client && !after.values.is_empty() && narrowed {
-            missing.push(format!("{operation}: {at} takes {:?}, not {:?}", after.values, before.values));
+            missing.push(format!(
+                "{operation}: {at} takes {:?}, not {:?}",
+                after.values, before.values
+            ));
         }
         if by == By::Node && before.is_required && !after.is_required {
             missing.push(format!("{operation}: {at} may be left out now"));
@@ -98,7 +113,9 @@ fn compare(then: &Fields, now: &Fields, by: By, operation: &str, missing: &mut V
     }
     // What a client did not write then, it cannot be required to write now.
     let is_new = |at: &str| then.get(at).is_none_or(|before| !before.is_required);
-    for (at, _) in now.iter().filter(|(at, after)| by == By::Client && after.is_required && is_new(at)) {
+    for (at, _) in
+        now.iter().filter(|(at, after)| by == By::Client && after.is_required && is_new(at))
+    {
         missing.push(format!("{operation}: {at} is required now"));
     }
 }
@@ -106,16 +123,27 @@ fn compare(then: &Fields, now: &Fields, by: By, operation: &str, missing: &mut V
 /// Only JSON has fields. Of other content there is only the type.
 fn content(api: &Value, described: &Value, at: &str) -> Fields {
     let mut kinds = object(&described["content"]);
-    kinds.iter_mut().filter(|(kind, _)| !kind.ends_with("json")).for_each(|(_, one)| *one = Value::Null);
+    kinds
+        .iter_mut()
+        .filter(|(kind, _)| !kind.ends_with("json"))
+        .for_each(|(_, one)| *one = Value::Null);
     kinds
         .iter()
-        .flat_map(|(kind, one)| fields(api, &one["schema"], &format!("{at} {kind}"), true, &mut Vec::new()))
+        .flat_map(|(kind, one)| {
+            fields(api, &one["schema"], &format!("{at} {kind}"), true, &mut Vec::new())
+        })
         .collect()
 }
 
-/// All fields of a schema, with the schema itself. `within` has the references that lead here, since a schema can
-/// contain itself.
-fn fields(api: &Value, schema: &Value, at: &str, is_required: bool, within: &mut Vec<String>) -> Fields {
+/// All fields of a schema, with the schema itself. `within` has the references that lead here,
+/// since a schema can contain itself.
+fn fields(
+    api: &Value,
+    schema: &Value,
+    at: &str,
+    is_required: bool,
+    within: &mut Vec<String>,
+) -> Fields {
     if let Some(reference) = schema["$ref"].as_str() {
         if within.iter().any(|other| other == reference) {
             return Fields::new();
@@ -125,8 +153,10 @@ fn fields(api: &Value, schema: &Value, at: &str, is_required: bool, within: &mut
         within.pop();
         return found;
     }
-    let mut found =
-        Fields::from([(at.to_owned(), Field { types: types(schema), values: values(schema), is_required })]);
+    let mut found = Fields::from([(
+        at.to_owned(),
+        Field { types: types(schema), values: values(schema), is_required },
+    )]);
     let required = list(&schema["required"]);
     for (name, property) in object(&schema["properties"]) {
         let is_required = is_required && required.iter().any(|one| *one == name);
@@ -153,10 +183,13 @@ fn fields(api: &Value, schema: &Value, at: &str, is_required: bool, within: &mut
         .flat_map(|several| list(&schema[*several]))
         .map(|variant| fields(api, variant, at, is_required, within))
         .collect();
-    let paths: BTreeSet<String> = variants.iter().flat_map(|variant| variant.keys().cloned()).collect();
+    let paths: BTreeSet<String> =
+        variants.iter().flat_map(|variant| variant.keys().cloned()).collect();
     for path in paths {
-        let mut of_all =
-            Field { is_required: variants.iter().all(|variant| variant.contains_key(&path)), ..Field::default() };
+        let mut of_all = Field {
+            is_required: variants.iter().all(|variant| variant.contains_key(&path)),
+            ..Field::default()
+        };
         for field in variants.iter().filter_map(|variant| variant.get(&path)) {
             merge(&mut of_all, field.clone(), |one, other| one && other);
         }
@@ -190,9 +223,11 @@ fn types(schema: &Value) -> BTreeSet<String> {
         several => list(several).iter().map(text).collect(),
     };
     match named.is_empty() {
-        true => {
-            list(&schema["enum"]).iter().chain(schema.get("const")).map(|value| of_value(value).to_owned()).collect()
-        }
+        true => list(&schema["enum"])
+            .iter()
+            .chain(schema.get("const"))
+            .map(|value| of_value(value).to_owned())
+            .collect(),
         false => named,
     }
 }
@@ -211,7 +246,9 @@ fn text(value: &Value) -> String {
 
 fn resolve<'v>(api: &'v Value, value: &'v Value) -> &'v Value {
     match value["$ref"].as_str() {
-        Some(reference) => api.pointer(reference.trim_start_matches('#')).expect("what it refers to"),
+        Some(reference) => {
+            api.pointer(reference.trim_start_matches('#')).expect("what it refers to")
+        }
         None => value,
     }
 }

@@ -54,7 +54,9 @@ impl Command {
         }
         // Commands are listed before the options, under one heading or several.
         let headings = text.lines().take_while(|line| !["Arguments:", "Options:"].contains(line));
-        for entry in headings.filter(|line| line.ends_with(':')).flat_map(|heading| entries(&text, heading)) {
+        for entry in
+            headings.filter(|line| line.ends_with(':')).flat_map(|heading| entries(&text, heading))
+        {
             let name = entry.split_whitespace().next().unwrap_or_default().to_owned();
             if name != "help" {
                 let path = [path, std::slice::from_ref(&name)].concat();
@@ -72,10 +74,19 @@ impl Command {
 
     /// What of this release's command the command of today lacks, or does in another way.
     pub fn missing_in(&self, today: &Self, name: &str) -> Vec<String> {
-        // The help does not list the old names of renamed commands and flags, so the program is asked.
-        let path = |last: &str| -> Vec<String> { name.split(' ').skip(1).chain([last]).map(str::to_owned).collect() };
+        // The help does not list the old names of renamed commands and flags, so the program is
+        // asked.
+        let path = |last: &str| -> Vec<String> {
+            name.split(' ').skip(1).chain([last]).map(str::to_owned).collect()
+        };
         let parses = |last: &str| {
-            process::Command::new(binary()).args(path(last)).arg("-h").output().expect("it runs").status.success()
+            process::Command::new(binary())
+                .args(path(last))
+                .arg("-h")
+                .output()
+                .expect("it runs")
+                .status
+                .success()
         };
         let mut missing = Vec::new();
         let mut differs = |is: bool, what: String| {
@@ -84,34 +95,45 @@ impl Command {
             }
         };
         differs(self.arguments > today.arguments, "takes fewer arguments".into());
-        differs(!self.exit_codes.iter().all(|code| today.exit_codes.contains(code)), "an exit code is gone".into());
+        differs(
+            !self.exit_codes.iter().all(|code| today.exit_codes.contains(code)),
+            "an exit code is gone".into(),
+        );
         for (flag, then) in &self.flags {
             let Some(now) = today.flags.get(flag) else {
                 let value = if then.takes_value { "=1" } else { "" };
                 differs(!parses(&format!("--{flag}{value}")), format!("--{flag} is gone"));
                 continue;
             };
-            differs(then.takes_value != now.takes_value, format!("--{flag} takes a value, or none any more"));
+            differs(
+                then.takes_value != now.takes_value,
+                format!("--{flag} takes a value, or none any more"),
+            );
             differs(
                 then.default != now.default,
                 format!("--{flag} has the default {:?}, not {:?}", now.default, then.default),
             );
             differs(now.is_required && !then.is_required, format!("--{flag} is required now"));
-            let narrowed = then.values.is_empty() || then.values.iter().any(|value| !now.values.contains(value));
+            let narrowed = then.values.is_empty()
+                || then.values.iter().any(|value| !now.values.contains(value));
             differs(
                 !now.values.is_empty() && narrowed,
                 format!("--{flag} takes {:?}, not {:?}", now.values, then.values),
             );
         }
-        for (flag, _) in today.flags.iter().filter(|(flag, now)| now.is_required && !self.flags.contains_key(*flag)) {
+        for (flag, _) in today
+            .flags
+            .iter()
+            .filter(|(flag, now)| now.is_required && !self.flags.contains_key(*flag))
+        {
             differs(true, format!("--{flag} is new and required"));
         }
         for (sub, then) in &self.commands {
             match today.commands.get(sub) {
                 Some(now) => missing.extend(then.missing_in(now, &format!("{name} {sub}"))),
-                None if parses(sub) => {
-                    missing.extend(then.missing_in(&Self::with(&binary(), &path(sub)), &format!("{name} {sub}")))
-                }
+                None if parses(sub) => missing.extend(
+                    then.missing_in(&Self::with(&binary(), &path(sub)), &format!("{name} {sub}")),
+                ),
                 None => missing.push(format!("{name} {sub} is gone")),
             }
         }
@@ -119,11 +141,24 @@ impl Command {
     }
 
     pub fn to_json(&self) -> Value {
-        let flag = |flag: &Flag| json!({ "value": flag.takes_value, "required": flag.is_required, "default": flag.default, "values": flag.values });
-        let flags: BTreeMap<&String, Value> = self.flags.iter().map(|(name, one)| (name, flag(one))).collect();
+        let flag = |flag: &Flag| {
+            json!({
+                "value": flag.takes_value,
+                "required": flag.is_required,
+                "default": flag.default,
+                "values": flag.values,
+            })
+        };
+        let flags: BTreeMap<&String, Value> =
+            self.flags.iter().map(|(name, one)| (name, flag(one))).collect();
         let commands: BTreeMap<&String, Value> =
             self.commands.iter().map(|(name, one)| (name, one.to_json())).collect();
-        json!({ "arguments": self.arguments, "flags": flags, "commands": commands, "exit_codes": self.exit_codes })
+        json!({
+            "arguments": self.arguments,
+            "flags": flags,
+            "commands": commands,
+            "exit_codes": self.exit_codes,
+        })
     }
 
     pub fn read(text: &str) -> Self {
@@ -132,7 +167,12 @@ impl Command {
 
     fn of_json(json: &Value) -> Self {
         let texts = |of: &Value| -> Vec<String> {
-            of.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
+            of.as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(Value::as_str)
+                .map(str::to_owned)
+                .collect()
         };
         let flag = |flag: &Value| Flag {
             takes_value: flag["value"] == true,
@@ -144,7 +184,9 @@ impl Command {
         Self {
             arguments: json["arguments"].as_u64().expect("a number") as usize,
             flags: entries("flags").map(|(name, one)| (name.clone(), flag(one))).collect(),
-            commands: entries("commands").map(|(name, one)| (name.clone(), Self::of_json(one))).collect(),
+            commands: entries("commands")
+                .map(|(name, one)| (name.clone(), Self::of_json(one)))
+                .collect(),
             exit_codes: texts(&json["exit_codes"]),
         }
     }
@@ -153,15 +195,20 @@ impl Command {
 /// The entries for flags. They can stand under several headings.
 fn flags(help: &str) -> Vec<String> {
     let headings = help.lines().filter(|line| line.ends_with(':') && !line.starts_with([' ', '-']));
-    headings.flat_map(|heading| entries(help, heading)).filter(|entry| entry.starts_with('-')).collect()
+    headings
+        .flat_map(|heading| entries(help, heading))
+        .filter(|entry| entry.starts_with('-'))
+        .collect()
 }
 
 /// The entries of a part of the help. An entry can have several lines.
 fn entries(help: &str, part: &str) -> Vec<String> {
-    let lines = help.lines().skip_while(|line| *line != part).skip(1).take_while(|line| !line.is_empty());
+    let lines =
+        help.lines().skip_while(|line| *line != part).skip(1).take_while(|line| !line.is_empty());
     let depth = |line: &str| line.len() - line.trim_start().len();
     // Flags without a short form are indented by four more.
-    let begins = |line: &str| depth(line) == 2 || depth(line) == 6 && line.trim_start().starts_with("--");
+    let begins =
+        |line: &str| depth(line) == 2 || depth(line) == 6 && line.trim_start().starts_with("--");
     let mut found: Vec<String> = Vec::new();
     for line in lines {
         match found.last_mut() {
@@ -178,7 +225,8 @@ fn listed(entry: &str, begin: &str) -> Option<String> {
     rest.split_once(']').map(|(listed, _)| listed.to_owned())
 }
 
-/// A usage line without its optional parts, and without choices such as `<--key <FILE>|--new <DIR>>`.
+/// A usage line without its optional parts, and without choices such as
+/// `<--key <FILE>|--new <DIR>>`.
 fn always_given(usage: &str) -> String {
     let (mut rest, mut always) = (usage, String::new());
     while let Some(at) = rest.find(['[', '<']) {

@@ -1,8 +1,9 @@
-//! What programs and people rely on in each release: commands, flags, exit codes, settings, the API, metrics, the client
-//! libraries. Something may be added. Nothing may be gone, or mean something else.
+//! What programs and people rely on in each release: commands, flags, exit codes, settings, the
+//! API, metrics, the client libraries. Something may be added. Nothing may be gone, or mean
+//! something else.
 //!
-//! `data/released/COMMIT/` has what that release offered. To record the commands and the clients of a new one, run these
-//! tests at its commit, with `TEST_RECORD` set to such a directory.
+//! `data/released/COMMIT/` has what that release offered. To record the commands and the clients of
+//! a new one, run these tests at its commit, with `TEST_RECORD` set to such a directory.
 
 mod api;
 mod clients;
@@ -25,15 +26,16 @@ fn releases() -> Vec<PathBuf> {
     released::commits().iter().map(|commit| released::directory().join(commit)).collect()
 }
 
-/// `corrected` has a line for each difference where the description of the release was wrong, and what it describes is
-/// the same.
+/// `corrected` has a line for each difference where the description of the release was wrong, and
+/// what it describes is the same.
 fn without_corrected(release: &Path, missing: Vec<String>) -> Vec<String> {
     let corrected = fs::read_to_string(release.join("corrected")).unwrap_or_default();
     missing.into_iter().filter(|one| !corrected.lines().any(|line| line == one)).collect()
 }
 
 fn read(release: &Path, file: &str) -> String {
-    fs::read_to_string(release.join(file)).unwrap_or_else(|error| panic!("{file} of {}: {error}", release.display()))
+    fs::read_to_string(release.join(file))
+        .unwrap_or_else(|error| panic!("{file} of {}: {error}", release.display()))
 }
 
 fn manual(page: &str) -> String {
@@ -50,7 +52,9 @@ fn record(file: &str, text: &str) {
 #[test]
 fn interfaces_take_the_settings_of_the_page() {
     let (page, folder) = (manual("operate/settings.md"), tempfile::tempdir().expect("a directory"));
-    let blocks = |language| page.split("```").filter_map(|block| block.strip_prefix(language)).collect::<Vec<_>>();
+    let blocks = |language| {
+        page.split("```").filter_map(|block| block.strip_prefix(language)).collect::<Vec<_>>()
+    };
     let [node, network] = blocks("yaml\n")[..] else { panic!("two files") };
     let script = format!(
         "minidlt() {{ \"$0\" \"$@\"; }}; echo \"$1\" > network.yaml
@@ -58,8 +62,11 @@ fn interfaces_take_the_settings_of_the_page() {
         echo \"$2\" >> network/node0/config.yaml; {}",
         blocks("sh\n").concat()
     );
-    let said =
-        run(Command::new("bash").args(["-ec", &script]).arg(binary()).args([network, node]).current_dir(&folder));
+    let said = run(Command::new("bash")
+        .args(["-ec", &script])
+        .arg(binary())
+        .args([network, node])
+        .current_dir(&folder));
     assert_eq!(said.matches("ok: ").count(), 2, "{said}");
 }
 
@@ -76,9 +83,11 @@ fn interfaces_have_all_commands_and_flags_of_each_release() {
 
 #[test]
 fn interfaces_have_all_of_the_api_of_each_release() {
-    let today = fs::read_to_string(root().join("actors/wire/openapi.json")).expect("the API's description");
+    let today =
+        fs::read_to_string(root().join("actors/wire/openapi.json")).expect("the API's description");
     for release in releases() {
-        let gone = without_corrected(&release, api::missing(&read(&release, "openapi.json"), &today));
+        let gone =
+            without_corrected(&release, api::missing(&read(&release, "openapi.json"), &today));
         assert!(gone.is_empty(), "{}: {gone:#?}", release.display());
     }
 }
@@ -86,15 +95,20 @@ fn interfaces_have_all_of_the_api_of_each_release() {
 #[test]
 #[ignore = "tools: needs Python and Node.js"]
 fn interfaces_have_all_of_the_clients_of_each_release() {
-    let (scripts, clients) = (root().join("integration/tests/interfaces"), root().join("node/clients"));
-    let in_python =
-        run(Command::new(python()).arg(scripts.join("python.py")).env("PYTHONPATH", clients.join("python/src")));
-    let in_typescript = run(Command::new("node").arg(scripts.join("typescript.mjs")).arg(clients.join("typescript")));
+    let (scripts, clients) =
+        (root().join("integration/tests/interfaces"), root().join("node/clients"));
+    let in_python = run(Command::new(python())
+        .arg(scripts.join("python.py"))
+        .env("PYTHONPATH", clients.join("python/src")));
+    let in_typescript = run(Command::new("node")
+        .arg(scripts.join("typescript.mjs"))
+        .arg(clients.join("typescript")));
     for (language, today) in [("python", in_python), ("typescript", in_typescript)] {
         record(language, &today);
         // The first release had none.
         for release in releases().iter().filter(|release| !release.ends_with("252916a")) {
-            let gone = without_corrected(release, clients::missing(&read(release, language), &today));
+            let gone =
+                without_corrected(release, clients::missing(&read(release, language), &today));
             assert!(gone.is_empty(), "{language} of {}: {gone:#?}", release.display());
         }
     }
@@ -111,7 +125,8 @@ fn interfaces_take_the_settings_of_each_release() {
             .arg(release.join("network.yaml"))
             .arg("--dir")
             .arg(at("network")));
-        let wrapping_keys = "umask 077; openssl rand -hex 32 >wrapping.key; openssl rand -hex 32 >former.key";
+        let wrapping_keys =
+            "umask 077; openssl rand -hex 32 >wrapping.key; openssl rand -hex 32 >former.key";
         run(Command::new("sh").args(["-ec", wrapping_keys]).current_dir(at("network/node0")));
         for (member, file) in [("node0", "config.yaml"), ("users/admin-alpha", "user.yaml")] {
             let directory = at("network").join(member);
@@ -122,13 +137,17 @@ fn interfaces_take_the_settings_of_each_release() {
         let environment = read(&release, "environment");
         let variables = environment.lines().map(|line| line.split_once('=').expect("NAME=VALUE"));
         let mut check = Command::new(binary());
-        check.arg("check-config").arg(at("network/node0")).current_dir(at("network/node0")).envs(variables);
+        check
+            .arg("check-config")
+            .arg(at("network/node0"))
+            .current_dir(at("network/node0"))
+            .envs(variables);
         assert!(run(&mut check).starts_with("ok: "));
     }
 }
 
-/// `metrics` has a line for each metric: its name, then its type. Those with labels appear only after the first event,
-/// so they are looked for in the manual.
+/// `metrics` has a line for each metric: its name, then its type. Those with labels appear only
+/// after the first event, so they are looked for in the manual.
 #[test]
 fn interfaces_have_all_metrics_of_each_release() {
     let cluster = Cluster::start(1, Mode::Bft);
@@ -137,7 +156,8 @@ fn interfaces_have_all_metrics_of_each_release() {
         for line in read(&release, "metrics").lines() {
             let (name, kind) = line.split_once(' ').expect("a name and a type");
             let total = if kind == "counter" { "_total" } else { "" };
-            let mut rows = page.lines().filter(|row| row.starts_with(&format!("| `{name}{total}{{")));
+            let mut rows =
+                page.lines().filter(|row| row.starts_with(&format!("| `{name}{total}{{")));
             let has_labels = rows.any(|row| row.contains(&format!("| {kind} |")));
             assert!(shown.contains(&format!("# TYPE {line}\n")) || has_labels, "{line}: {shown}");
         }

@@ -1,5 +1,6 @@
-//! English that is part of the released rules. `protocol/rules/src/failure.rs` pins the messages of failures. This test
-//! pins the phrases that other code puts into their values, or into stored definitions, wherever that code lives.
+//! English that is part of the released rules. `protocol/rules/src/failure.rs` pins the messages of
+//! failures. This test pins the phrases that other code puts into their values, or into stored
+//! definitions, wherever that code lives.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -32,8 +33,8 @@ fn phrases_of_released_rules_are_unchanged() {
     }
     assert!(
         changed.is_empty(),
-        "old blocks would get other results, so restore these phrases. If places only share one now, lower its number in \
-         {PINNED}: {changed:#?}"
+        "old blocks would get other results, so restore these phrases. If places only share one \
+         now, lower its number in {PINNED}: {changed:#?}"
     );
 }
 
@@ -47,7 +48,8 @@ fn count_in_folder(folder: &Path, counts: &mut Counts) {
             count_in_folder(&path, counts);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             let source = fs::read_to_string(&path).expect("a source file");
-            let without_tests = source.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+            let without_tests =
+                source.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default();
             count_in_tokens(without_tests.parse().expect("Rust"), counts);
         }
     }
@@ -73,7 +75,9 @@ fn without_names(text: &str) -> String {
     let mut result = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         result.push('{');
-        result.push_str(part.trim_start_matches(|letter: char| letter.is_ascii_alphanumeric() || letter == '_'));
+        result.push_str(
+            part.trim_start_matches(|letter: char| letter.is_ascii_alphanumeric() || letter == '_'),
+        );
     }
     result
 }

@@ -29,18 +29,21 @@ fn read(path: &Path) -> Value {
 
 /// What a directory holds, in order.
 fn entries(directory: &Path) -> Vec<PathBuf> {
-    let mut all: Vec<_> =
-        fs::read_dir(directory).expect("a directory").map(|one| one.expect("a file").path()).collect();
+    let mut all: Vec<_> = fs::read_dir(directory)
+        .expect("a directory")
+        .map(|one| one.expect("a file").path())
+        .collect();
     all.sort();
     all
 }
 
-/// Holds the schemas of one draft against the suite. Returns how many are taken with all verdicts as the suite has
-/// them. Left out are the files on other hosts and on dynamic references.
+/// Holds the schemas of one draft against the suite. Returns how many are taken with all verdicts
+/// as the suite has them. Left out are the files on other hosts and on dynamic references.
 fn agreeing(draft: &str, declared: &str) -> usize {
     let tests = directory("TEST_SCHEMA_SUITE").join("tests").join(draft);
-    let is_counted =
-        |path: &PathBuf| path.is_file() && !path.ends_with("refRemote.json") && !path.ends_with("dynamicRef.json");
+    let is_counted = |path: &PathBuf| {
+        path.is_file() && !path.ends_with("refRemote.json") && !path.ends_with("dynamicRef.json")
+    };
     let formats = FORMATS.map(|name| tests.join(format!("optional/format/{name}.json")));
     let (mut all, mut basic, mut taken, mut verdicts, mut contradicted) = (0, 0, 0, 0, 0);
     for path in entries(&tests).into_iter().chain(formats).filter(is_counted) {
@@ -51,18 +54,26 @@ fn agreeing(draft: &str, declared: &str) -> usize {
             let (content, what) = (Content::from_json(&group["schema"]), &group["description"]);
             all += 1;
             basic += usize::from(Schema::compile_by(&content, RulesVersion::SECOND).is_ok());
-            let Ok(schema) = Schema::compile(&content).inspect_err(|error| println!("refused: {what}: {error}")) else {
+            let Ok(schema) =
+                Schema::compile(&content).inspect_err(|error| println!("refused: {what}: {error}"))
+            else {
                 continue;
             };
             taken += 1;
-            // This file expects that formats check nothing; those in optional/format expect the opposite.
-            let is_asserted =
-                path.ends_with("format.json") && FORMATS.iter().any(|name| group["schema"]["format"] == *name);
+            // This file expects that formats check nothing; those in optional/format expect the
+            // opposite.
+            let is_asserted = path.ends_with("format.json")
+                && FORMATS.iter().any(|name| group["schema"]["format"] == *name);
             let mut is_contradicted = false;
             for test in group["tests"].as_array().expect("tests") {
                 let is_opposite = is_asserted && test["data"].is_string();
                 let fits = schema.check_exactly(&[Content::from_json(&test["data"])]).is_ok();
-                assert_eq!(fits, (test["valid"] == true) != is_opposite, "{}: {what}: {test}", path.display());
+                assert_eq!(
+                    fits,
+                    (test["valid"] == true) != is_opposite,
+                    "{}: {what}: {test}",
+                    path.display()
+                );
                 verdicts += usize::from(!is_opposite);
                 is_contradicted |= is_opposite;
             }
@@ -70,8 +81,8 @@ fn agreeing(draft: &str, declared: &str) -> usize {
         }
     }
     println!(
-        "{draft}: of {all} schemas, version 2 takes {basic} and version 3 {taken}; {verdicts} verdicts agree; \
-         {contradicted} expect a format to check nothing"
+        "{draft}: of {all} schemas, version 2 takes {basic} and version 3 {taken}; {verdicts} \
+         verdicts agree; {contradicted} expect a format to check nothing"
     );
     taken - contradicted
 }
@@ -90,10 +101,15 @@ fn epcis_schema_is_set_as_published_and_its_examples_commit() {
     agree(&cluster, 0, &set, "admin", &["admin-Org02", "admin-Org03"]);
     cluster.wait_agreed();
     let content = Content::from_json(&read(&schema));
-    println!("{} bytes encoded, {:?}", content.as_bytes().len(), Schema::compile(&content).expect("taken").load());
+    println!(
+        "{} bytes encoded, {:?}",
+        content.as_bytes().len(),
+        Schema::compile(&content).expect("taken").load()
+    );
 
-    let files =
-        entries(&epcis.join("JSON")).into_iter().flat_map(|one| if one.is_dir() { entries(&one) } else { vec![one] });
+    let files = entries(&epcis.join("JSON"))
+        .into_iter()
+        .flat_map(|one| if one.is_dir() { entries(&one) } else { vec![one] });
     let examples = files.filter(|path| path.extension().is_some_and(|end| end == "jsonld"));
     let lines: Vec<String> = examples.map(|path| read(&path).to_string()).collect();
     let path = cluster.directory.path().join("examples.jsonl");
@@ -101,7 +117,10 @@ fn epcis_schema_is_set_as_published_and_its_examples_commit() {
     fs::write(&path, lines.join("\n")).expect("written");
     let said = done(&cluster, "trader", &submit);
     println!("{said}");
-    assert!(lines.len() >= 40 && said.contains(&format!("{} committed, 0 rejected", lines.len())), "{said}");
+    assert!(
+        lines.len() >= 40 && said.contains(&format!("{} committed, 0 rejected", lines.len())),
+        "{said}"
+    );
 
     // The look-ahead keeps the standard's own words from being written as URIs.
     let mut wrong = read(&epcis.join("JSON/Example_9.6.1-ObjectEvent.jsonld"));
@@ -111,5 +130,8 @@ fn epcis_schema_is_set_as_published_and_its_examples_commit() {
     let (code, said) = minidlt(&cluster, "trader", &submit);
     assert_eq!(code, 2, "{said}");
     println!("{said}");
-    assert!(said.contains("/eventList/0/bizStep: ") && said.contains("/eventList/1/eventTime: "), "{said}");
+    assert!(
+        said.contains("/eventList/0/bizStep: ") && said.contains("/eventList/1/eventTime: "),
+        "{said}"
+    );
 }

@@ -11,20 +11,36 @@ use serde_json::{Value, json};
 
 use super::{POSTGRES, SQLITE, Site, expect};
 
-/// The changes that set a book and its types. A lot issues its weight, and a shipment reserves and then moves some.
+/// The changes that set a book and its types. A lot issues its weight, and a shipment reserves and
+/// then moves some.
 pub fn definitions() -> [Value; 3] {
-    let lot = json!({"key": ["id"], "fixed": ["kg"], "moves": [{"book": "mass", "to": "Org01", "amount": "/kg"}]});
+    let lot = json!({
+        "key": ["id"],
+        "fixed": ["kg"],
+        "moves": [{"book": "mass", "to": "Org01", "amount": "/kg"}],
+    });
     let shipment = json!({
         "key": ["id"],
         "references": {"lot": "lot"},
         "moves": [{"book": "mass", "asset": "/lot", "from": "Org01", "to": "/to", "amount": "/kg"}],
         "states": {
-            "field": "status", "first": ["packed", "sent"], "pending": ["packed"], "posted": ["sent"],
+            "field": "status",
+            "first": ["packed", "sent"],
+            "pending": ["packed"],
+            "posted": ["sent"],
             "steps": [{"from": "packed", "to": "sent"}],
         },
     });
-    let set = |name: &str, keyed: Value| json!({"set_record_type": {"name": name, "schema": {"type": "object"}, "keyed": keyed}});
-    [json!({"set_book": {"name": "mass", "decimals": 18, "assets": "lot"}}), set("lot", lot), set("shipment", shipment)]
+    let set = |name: &str, keyed: Value| {
+        json!({
+            "set_record_type": {"name": name, "schema": {"type": "object"}, "keyed": keyed},
+        })
+    };
+    [
+        json!({"set_book": {"name": "mass", "decimals": 18, "assets": "lot"}}),
+        set("lot", lot),
+        set("shipment", shipment),
+    ]
 }
 
 /// The same for a private book that Org01 keeps. A bar issues its weight, and a sale moves some.
@@ -38,8 +54,13 @@ pub fn private_definitions(readers: &[&str]) -> [Value; 3] {
         "key": ["id"], "references": {"bar": "bar"}, "private": private(&["Org01", "/to"]),
         "moves": [{"book": "gold", "asset": "/bar", "from": "Org01", "to": "/to", "amount": "/kg"}],
     });
-    let set = |name: &str, keyed: Value| json!({"set_record_type": {"name": name, "schema": {"type": "object"}, "keyed": keyed}});
-    let book = json!({"set_book": {"name": "gold", "decimals": 18, "assets": "bar", "keeper": "Org01"}});
+    let set = |name: &str, keyed: Value| {
+        json!({
+            "set_record_type": {"name": name, "schema": {"type": "object"}, "keyed": keyed},
+        })
+    };
+    let book =
+        json!({"set_book": {"name": "gold", "decimals": 18, "assets": "bar", "keeper": "Org01"}});
     [book, set("bar", bar), set("sale", sale)]
 }
 
@@ -47,7 +68,8 @@ pub fn private_definitions(readers: &[&str]) -> [Value; 3] {
 #[track_caller]
 pub fn submit(cluster: &Cluster, record_type: &str, rows: &[Value]) {
     let file = cluster.directory.path().join("rows.jsonl");
-    fs::write(&file, rows.iter().map(|row| format!("{row}\n")).collect::<String>()).expect("written");
+    fs::write(&file, rows.iter().map(|row| format!("{row}\n")).collect::<String>())
+        .expect("written");
     done(cluster, "trader", &["submit", &file.to_string_lossy(), "--type", record_type, "--wait"]);
 }
 
@@ -56,7 +78,11 @@ pub fn sale(id: &str, kg: f64, to: &str) -> Value {
 }
 
 pub fn create(record_type: &str, content: Value) -> Value {
-    json!({"type": record_type, "content": content, "consent": {"after": {"terms": 0, "parties": ["Org01"]}}})
+    json!({
+        "type": record_type,
+        "content": content,
+        "consent": {"after": {"terms": 0, "parties": ["Org01"]}},
+    })
 }
 
 /// Changes a field of what [`create`] made. Without one, it cancels the record.
@@ -81,34 +107,52 @@ pub fn shipment(id: &str, kg: f64, to: &str, status: &str) -> Value {
 fn mirror_has_movements_and_exact_balances() {
     let site = Site::start(json!({}));
     definitions().into_iter().for_each(|change| site.change(change));
-    let [sent, packed] = [shipment("S1", 0.1, "Org01/mill", "sent"), shipment("S2", 0.2, "Org01/mill", "packed")];
-    let id = site.commit("trader", json!({"revise": [sent, packed, create("lot", json!({"id": "A", "kg": 10}))]}));
+    let [sent, packed] =
+        [shipment("S1", 0.1, "Org01/mill", "sent"), shipment("S2", 0.2, "Org01/mill", "packed")];
+    let id = site.commit(
+        "trader",
+        json!({"revise": [sent, packed, create("lot", json!({"id": "A", "kg": 10}))]}),
+    );
     site.mirror_both();
-    let balances = "select account, asset, balance, reserved, available from ledger_balances order by 3";
+    let balances =
+        "select account, asset, balance, reserved, available from ledger_balances order by 3";
     site.both_give(balances, "Org01/mill|A@Org01|0.1|0|0.1\nOrg01|A@Org01|9.9|0.2|9.7");
 
     // The next run has only the database to go by.
-    site.commit("trader", json!({"revise": [amend(&sent, None), amend(&packed, Some(("status", "sent")))]}));
+    site.commit(
+        "trader",
+        json!({"revise": [amend(&sent, None), amend(&packed, Some(("status", "sent")))]}),
+    );
     site.mirror_both();
     site.both_give(balances, "Org01/mill|A@Org01|0.2|0|0.2\nOrg01|A@Org01|9.8|0|9.8");
     site.both_give(
         "select key, revision, counterparty, amount, reserved, balance_after from ledger_movements
          where account = 'Org01' order by height, position, ordinal",
-        "A|1||10|0|10\nS1|1|Org01/mill|-0.1|0|9.9\nS2|1|Org01/mill|0|0.2|9.9\nS1|2|Org01/mill|0.1|0|10\n\
+        "A|1||10|0|10\nS1|1|Org01/mill|-0.1|0|9.9\nS2|1|Org01/mill|0|0.2|9.9\n\
+         S1|2|Org01/mill|0.1|0|10\n\
          S2|2|Org01/mill|-0.2|-0.2|9.8",
     );
     site.both_give("select id from ledger_movements where type = 'lot'", &id);
     let sql = |select: &str, part: &str| site.expect(&["sql", select, "--format", "csv"], 0, part);
-    let said = sql("select sum(amount) as n from ledger_movements where amount > 0 and account <> 'Org01'", "n\n0.3\n");
+    let said = sql(
+        "select sum(amount) as n from ledger_movements where amount > 0 and account <> 'Org01'",
+        "n\n0.3\n",
+    );
     assert!(!said.contains("kept as text"), "{said}");
 
     let long = "10.000000000000000001";
     site.commit("trader", json!({"revise": [create("lot", json!({"id": "B", "kg": long}))]}));
     let select = "select balance from ledger_balances where balance > 9 order by balance";
     sql(select, &format!("balance\n9.8\n{long}\n"));
-    sql("select amount from ledger_movements where amount > '10' and created > '2000'", &format!("amount\n{long}\n"));
+    sql(
+        "select amount from ledger_movements where amount > '10' and created > '2000'",
+        &format!("amount\n{long}\n"),
+    );
     for to in [POSTGRES, SQLITE] {
-        site.query(to, "update ledger_public_postings set balance_after = '99' where balance_after = '9.8'");
+        site.query(
+            to,
+            "update ledger_public_postings set balance_after = '99' where balance_after = '9.8'",
+        );
         site.mirror(to, "--verify", 1, "differs in balance_after");
         site.mirror(to, "--redo-from 1 --once", 0, "has all blocks");
     }
@@ -120,7 +164,9 @@ fn mirror_has_movements_and_exact_balances() {
 #[ignore = "full"]
 fn mirror_has_private_balances_only_where_it_has_all_movements() {
     let cluster = Cluster::init(3, Mode::Bft);
-    cluster.change_genesis(|genesis| genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter])));
+    cluster.change_genesis(|genesis| {
+        genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter]))
+    });
     let site = Site::of(cluster, json!({}));
     let Site { cluster, .. } = &site;
     private_definitions(&["Org03"]).iter().for_each(|change| agree(cluster, change));
@@ -131,7 +177,11 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
     let sql = |user: &str, flags: &[&str], select: &str, rows: &str| {
         let words = [&["sql", select, "--format", "csv"], flags].concat();
         let said = expect(&mut site.command(user, &words), 0, "");
-        assert_eq!(said.split_once('\n').map(|(_, rows)| rows.trim_end()), Some(rows), "{user}: {said}");
+        assert_eq!(
+            said.split_once('\n').map(|(_, rows)| rows.trim_end()),
+            Some(rows),
+            "{user}: {said}"
+        );
     };
     let (own, all) = ("Org02,0.1\nOrg02/vault,0.2", "Org01,9.7\nOrg02,0.1\nOrg02/vault,0.2");
     sql("trader", &["--private"], balances, all);
@@ -140,7 +190,11 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
 
     // A copy begins to include private books, and then has only the database to go by.
     let mirror = |user: &str, to: &str, flags: &[&str], code: i32, part: &str| {
-        expect(&mut site.command(user, &[&["mirror", "--private", "--to", to], flags].concat()), code, part);
+        expect(
+            &mut site.command(user, &[&["mirror", "--private", "--to", to], flags].concat()),
+            code,
+            part,
+        );
     };
     let copies = [("trader", POSTGRES), ("trader", SQLITE), ("admin-Org03", "reader.sqlite")];
     let update = || {
@@ -154,22 +208,30 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
     site.both_give(balances, "");
     update();
     assert_eq!(site.query("reader.sqlite", balances), all.replace(',', "|"));
-    let movements = "select type, key, owner, revision, counterparty, balance_after from ledger_movements
+    let movements =
+        "select type, key, owner, revision, counterparty, balance_after from ledger_movements
                      where account = 'Org01' order by height, position, ordinal";
-    site.both_give(movements, "bar|B|Org01|1||10\nsale|S1|Org01|1|Org02|9.9\nsale|S2|Org01|1|Org02/vault|9.7");
+    site.both_give(
+        movements,
+        "bar|B|Org01|1||10\nsale|S1|Org01|1|Org02|9.9\nsale|S2|Org01|1|Org02/vault|9.7",
+    );
     site.server.administer("create role bi; grant bi to analyst");
     site.server.query("grant select on all tables in schema public to bi");
     assert_eq!(site.server.query("set role bi; select count(*) from ledger_balances"), "0");
 
     // A reader that is also a party still has the whole book.
-    let purged = site.server.query("select private_id from ledger_movements where account = 'Org02'");
+    let purged =
+        site.server.query("select private_id from ledger_movements where account = 'Org02'");
     submit(cluster, "sale", &[sale("S3", 1.0, "Org03")]);
     cluster.wait_agreed();
     commands::agree(cluster, 0, &["private", "purge", &purged], "admin", &["admin-Org02"]);
     update();
-    assert_eq!(site.query("reader.sqlite", balances), "Org01|8.7\nOrg02|0.1\nOrg02/vault|0.2\nOrg03|1");
-    let after_purge =
-        "bar|B|Org01|1||10\nsale|||1|Org02|9.9\nsale|S2|Org01|1|Org02/vault|9.7\nsale|S3|Org01|1|Org03|8.7";
+    assert_eq!(
+        site.query("reader.sqlite", balances),
+        "Org01|8.7\nOrg02|0.1\nOrg02/vault|0.2\nOrg03|1"
+    );
+    let after_purge = "bar|B|Org01|1||10\nsale|||1|Org02|9.9\nsale|S2|Org01|1|Org02/vault|9.7\n\
+                       sale|S3|Org01|1|Org03|8.7";
     site.both_give(movements, after_purge);
     let select = "select key, balance_after from ledger_movements order by 2";
     sql("admin-Org02", &["--private"], select, ",0.1\nS2,0.2");
@@ -181,7 +243,8 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
     site.both_give(movements, after_purge);
     let long = "10.000000000000000001";
     submit(cluster, "bar", &[json!({"id": "C", "kg": long})]);
-    let select = "select amount from ledger_movements join ledger_balances using (account, asset) where balance > '10'";
+    let select = "select amount from ledger_movements join ledger_balances using (account, asset) \
+                  where balance > '10'";
     site.expect(&["sql", "--private", select, "--format", "csv"], 0, &format!("amount\n{long}\n"));
     site.expect(&["export", "records", "--out", "records.jsonl"], 0, "");
     site.expect(&["export", "transactions", "--out", "transactions.jsonl"], 0, "");

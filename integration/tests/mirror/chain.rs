@@ -12,8 +12,9 @@ use crate::archive::{expect, make_recovery};
 #[ignore = "full"]
 fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
     let schema = json!({"properties": {"number": {"type": "string"}, "kg": {"type": "number"}}});
-    let mut site =
-        Site::start(json!({"lot": {"schema": schema, "keyed": {"key": ["number"], "references": {"of": "lot"}}}}));
+    let mut site = Site::start(json!({
+        "lot": {"schema": schema, "keyed": {"key": ["number"], "references": {"of": "lot"}}},
+    }));
     let trader = json!({"name": "trader", "organisation": "Org01"});
     let create = |content| json!({"type": "lot", "content": content});
     let lots = [
@@ -22,7 +23,9 @@ fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
         json!({"number": "B", "kg": 2}),
     ];
     let id = site.commit("trader", json!({ "revise": lots.map(create) }));
-    site.change(json!({"change_user": {"user": trader, "revision": 0, "roles": ["submitter", "auditor"]}}));
+    site.change(
+        json!({"change_user": {"user": trader, "revision": 0, "roles": ["submitter", "auditor"]}}),
+    );
     site.mirror_both();
     // The next run has only the database to go by.
     site.expect(&["record", "cancel", "lot", "A"], 0, "");
@@ -31,14 +34,19 @@ fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
     deploy(&site.cluster, "registry", &fs::read(built().join("registry.wasm")).expect("a module"));
     let document = json!({"hash": "ab".repeat(32), "title": "deed"}).to_string();
     site.expect(&["contract", "invoke", "registry", "register", &document], 0, "");
-    site.expect(&["contract", "invoke", "registry", "register", &document, "--fuel", "10000000"], 1, "");
+    site.expect(
+        &["contract", "invoke", "registry", "register", &document, "--fuel", "10000000"],
+        1,
+        "",
+    );
     site.mirror_both();
 
     site.both_give(
         "select number, kg, _revision, _owner, _author from lot order by 1",
         "B|2|1|Org01|trader@Org01\nC|4.5|2|Org01|trader@Org01",
     );
-    let history = "select number, kg from lot_history where _height = 1 and _replaced is not null order by 1";
+    let history =
+        "select number, kg from lot_history where _height = 1 and _replaced is not null order by 1";
     site.both_give("select count(*) from lot_history where _created <= _replaced", "2");
     site.both_give(history, "A|1\nC|3");
     site.both_give("select number, _revision from lot_history where _cancelled", "A|2");
@@ -48,18 +56,35 @@ fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
         "C|of|A|Org01\nC|of|B|Org01",
     );
     site.both_give(
-        "select kind, standing, entry ->> 'revision' from ledger_members where name = 'trader@Org01'",
+        "select kind, standing, entry ->> 'revision' from ledger_members where name = \
+         'trader@Org01'",
         "user|active|2",
     );
-    site.both_give("select contract, name from ledger_events where data like '%abab%'", "registry|registered");
-    site.both_give("select result, details -> 'invoke' ->> 'function' from ledger_transactions where operation = 'invoke' order by height", "ok|register\nfailed|register");
+    site.both_give(
+        "select contract, name from ledger_events where data like '%abab%'",
+        "registry|registered",
+    );
+    site.both_give(
+        "select result, details -> 'invoke' ->> 'function' from ledger_transactions where \
+         operation = 'invoke' order by height",
+        "ok|register\nfailed|register",
+    );
 
     let (last, before) = (site.cluster.wait_agreed(), site.cluster.genesis().id());
     assert_eq!(site.cluster.stop_node(0), 0);
     make_recovery(&site.cluster);
-    expect(&site.cluster, None, "restore network/node0 --from network/node0/data/ledger --genesis next.yaml", 0, "");
-    fs::copy(site.cluster.directory.path().join("next.yaml"), site.cluster.network().join("genesis.yaml"))
-        .expect("copied");
+    expect(
+        &site.cluster,
+        None,
+        "restore network/node0 --from network/node0/data/ledger --genesis next.yaml",
+        0,
+        "",
+    );
+    fs::copy(
+        site.cluster.directory.path().join("next.yaml"),
+        site.cluster.network().join("genesis.yaml"),
+    )
+    .expect("copied");
     site.cluster.start_all();
     site.expect(&["record", "set", "lot", "B", "kg=20"], 0, "");
     for to in [POSTGRES, SQLITE] {
@@ -67,5 +92,8 @@ fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
     }
     site.mirror_both();
     site.both_give("select kg from lot where number = 'B'", "20");
-    site.both_give(&format!("select max(height) from ledger_blocks where network = '{before}'"), &last.to_string());
+    site.both_give(
+        &format!("select max(height) from ledger_blocks where network = '{before}'"),
+        &last.to_string(),
+    );
 }

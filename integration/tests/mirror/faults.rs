@@ -1,4 +1,5 @@
-//! Databases and nodes that fail: the mirror says so in one line, and goes on by itself where it can.
+//! Databases and nodes that fail: the mirror says so in one line, and goes on by itself where it
+//! can.
 
 use std::process::Command;
 
@@ -23,7 +24,9 @@ fn site() -> Site {
 #[ignore = "full"]
 fn unfit_database_is_refused_in_one_line() {
     let mut site = site();
-    site.server.administer("create database latin owner analyst encoding 'LATIN1' locale 'C' template template0");
+    site.server.administer(
+        "create database latin owner analyst encoding 'LATIN1' locale 'C' template template0",
+    );
     site.mirror_both();
     let away = format!("postgresql://localhost:{}/ledger", free_base_port(1));
     for (to, code, part) in [
@@ -34,8 +37,16 @@ fn unfit_database_is_refused_in_one_line() {
         ("postgresql:///ledger?options=-csearch_path%3Dnone", 1, "no schema in its search_path"),
         ("postgresql:///latin", 2, "its encoding is LATIN1"),
         ("postgresql:///ledger?sslmode=require", 1, "TLS"),
-        (&format!("mysql://analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "specify postgresql://"),
-        (&format!("postgresql:/analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "specify postgresql://"),
+        (
+            &format!("mysql://analyst:{}@localhost/ledger", Postgres::PASSWORD),
+            2,
+            "specify postgresql://",
+        ),
+        (
+            &format!("postgresql:/analyst:{}@localhost/ledger", Postgres::PASSWORD),
+            2,
+            "specify postgresql://",
+        ),
         ("network/genesis.yaml", 2, "not an SQLite database"),
         ("none/ledger.sqlite", 2, "its directory does not exist"),
     ] {
@@ -51,10 +62,30 @@ fn unfit_database_is_refused_in_one_line() {
             of.network().display()
         )
     };
-    site.mirror(&with_tls("localhost", "verify-full", &site.cluster), "--once", 0, "has all blocks");
-    site.mirror(&with_tls("other.invalid", "verify-ca", &site.cluster), "--once", 0, "has all blocks");
-    site.mirror(&with_tls("other.invalid", "verify-full", &site.cluster), "--once", 1, "hostname mismatch");
-    site.mirror(&with_tls("localhost", "verify-ca", &other), "--once", 1, "certificate verify failed");
+    site.mirror(
+        &with_tls("localhost", "verify-full", &site.cluster),
+        "--once",
+        0,
+        "has all blocks",
+    );
+    site.mirror(
+        &with_tls("other.invalid", "verify-ca", &site.cluster),
+        "--once",
+        0,
+        "has all blocks",
+    );
+    site.mirror(
+        &with_tls("other.invalid", "verify-full", &site.cluster),
+        "--once",
+        1,
+        "hostname mismatch",
+    );
+    site.mirror(
+        &with_tls("localhost", "verify-ca", &other),
+        "--once",
+        1,
+        "certificate verify failed",
+    );
 
     for to in [POSTGRES, SQLITE] {
         let mut stranger = program(&[]);
@@ -75,7 +106,9 @@ fn unfit_database_is_refused_in_one_line() {
 fn mirror_waits_for_its_database_and_for_another_mirror() {
     let mut site = site();
     let address = format!("127.0.0.1:{}", free_base_port(1));
-    let served = |path: &str| run(Command::new("curl").args(["--silent", &format!("http://{address}/{path}")]));
+    let served = |path: &str| {
+        run(Command::new("curl").args(["--silent", &format!("http://{address}/{path}")]))
+    };
     let mut first = site.follow(POSTGRES, &["--health-listen", &address]);
     first.wait_for("has all blocks", PATIENCE);
     until("it is ready", || served("readyz").contains("\"ready\":true"));
@@ -90,7 +123,9 @@ fn mirror_waits_for_its_database_and_for_another_mirror() {
     site.server.administer("alter database ledger reset default_transaction_read_only");
     first.wait_for("has all blocks", PATIENCE);
     let height = site.cluster.wait_agreed();
-    until("it has the last block", || served("metrics").contains(&format!("\nminidlt_mirror_height {height}\n")));
+    until("it has the last block", || {
+        served("metrics").contains(&format!("\nminidlt_mirror_height {height}\n"))
+    });
     assert!(served("metrics").contains("\nminidlt_mirror_lag_blocks 0\n"));
 
     let mut of_file = site.follow(SQLITE, &[]);
@@ -140,7 +175,9 @@ fn edits_by_hand_are_found_and_mended_and_lies_are_not_copied() {
     site.record("note", json!([{"price": 0.1}, {"price": 2}]));
     let height = site.cluster.wait_agreed();
     let forger = liar(&site.cluster, |path, body| {
-        change_page(path, body, |blocks| blocks.iter_mut().for_each(|one| one.block.transactions.clear()));
+        change_page(path, body, |blocks| {
+            blocks.iter_mut().for_each(|one| one.block.transactions.clear())
+        });
     });
     for to in [POSTGRES, SQLITE] {
         site.mirror(to, &format!("--once --node {forger}"), 1, "returned an invalid block 1");
@@ -164,9 +201,14 @@ fn edits_by_hand_are_found_and_mended_and_lies_are_not_copied() {
                 2,
             ),
             ("insert into ledger_endorsements values (-1, 0, 'a@b', 'b')", "height -1", 0),
-            ("update ledger_registry set standing = 'revoked' where name = 'trader@Org01'", "differs in standing", 0),
             (
-                "insert into ledger_blocks select 9, network, hash, created, proposer, 0 from ledger_blocks where height = 1",
+                "update ledger_registry set standing = 'revoked' where name = 'trader@Org01'",
+                "differs in standing",
+                0,
+            ),
+            (
+                "insert into ledger_blocks select 9, network, hash, created, proposer, 0 from \
+                 ledger_blocks where height = 1",
                 "the copy has block 9, and the nodes have only 4",
                 5,
             ),
@@ -174,7 +216,12 @@ fn edits_by_hand_are_found_and_mended_and_lies_are_not_copied() {
             site.query(to, edit);
             let said = site.mirror(to, "--verify", 1, found);
             assert!(said.trim_end().ends_with(&format!("--redo-from {from}")), "{said}");
-            site.mirror(to, &format!("--once --redo-from {from}"), 0, &format!("has all blocks up to {height}"));
+            site.mirror(
+                to,
+                &format!("--once --redo-from {from}"),
+                0,
+                &format!("has all blocks up to {height}"),
+            );
             site.mirror(to, "--verify", 0, "are what the ledger says");
         }
         site.query(to, "delete from ledger_blocks where height >= 3");

@@ -37,13 +37,24 @@ struct Seller(Site);
 impl Seller {
     fn start() -> Self {
         let cluster = Cluster::init_from(NETWORK, 3, Mode::Bft);
-        cluster
-            .change_genesis(|genesis| genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter])));
-        let states = json!({"field": "status", "first": ["open"], "steps": [{"from": "open", "to": "paid"}]});
-        let keyed = json!({"key": ["id"], "states": states, "private": {"holders": ["Org02", "/buyer"]}});
-        let schema = json!({"properties": {"id": {"type": "string"}, "buyer": {}, "note": {}, "status": {}}});
-        let seller = Self(Site::of(cluster, json!({"invoice": {"schema": schema, "keyed": keyed}})));
-        until("it is connected", || seller.run("status", 0, "").matches(": connected").count() == 2);
+        cluster.change_genesis(|genesis| {
+            genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter]))
+        });
+        let states = json!({
+            "field": "status",
+            "first": ["open"],
+            "steps": [{"from": "open", "to": "paid"}],
+        });
+        let keyed =
+            json!({"key": ["id"], "states": states, "private": {"holders": ["Org02", "/buyer"]}});
+        let schema = json!({
+            "properties": {"id": {"type": "string"}, "buyer": {}, "note": {}, "status": {}},
+        });
+        let seller =
+            Self(Site::of(cluster, json!({"invoice": {"schema": schema, "keyed": keyed}})));
+        until("it is connected", || {
+            seller.run("status", 0, "").matches(": connected").count() == 2
+        });
         seller
     }
 
@@ -62,7 +73,8 @@ impl Seller {
 
     fn get(&self, node: usize, path: &str) -> (u16, Value) {
         let mut client = Client::new(&self.0.cluster, node, SELLER).patient();
-        let (status, body) = client.request(&format!("GET /v1/{path} HTTP/1.1\r\n"), &[], PATIENCE).unwrap();
+        let (status, body) =
+            client.request(&format!("GET /v1/{path} HTTP/1.1\r\n"), &[], PATIENCE).unwrap();
         (status, serde_json::from_str(&body).unwrap())
     }
 
@@ -97,11 +109,16 @@ impl Seller {
     /// Waits for the event that replaces those of a record, and then for a later one.
     fn delivers_without(&self, id: &str, name: &str, wait: &str) {
         let mut receiver = Receiver::in_javascript(&self.0.cluster);
-        let settings = format!("ca: network/ca.crt, private_wait: {wait}, events: [{{event: record, private: true}}]");
+        let settings = format!(
+            "ca: network/ca.crt, private_wait: {wait}, events: [{{event: record, private: true}}]"
+        );
         configure(&self.0.cluster, &[(name, receiver.port, &settings)]);
         let _sender = deliver(&self.0.cluster, SELLER, &[]);
         let first = &receiver.next()["body"];
-        assert_eq!(json!([first["type"], first["data"]["private_id"]]), json!(["minidlt.private.missing", id]));
+        assert_eq!(
+            json!([first["type"], first["data"]["private_id"]]),
+            json!(["minidlt.private.missing", id])
+        );
         while receiver.next()["body"]["data"]["name"] != "B@Org02" {}
     }
 }
@@ -117,10 +134,15 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.run("private share invoice C --with Org01", 0, "");
     seller.run("private share invoice B --with Org03", 0, "");
     let export = |seller: &Seller, user, part| {
-        expect(&mut seller.0.command(user, &["record", "list", "invoice", "--format", "csv"]), 0, part)
+        expect(
+            &mut seller.0.command(user, &["record", "list", "invoice", "--format", "csv"]),
+            0,
+            part,
+        )
     };
     until("the shares arrive", || {
-        export(&seller, "admin", "").contains("Org03") && export(&seller, "admin-Org03", "").contains("Org01")
+        export(&seller, "admin", "").contains("Org03")
+            && export(&seller, "admin-Org03", "").contains("Org01")
     });
     seller.load("B,Org01,b", 0, "1 amended");
     seller.lose_disk();
@@ -133,9 +155,14 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.reads(&["--complete"], 1, &earlier);
     seller.run("record list invoice --json", 0, r#"{"gaps":{"#);
     seller.run("proposals list --complete", 1, &lost);
-    for path in ["records/invoice?complete=true", "transactions?complete=true", "records/invoice/C/history"] {
+    for path in
+        ["records/invoice?complete=true", "transactions?complete=true", "records/invoice/C/history"]
+    {
         let (status, problem) = seller.get(1, path);
-        assert!(status == 503 && problem["errors"].to_string().contains(&earlier), "{path}: {problem}");
+        assert!(
+            status == 503 && problem["errors"].to_string().contains(&earlier),
+            "{path}: {problem}"
+        );
     }
     assert_eq!(seller.get(0, "transactions?where=note:eq:a").1["gaps"]["hidden"], true);
     assert_eq!(seller.get(0, "proposals?complete=true").0, 403);
@@ -153,7 +180,11 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.run("record step invoice paid --check", 1, &lost);
 
     let secret = &said.split_once("lacks the secret ").unwrap().1[..64];
-    expect(&mut seller.0.command("admin", &["private", "write-off", &lost]), 1, "not a private record of Org01");
+    expect(
+        &mut seller.0.command("admin", &["private", "write-off", &lost]),
+        1,
+        "not a private record of Org01",
+    );
     seller.0.expect(&["private", "write-off", &lost], 1, "admin");
     seller.run(
         &format!("private write-off {lost} {earlier} {}", seller.private_id("B")),
@@ -161,11 +192,16 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
         "2 private records written off",
     );
     seller.0.cluster.stop_node(1);
-    assert!(seller.0.cluster.log(1).contains(&format!("has written off the private record {lost}")));
+    assert!(
+        seller.0.cluster.log(1).contains(&format!("has written off the private record {lost}"))
+    );
     seller.0.cluster.start_node(1);
     seller.0.cluster.wait_ready(1);
     seller.reads(&["--complete"], 0, "written off, and left out");
-    assert_eq!(seller.run("private missing", 1, "lacks 1 item").matches("; written off").count(), 2);
+    assert_eq!(
+        seller.run("private missing", 1, "lacks 1 item").matches("; written off").count(),
+        2
+    );
     seller.run(&format!("private write-off {secret}"), 0, "1 private record written off");
     seller.run("private missing", 0, "lacks nothing else");
     seller.load("D,Org03,a", 1, "lacks the secret");
@@ -188,14 +224,28 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
 #[ignore = "full"]
 fn balance_in_sql_is_right_or_an_error() {
     let site = Site::start(json!({}));
-    definitions().into_iter().chain(private_definitions(&[])).for_each(|change| site.change(change));
+    definitions()
+        .into_iter()
+        .chain(private_definitions(&[]))
+        .for_each(|change| site.change(change));
     site.commit("trader", json!({"revise": [create("lot", json!({"id": "A", "kg": 3}))]}));
     submit(&site.cluster, "bar", &[json!({"id": "B", "kg": 10})]);
-    let total = |book| format!("select sum(balance) from ledger_balances where account = 'Org01' and book = '{book}'");
+    let total = |book| {
+        format!(
+            "select sum(balance) from ledger_balances where account = 'Org01' and book = '{book}'"
+        )
+    };
     site.expect(&["sql", &total("gold")], 2, "book gold is private");
     site.expect(&["sql", "select * from ledger_balances"], 0, "private books are left out: gold");
-    site.expect(&["sql", "select * from ledger_balances", "--complete"], 1, "private books are left out");
-    let update = || [POSTGRES, SQLITE].map(|to| site.mirror(to, "--once --private --complete", 0, "has all blocks"));
+    site.expect(
+        &["sql", "select * from ledger_balances", "--complete"],
+        1,
+        "private books are left out",
+    );
+    let update = || {
+        [POSTGRES, SQLITE]
+            .map(|to| site.mirror(to, "--once --private --complete", 0, "has all blocks"))
+    };
     update();
 
     // Without --private, the copies learn of an extract that they do not get.
@@ -203,7 +253,11 @@ fn balance_in_sql_is_right_or_an_error() {
     site.mirror_both();
     let new_asset = "select count(*) from ledger_balances where asset = 'C@Org01'";
     for select in [&total("gold"), new_asset, "select count(*) from ledger_movements"] {
-        site.expect(&["sql", "--copy", SQLITE, "--offline", select], 2, "lacks an extract of book gold");
+        site.expect(
+            &["sql", "--copy", SQLITE, "--offline", select],
+            2,
+            "lacks an extract of book gold",
+        );
         expect(site.server.psql().args(["-c", select]), 1, "lacks an extract of book gold");
     }
     site.both_give(&total("mass"), "3");

@@ -36,16 +36,22 @@ fn every_row_is_there_once_after_mirror_and_database_were_killed() {
     site.mirror_both();
 
     site.expect(&["export", "records", "--out", "records.jsonl"], 0, "");
-    let exported = fs::read_to_string(site.cluster.directory.path().join("records.jsonl")).expect("a file");
+    let exported =
+        fs::read_to_string(site.cluster.directory.path().join("records.jsonl")).expect("a file");
     let read = |line: &str| serde_json::from_str::<Value>(line).expect("JSON");
-    let fields = |row: Value| json!([row["height"], row["position"], row["index"], row["id"], row["content"]]);
+    let fields = |row: Value| {
+        json!([row["height"], row["position"], row["index"], row["id"], row["content"]])
+    };
     let exported: Vec<Value> = exported.lines().map(read).map(fields).collect();
     assert_eq!(exported.len(), submitted);
     for (database, row) in [
         (POSTGRES, "json_build_array(height, position, item, id, content)"),
         (SQLITE, "json_array(height, position, item, id, json(content))"),
     ] {
-        let rows = site.query(database, &format!("select {row} from ledger_current order by height, position, item"));
+        let rows = site.query(
+            database,
+            &format!("select {row} from ledger_current order by height, position, item"),
+        );
         assert!(rows.lines().map(read).eq(exported.iter().cloned()), "{database}");
     }
     figures::count("kills_of_each", kills);

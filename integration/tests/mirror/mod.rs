@@ -1,4 +1,5 @@
-//! `minidlt mirror` and `minidlt sql`, with real databases. Other programs read what they wrote: `psql`, and Python's SQLite.
+//! `minidlt mirror` and `minidlt sql`, with real databases. Other programs read what they wrote:
+//! `psql`, and Python's SQLite.
 
 mod authority;
 pub mod books;
@@ -14,7 +15,9 @@ mod values;
 
 use std::process::Command;
 
-use minidlt_integration::{Author, CBOR, Cluster, Foreground, Mode, Postgres, Random, program, run};
+use minidlt_integration::{
+    Author, CBOR, Cluster, Foreground, Mode, Postgres, Random, program, run,
+};
 use serde_json::{Value, json};
 
 use crate::clients::python_client;
@@ -35,7 +38,9 @@ impl Site {
     }
 
     fn of(mut cluster: Cluster, types: Value) -> Self {
-        cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+        cluster.change_genesis(|genesis| {
+            genesis.record_types = serde_json::from_value(types).expect("types")
+        });
         cluster.start_all();
         Self { cluster, server: Postgres::start() }
     }
@@ -76,11 +81,16 @@ impl Site {
     /// The rows as lines, with `|` between the values.
     #[track_caller]
     fn query(&self, database: &str, sql: &str) -> String {
-        let script = "import sqlite3, sys\nfor row in sqlite3.connect(sys.argv[1], isolation_level=None).execute(sys.argv[2]):\n    \
-                      print('|'.join('' if cell is None else str(cell) for cell in row))";
+        let script = "import sqlite3, sys\nfor row in sqlite3.connect(sys.argv[1], \
+                      isolation_level=None).execute(sys.argv[2]):\n    print('|'.join('' if cell \
+                      is None else str(cell) for cell in row))";
         match database {
             POSTGRES => self.server.query(sql),
-            _ => run(python_client(&self.cluster).args(["-X", "utf8", "-c", script, database, sql])).trim_end().into(),
+            _ => {
+                run(python_client(&self.cluster).args(["-X", "utf8", "-c", script, database, sql]))
+                    .trim_end()
+                    .into()
+            }
         }
     }
 
@@ -96,7 +106,8 @@ impl Site {
     fn commit(&self, user: &str, operation: Value) -> String {
         let author = Author::of(&self.cluster, user);
         let body = author.body_of(Random::seeded().below(1 << 30) as u64, &operation);
-        let answer = self.cluster.post(0, user, "?wait=committed&timeout=60s", CBOR, &author.sign(&body));
+        let answer =
+            self.cluster.post(0, user, "?wait=committed&timeout=60s", CBOR, &author.sign(&body));
         assert_eq!(answer.status, 200, "{answer:?}");
         author.id(&body)
     }

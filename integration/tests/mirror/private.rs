@@ -14,37 +14,61 @@ use crate::private::is_somewhere;
 fn private_records_are_copied_on_request_and_deleted_in_time() {
     let schema = json!({"properties": {"number": {"type": "string"}, "terms": {"type": "string"}}});
     let cluster = Cluster::init(2, Mode::Bft);
-    cluster.change_genesis(|genesis| genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter])));
+    cluster.change_genesis(|genesis| {
+        genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter]))
+    });
     let site = Site::of(
         cluster,
-        json!({"deal": {"schema": schema, "keyed": {"key": ["number"]}}, "memo": {"schema": schema}}),
+        json!({
+            "deal": {"schema": schema, "keyed": {"key": ["number"]}},
+            "memo": {"schema": schema},
+        }),
     );
     let here = site.cluster.directory.path();
     let submit = |user: &str, name: &str, flags: &str| {
-        fs::write(here.join("in.json"), json!({"number": name, "terms": format!("secret of {name}")}).to_string())
-            .expect("written");
+        fs::write(
+            here.join("in.json"),
+            json!({"number": name, "terms": format!("secret of {name}")}).to_string(),
+        )
+        .expect("written");
         let words = [vec!["submit", "in.json", "--wait"], flags.split(' ').collect()].concat();
         let said = expect(&mut site.command(user, &words), 0, "");
         said.split_once("transaction ").map(|(_, rest)| rest[..64].to_owned()).unwrap_or_default()
     };
     let is_on_disk = |file: &str, text: &str| {
         let has = |name: String| {
-            fs::read(here.join(name)).is_ok_and(|bytes| bytes.windows(text.len()).any(|part| part == text.as_bytes()))
+            fs::read(here.join(name))
+                .is_ok_and(|bytes| bytes.windows(text.len()).any(|part| part == text.as_bytes()))
         };
         has(file.into()) || has(format!("{file}-wal"))
     };
     submit("trader", "D-1", "--type deal --private-to Org01");
-    site.expect(&["record", "set", "deal", "D-1", "terms=secret of D-1, amended", "--private-to", "Org01"], 0, "");
+    site.expect(
+        &["record", "set", "deal", "D-1", "terms=secret of D-1, amended", "--private-to", "Org01"],
+        0,
+        "",
+    );
     let foreign = submit("admin-Org02", "theirs", "--type memo --private-to Org02");
     site.cluster.wait_agreed();
     site.mirror_both();
-    assert!(!is_on_disk(SQLITE, "secret of") && site.server.query("select to_regclass('ledger_private')").is_empty());
+    assert!(
+        !is_on_disk(SQLITE, "secret of")
+            && site.server.query("select to_regclass('ledger_private')").is_empty()
+    );
     site.both_give("select count(*) from ledger_commitments", "3");
-    site.both_give("select distinct endorser from ledger_endorsements order by 1", "node0@Org01\nnode1@Org02");
+    site.both_give(
+        "select distinct endorser from ledger_endorsements order by 1",
+        "node0@Org01\nnode1@Org02",
+    );
 
     site.expect(&["sql", "select terms from deal_private"], 2, "need --private");
-    site.expect(&["sql", "--private", "select terms from deal_private"], 0, "terms\nsecret of D-1, amended\n");
-    let select = "select terms from deal_private where _created = strftime('%Y-%m-%dT%H:%M:%fZ', _created)";
+    site.expect(
+        &["sql", "--private", "select terms from deal_private"],
+        0,
+        "terms\nsecret of D-1, amended\n",
+    );
+    let select =
+        "select terms from deal_private where _created = strftime('%Y-%m-%dT%H:%M:%fZ', _created)";
     site.expect(&["sql", "--private", select], 0, "secret of D-1, amended");
     assert!(here.join(".cache").exists() && !is_somewhere(&here.join(".cache"), b"secret of"));
 
@@ -61,13 +85,22 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
     assert_eq!(seen(), "0");
     site.server.query("create policy readers on ledger_private for select to bi using (true)");
     assert_eq!(seen(), "1");
-    assert_eq!(fs::metadata(here.join(SQLITE)).expect("a file").permissions().mode() & 0o777, 0o600);
+    assert_eq!(
+        fs::metadata(here.join(SQLITE)).expect("a file").permissions().mode() & 0o777,
+        0o600
+    );
     let memos_become = |expected: &str| {
         for database in [POSTGRES, SQLITE] {
-            until(expected, || site.query(database, "select number from memo_private order by 1") == expected);
+            until(expected, || {
+                site.query(database, "select number from memo_private order by 1") == expected
+            });
         }
     };
-    expect(&mut site.command("admin-Org02", &["private", "share", &foreign, "--with", "Org01"]), 0, "");
+    expect(
+        &mut site.command("admin-Org02", &["private", "share", &foreign, "--with", "Org01"]),
+        0,
+        "",
+    );
     submit("trader", "brief", "--type memo --private-to Org01 --keep-for 10s");
     memos_become("brief\ntheirs");
     memos_become("theirs");
@@ -75,15 +108,25 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
 
     for to in [POSTGRES, SQLITE] {
         site.mirror(to, "--verify --private", 0, "are what the ledger says");
-        site.query(to, &format!("update ledger_private set content = '{{}}' where id = '{foreign}'"));
+        site.query(
+            to,
+            &format!("update ledger_private set content = '{{}}' where id = '{foreign}'"),
+        );
         site.mirror(to, "--verify", 0, "not compared: 3 private records");
-        site.mirror(to, "--verify --private", 1, &format!("ledger_private, id {foreign}: differs in content"));
+        site.mirror(
+            to,
+            "--verify --private",
+            1,
+            &format!("ledger_private, id {foreign}: differs in content"),
+        );
     }
     // A purge names one revision, and reaches a mirror that no longer asks for private records.
     let first = site.server.query("select _id from deal_private_history where _revision = 1");
     assert!(is_on_disk(SQLITE, "secret of D-1"));
     expect(&mut site.command("admin", &["private", "purge", &first]), 0, "");
-    site.server.query("create table kept as table ledger_private; grant all on all tables in schema public to bi");
+    site.server.query(
+        "create table kept as table ledger_private; grant all on all tables in schema public to bi",
+    );
     let as_other_role = format!("{POSTGRES}?options=-crole%3Dbi");
     site.mirror(&as_other_role, "--once", 1, "row-level security policy");
     site.mirror(&as_other_role, "--verify", 0, "row security may hide private records");
@@ -95,39 +138,64 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
     site.both_give("select id from ledger_private", &foreign);
     assert!(!is_on_disk(SQLITE, "secret of D-1") && !is_on_disk(SQLITE, "secret of brief"));
     site.mirror(POSTGRES, "--once --private --redo-from 0", 0, "has all blocks");
-    assert_eq!(site.server.query("select content ->> 'terms' from ledger_private"), "secret of theirs");
+    assert_eq!(
+        site.server.query("select content ->> 'terms' from ledger_private"),
+        "secret of theirs"
+    );
 }
 
 #[test]
 #[ignore = "full"]
 fn private_batches_are_copied_with_keys_holders_and_links() {
-    let schema =
-        json!({"properties": {"number": {"type": "string"}, "seller": {"type": "string"}, "deal": {"type": "string"}}});
-    let deal = json!({"key": ["number"], "private": {"holders": ["/seller"], "readers": ["Org01"]}});
-    let bill = json!({"key": ["number"], "references": {"deal": "deal"}, "private": {"holders": ["/seller", "Org01"]}});
+    let schema = json!({
+        "properties": {
+            "number": {"type": "string"},
+            "seller": {"type": "string"},
+            "deal": {"type": "string"},
+        },
+    });
+    let deal =
+        json!({"key": ["number"], "private": {"holders": ["/seller"], "readers": ["Org01"]}});
+    let bill = json!({
+        "key": ["number"],
+        "references": {"deal": "deal"},
+        "private": {"holders": ["/seller", "Org01"]},
+    });
     let cluster = Cluster::init(2, Mode::Bft);
-    cluster.change_genesis(|genesis| genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter])));
+    cluster.change_genesis(|genesis| {
+        genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter]))
+    });
     let site = Site::of(
         cluster,
-        json!({"deal": {"schema": schema, "keyed": deal}, "bill": {"schema": schema, "keyed": bill}}),
+        json!({
+            "deal": {"schema": schema, "keyed": deal},
+            "bill": {"schema": schema, "keyed": bill},
+        }),
     );
-    let _mirrors = [POSTGRES, SQLITE].map(|to| site.follow(to, &["--private"])).map(|mut mirror| {
-        mirror.wait_for("has all blocks", PATIENCE);
-        mirror
-    });
+    let _mirrors =
+        [POSTGRES, SQLITE].map(|to| site.follow(to, &["--private"])).map(|mut mirror| {
+            mirror.wait_for("has all blocks", PATIENCE);
+            mirror
+        });
     let becomes = |select: &str, expected: &str| {
         for database in [POSTGRES, SQLITE] {
             until(select, || site.query(database, select) == expected);
         }
     };
     let as_seller = |words: &[&str]| expect(&mut site.command("admin-Org02", words), 0, "");
-    fs::write(site.cluster.directory.path().join("in.csv"), "number,seller,deal\nA,Org02,B\nB,Org02,A\n")
-        .expect("written");
+    fs::write(
+        site.cluster.directory.path().join("in.csv"),
+        "number,seller,deal\nA,Org02,B\nB,Org02,A\n",
+    )
+    .expect("written");
     for name in ["deal", "bill"] {
         as_seller(&["submit", "in.csv", "--type", name, "--wait"]);
     }
     as_seller(&["record", "set", "bill", "A", "seller=Org01"]);
-    becomes("select _key, _holders, _readers from deal_private order by 1", "A|Org02|Org01\nB|Org02|Org01");
+    becomes(
+        "select _key, _holders, _readers from deal_private order by 1",
+        "A|Org02|Org01\nB|Org02|Org01",
+    );
     becomes(
         "select _key, _owner, _revision, _holders from bill_private order by 1",
         "A|Org02|2|Org01\nB|Org02|1|Org01,Org02",
@@ -138,7 +206,9 @@ fn private_batches_are_copied_with_keys_holders_and_links() {
     site.expect(&["sql", "--private", "--format", "csv", links], 0, "A,B,Org02");
     site.expect(&["sql", "select count(*) from bill"], 2, "query bill_private with --private");
 
-    let first = site.server.query("select _id from bill_private_history where _key = 'A' and _revision = 1");
+    let first = site
+        .server
+        .query("select _id from bill_private_history where _key = 'A' and _revision = 1");
     expect(&mut site.command("admin", &["private", "purge", &first]), 0, "");
     becomes("select _key from bill_private_history", "B");
     for to in [POSTGRES, SQLITE] {

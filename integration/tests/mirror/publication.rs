@@ -19,13 +19,15 @@ const SECOND_LAYOUT: [&str; 7] = [
 const PUBLISHED_COLUMNS: &str = "select tablename, attnames from pg_publication_tables order by 1";
 const GAP: &str = "insert into ledger_private_gaps values ('lost', 1, null, 'cash', false)";
 /// PostgreSQL would refuse to update these tables, or to delete from them.
-const WITHOUT_IDENTITY: &str = "select tablename from pg_publication_tables join pg_class c on c.relname = tablename \
-    where relreplident <> 'f' and not exists (select 1 from pg_index where indrelid = c.oid and indisprimary)";
+const WITHOUT_IDENTITY: &str = "select tablename from pg_publication_tables join pg_class c on \
+                                c.relname = tablename where relreplident <> 'f' and not exists \
+                                (select 1 from pg_index where indrelid = c.oid and indisprimary)";
 
 #[test]
 #[ignore = "full"]
 fn published_database_gets_a_new_mirror_and_migrates_an_old_one() {
-    let site = Site::start(json!({"fee": {"schema": {"properties": {"amount": {"type": "number"}}}}}));
+    let site =
+        Site::start(json!({"fee": {"schema": {"properties": {"amount": {"type": "number"}}}}}));
     site.record("fee", json!([{"amount": 27}]));
     site.server.administer_in("ledger", "create publication warehouse for all tables");
     for tables in ["", FIRST_LAYOUT] {
@@ -51,8 +53,15 @@ fn upgraded_with_gap() -> Site {
 
 #[track_caller]
 fn assert_cash_is_unknown(site: &Site) {
-    expect(site.server.psql().args(["--command", "table ledger_balances"]), 1, "lacks an extract of book cash");
-    assert_eq!(site.server.query("select count(*) from ledger_balances where book = 'shares'"), "0");
+    expect(
+        site.server.psql().args(["--command", "table ledger_balances"]),
+        1,
+        "lacks an extract of book cash",
+    );
+    assert_eq!(
+        site.server.query("select count(*) from ledger_balances where book = 'shares'"),
+        "0"
+    );
 }
 
 #[test]

@@ -11,25 +11,50 @@ use crate::clients::python_client;
 fn query_sums_exactly_writes_each_format_and_changes_nothing() {
     let schema = json!({"properties": {"name": {"type": "string"}, "amount": {"type": "number"}}});
     let mut site = Site::start(json!({"fee": {"schema": schema}}));
-    site.record("fee", json!([{"name": "=1+1\u{1b}[2J", "amount": 0.1}, {"name": "007", "amount": 0.2}]));
-    site.expect(&["sql", "select sum(amount) as total, 'fees' as of from fee"], 0, "total  of\n  0.3  fees\n");
+    site.record(
+        "fee",
+        json!([{"name": "=1+1\u{1b}[2J", "amount": 0.1}, {"name": "007", "amount": 0.2}]),
+    );
+    site.expect(
+        &["sql", "select sum(amount) as total, 'fees' as of from fee"],
+        0,
+        "total  of\n  0.3  fees\n",
+    );
     site.record("fee", json!([{"name": "most", "amount": u64::MAX}]));
     site.expect(&["sql", "select decimal_sum(amount) from fee"], 0, "\n18446744073709551615.3\n");
     site.expect(&["sql", "select sum(amount) from fee"], 0, "was rounded");
 
     let select = "select name, amount, null as name from fee where amount < 1 order by 2";
     site.expect(&["sql", select], 0, "=1+1\\u001b[2J");
-    site.expect(&["sql", select, "--format", "csv"], 0, "name,amount,name_2\n=1+1\u{1b}[2J,0.1,\n007,0.2,\n");
+    site.expect(
+        &["sql", select, "--format", "csv"],
+        0,
+        "name,amount,name_2\n=1+1\u{1b}[2J,0.1,\n007,0.2,\n",
+    );
     site.expect(&["sql", select, "--format", "spreadsheet"], 0, "\n'=1+1");
-    site.expect(&["sql", select, "--format", "json"], 0, "\n{\"name\":\"007\",\"amount\":0.2,\"name_2\":null}\n");
+    site.expect(
+        &["sql", select, "--format", "json"],
+        0,
+        "\n{\"name\":\"007\",\"amount\":0.2,\"name_2\":null}\n",
+    );
     site.expect(&["sql", select, "--out", "fees.xlsx"], 0, "2 rows in fees.xlsx");
-    let read = "import openpyxl; print(list(openpyxl.load_workbook('fees.xlsx').active.values)[2][:2])";
+    let read =
+        "import openpyxl; print(list(openpyxl.load_workbook('fees.xlsx').active.values)[2][:2])";
     assert_eq!(run(python_client(&site.cluster).args(["-c", read])), "('007', 0.2)\n");
 
-    site.expect(&["sql", "select date(_created), _created from fee", "--out", "times.xlsx"], 0, "3 rows");
-    let read = "import openpyxl; print([cell.is_date for cell in openpyxl.load_workbook('times.xlsx').active[2]])";
+    site.expect(
+        &["sql", "select date(_created), _created from fee", "--out", "times.xlsx"],
+        0,
+        "3 rows",
+    );
+    let read = "import openpyxl; print([cell.is_date for cell in \
+                openpyxl.load_workbook('times.xlsx').active[2]])";
     assert_eq!(run(python_client(&site.cluster).args(["-c", read])), "[True, True]\n");
-    site.expect(&["sql", "select count(*) as n from fee where _created < datetime('now', '+1 second')"], 0, "n\n3\n");
+    site.expect(
+        &["sql", "select count(*) as n from fee where _created < datetime('now', '+1 second')"],
+        0,
+        "n\n3\n",
+    );
     site.expect(&["sql", "pragma table_info(fee)"], 0, "_flaws");
     site.expect(&["sql", "select name from pragma_table_info('ledger_blocks')"], 0, "proposer");
 
@@ -61,7 +86,13 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
 #[ignore = "full"]
 fn query_compares_times_as_instants_and_amounts_as_numbers() {
     let text = |format| json!({"type": "string", "format": format});
-    let fields = json!({"sold": text("date-time"), "amount": text("decimal"), "kg": {"type": "number"}, "code": {"type": "string"}, "lines": {}});
+    let fields = json!({
+        "sold": text("date-time"),
+        "amount": text("decimal"),
+        "kg": {"type": "number"},
+        "code": {"type": "string"},
+        "lines": {},
+    });
     let site = Site::start(json!({"sale": {"schema": {"properties": fields}}}));
     site.record(
         "sale",
@@ -83,24 +114,42 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
         let select = format!("select group_concat(code) as found from sale where {condition}");
         site.expect(&["sql", &select, "--format", "csv"], 0, &format!("found\n{code}\n"));
     }
-    site.expect(&["sql", "select sum(amount) > '100' from sale"], 0, "write a number without quotes");
+    site.expect(
+        &["sql", "select sum(amount) > '100' from sale"],
+        0,
+        "write a number without quotes",
+    );
     site.expect(&["sql", "select kg from sale where kg > '10'"], 0, "18446744073709551615");
-    for (table, time) in [("sale", "_created"), ("ledger_blocks", "created"), ("ledger_current", "created")] {
-        let select =
-            format!("select min({time} = strftime('%Y-%m-%dT%H:%M:%f+01:00', {time}, '+1 hour')) as n from {table}");
+    for (table, time) in
+        [("sale", "_created"), ("ledger_blocks", "created"), ("ledger_current", "created")]
+    {
+        let select = format!(
+            "select min({time} = strftime('%Y-%m-%dT%H:%M:%f+01:00', {time}, '+1 hour')) as n from \
+             {table}"
+        );
         site.expect(&["sql", &select, "--offline"], 0, "n\n1\n");
     }
 
     let lines = json!([{"count": 3, "price": "1.1"}, {"count": 1, "price": 1.005}]);
-    site.record("sale", json!([{"code": "long", "amount": "25.10000000000000000001", "lines": lines}]));
+    site.record(
+        "sale",
+        json!([{"code": "long", "amount": "25.10000000000000000001", "lines": lines}]),
+    );
     let line = "decimal_round(decimal_mul(l.value ->> 'count', l.value ->> 'price'), 2)";
-    site.expect(&["sql", &format!("select sum({line}) from sale, json_each(lines) l")], 0, " 4.31\n");
+    site.expect(
+        &["sql", &format!("select sum({line}) from sale, json_each(lines) l")],
+        0,
+        " 4.31\n",
+    );
     for (select, part) in [
         ("select decimal_sum(amount) from sale", "\n150.70000000000000000001\n"),
         ("select sum(amount) from sale", "was rounded"),
         ("select code from sale where amount > '25.1' order by amount", "code\nlong\n7\n"),
         ("select * from sale", "\n25.10000000000000000001,"),
     ] {
-        assert!(site.expect(&["sql", select, "--offline", "--format", "csv"], 0, part).contains("kept as text"));
+        assert!(
+            site.expect(&["sql", select, "--offline", "--format", "csv"], 0, part)
+                .contains("kept as text")
+        );
     }
 }

@@ -21,7 +21,11 @@ fn read(path: &str) -> String {
 
 /// The items of the list `inner` of each item of a list.
 fn nested<'a>(list: &'a Value, inner: &str) -> Vec<&'a Value> {
-    list.as_array().expect("a list").iter().flat_map(|item| item[inner].as_array().expect(inner)).collect()
+    list.as_array()
+        .expect("a list")
+        .iter()
+        .flat_map(|item| item[inner].as_array().expect(inner))
+        .collect()
 }
 
 fn text(value: &Value) -> &str {
@@ -32,22 +36,31 @@ fn text(value: &Value) -> &str {
 #[ignore = "full"]
 fn monitoring_alerts_fire_when_they_should_and_say_what_to_do() {
     run(Command::new("promtool").args(["test", "rules"]).arg(root().join(CASES)));
-    let (file, cases): (Value, _) = (yaml_serde::from_str(&read(RULES)).expect("YAML"), read(CASES));
-    for alert in nested(&file["groups"], "rules").into_iter().filter(|rule| rule["record"].is_null()) {
+    let (file, cases): (Value, _) =
+        (yaml_serde::from_str(&read(RULES)).expect("YAML"), read(CASES));
+    for alert in
+        nested(&file["groups"], "rules").into_iter().filter(|rule| rule["record"].is_null())
+    {
         assert!(cases.contains(&format!("alertname={}", alert["alert"])), "no case fires {alert}");
-        assert!(["summary", "description"].iter().all(|name| alert["annotations"][name].is_string()), "{alert}");
+        assert!(
+            ["summary", "description"].iter().all(|name| alert["annotations"][name].is_string()),
+            "{alert}"
+        );
     }
 }
 
-/// Prometheus has the settings of the manual. One of the four nodes is down, so that there is something to show.
+/// Prometheus has the settings of the manual. One of the four nodes is down, so that there is
+/// something to show.
 #[test]
 #[ignore = "full"]
 fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let page = read("node/docs/operate/monitoring.md");
-    let nodes: Vec<_> = (0..4).map(|node| format!("\"127.0.0.1:{}\"", cluster.health_port(node))).collect();
+    let nodes: Vec<_> =
+        (0..4).map(|node| format!("\"127.0.0.1:{}\"", cluster.health_port(node))).collect();
     let [archive, mirror, sender] = [(); 3].map(|()| format!("127.0.0.1:{}", free_base_port(1)));
-    let settings = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("the settings");
+    let settings =
+        page.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("the settings");
     let settings = settings
         .replace("\"127.0.0.1:3403\"", &nodes.join(", "))
         .replace("127.0.0.1:3404", &archive)
@@ -63,7 +76,10 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     assert_eq!(cluster.post(0, "trader", "?wait=committed", CBOR, &transaction).status, 200);
     transaction.pop();
     assert_eq!(cluster.post(0, "trader", "", CBOR, &transaction).status, 400);
-    let followers = [(["archive", "backup", "--follow"], &archive), (["mirror", "--to", "ledger.sqlite"], &mirror)];
+    let followers = [
+        (["archive", "backup", "--follow"], &archive),
+        (["mirror", "--to", "ledger.sqlite"], &mirror),
+    ];
     let _following = followers.map(|(words, address)| {
         let mut follow = program(&[]);
         follow.args(words).args(["--health-listen", address, "--as"]).arg(cluster.user("trader"));
@@ -79,32 +95,43 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
 }
 
 fn every_panel_has_data(prometheus: &Prometheus) {
-    let dashboard: Value = serde_json::from_str(&read("node/package/monitoring/dashboard.json")).expect("JSON");
+    let dashboard: Value =
+        serde_json::from_str(&read("node/package/monitoring/dashboard.json")).expect("JSON");
     let variable = &dashboard["templating"]["list"][1];
-    let nodes =
-        text(&variable["query"]).strip_prefix("label_values(").and_then(|rest| rest.strip_suffix(", instance)"));
-    let queries = nested(&dashboard["panels"], "targets").into_iter().map(|target| text(&target["expr"]));
+    let nodes = text(&variable["query"])
+        .strip_prefix("label_values(")
+        .and_then(|rest| rest.strip_suffix(", instance)"));
+    let queries =
+        nested(&dashboard["panels"], "targets").into_iter().map(|target| text(&target["expr"]));
     for query in queries.chain([nodes.expect("the query for nodes")]) {
-        let query = query.replace("$instance", text(&variable["allValue"])).replace("$__rate_interval", "1m");
+        let query = query
+            .replace("$instance", text(&variable["allValue"]))
+            .replace("$__rate_interval", "1m");
         until(&query, || prometheus.has_data(&query));
     }
 }
 
-/// Each reason must be there before it has happened. It must also be in the reference, which is made from the source.
+/// Each reason must be there before it has happened. It must also be in the reference, which is
+/// made from the source.
 fn every_rule_names_what_exists(prometheus: &Prometheus) {
-    let reference = read("node/docs/reference/metrics.md") + &read("node/docs/reference/problems.md");
+    let reference =
+        read("node/docs/reference/metrics.md") + &read("node/docs/reference/problems.md");
     let loaded = prometheus.get("rules", &[]);
     for rule in nested(&loaded["groups"], "rules") {
         assert_eq!(rule["health"], "ok", "{rule}");
         let query = text(&rule["query"]);
-        let words = query.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
+        let words =
+            query.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
         for name in words.filter(|word| word.starts_with("minidlt")) {
             assert!(name == "minidlt" || prometheus.has_data(name), "there is no {name}");
         }
         let reasons = query.split("reason=").skip(1).filter_map(|rest| rest.split('"').nth(1));
         for reason in reasons.flat_map(|any| any.split('|')) {
             assert!(reference.contains(&format!("| `{reason}` |")), "there is no reason {reason}");
-            let counter = query.split(['(', '{']).find(|word| word.starts_with("minidlt")).expect("a counter");
+            let counter = query
+                .split(['(', '{'])
+                .find(|word| word.starts_with("minidlt"))
+                .expect("a counter");
             assert!(prometheus.has_data(&counted(counter, reason)), "{reason} does not begin at 0");
         }
     }

@@ -17,7 +17,12 @@ impl Prometheus {
         fs::write(directory.join("prometheus.yml"), [often, settings].concat()).expect("written");
         let address = format!("127.0.0.1:{}", free_base_port(1));
         let mut command = Command::new("prometheus");
-        command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=samples", "--web.listen-address", &address]);
+        command.args([
+            "--config.file=prometheus.yml",
+            "--storage.tsdb.path=samples",
+            "--web.listen-address",
+            &address,
+        ]);
         command.current_dir(directory);
         let mut process = Foreground::start(command);
         process.wait_for("Server is ready", PATIENCE);
@@ -29,7 +34,8 @@ impl Prometheus {
         let mut command = Command::new("curl");
         command.args(["--silent", "--get", &format!("http://{}/api/v1/{path}", self.address)]);
         command.args(parameters.iter().flat_map(|parameter| ["--data-urlencode", parameter]));
-        let mut answer: Value = serde_json::from_slice(&curl(&mut command, &[]).stdout).expect("it answers");
+        let mut answer: Value =
+            serde_json::from_slice(&curl(&mut command, &[]).stdout).expect("it answers");
         assert_eq!(answer["status"], "success", "{parameters:?}: {answer}");
         answer["data"].take()
     }
@@ -37,8 +43,12 @@ impl Prometheus {
     /// Whether a query gives a number now.
     pub fn has_data(&self, query: &str) -> bool {
         let found = self.get("query", &[&format!("query={query}")]);
-        let is_number =
-            |series: &Value| series["value"][1].as_str().and_then(|text| text.parse().ok()).is_some_and(f64::is_finite);
+        let is_number = |series: &Value| {
+            series["value"][1]
+                .as_str()
+                .and_then(|text| text.parse().ok())
+                .is_some_and(f64::is_finite)
+        };
         found["result"].as_array().expect("series").iter().any(is_number)
     }
 }

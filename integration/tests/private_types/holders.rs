@@ -11,17 +11,25 @@ use super::{BANK, BUYER, LOAD, Market, READER, SELLER};
 #[ignore = "full"]
 fn rows_go_to_their_own_parties() {
     let mut market = Market::start();
-    let audiences = ["2 records private to Org01, Org02; read by Org04", "1 record private to Org01;", "5 new"];
-    let said = market.load("A,Org02,open B,Org03,open C,Org02,paid D,Org03,paid E,,draft", &audiences);
+    let audiences =
+        ["2 records private to Org01, Org02; read by Org04", "1 record private to Org01;", "5 new"];
+    let said =
+        market.load("A,Org02,open B,Org03,open C,Org02,paid D,Org03,paid E,,draft", &audiences);
     assert_eq!(said.matches("transaction ").count(), 3, "one for each set of holders: {said}");
     let all = "A:open B:open C:paid D:paid E:draft";
-    for (who, expected) in [(SELLER, all), (BUYER, "A:open C:paid"), (BANK, "B:open D:paid"), (READER, all)] {
+    for (who, expected) in
+        [(SELLER, all), (BUYER, "A:open C:paid"), (BANK, "B:open D:paid"), (READER, all)]
+    {
         market.lists(who, expected);
     }
     market.fails(BANK, "record show invoice A", 1, &["there is no"]);
     market.run(BUYER, "record proof invoice C --disclose note --out proof.json", &[]);
     market.verifies("proof.json", &["revision 1 of invoice C@Org01 is the current one", "paid"]);
-    market.run(BUYER, &format!("receipt {} --disclose note --out receipt.json", market.private_id("C")), &[]);
+    market.run(
+        BUYER,
+        &format!("receipt {} --disclose note --out receipt.json", market.private_id("C")),
+        &[],
+    );
     assert!(!market.verifies("receipt.json", &["\"paid\""]).contains("\"open\""));
     checker::check(&mut market.0, &Memory::default());
 }
@@ -39,7 +47,10 @@ fn bank_joins_gets_the_attachments_acts_and_leaves() {
     assert!(!market.has_stored(BANK));
     assert!(market.join(BANK, finance).contains("Org03 joins"));
     market.run(BANK, "private show invoice A --save saved", &["agreed"]);
-    assert_eq!(fs::read_to_string(market.0.directory.path().join("saved/terms.txt")).unwrap(), "net 30");
+    assert_eq!(
+        fs::read_to_string(market.0.directory.path().join("saved/terms.txt")).unwrap(),
+        "net 30"
+    );
 
     market.commit(BANK, "record set invoice A note=financed", &[]);
     market.lists(BUYER, "A:financed");
@@ -53,7 +64,8 @@ fn bank_joins_gets_the_attachments_acts_and_leaves() {
 }
 
 #[test]
-#[ignore = "wrong result: it demands that a purge destroys the revisions of a former holder that did not sign"]
+#[ignore = "wrong result: it demands that a purge destroys the revisions of a former holder that \
+            did not sign"]
 fn purge_needs_the_current_holders_and_destroys_one_record_everywhere() {
     let market = Market::start();
     market.load("A,Org02,open B,Org02,open", &["2 new"]);
@@ -83,7 +95,13 @@ fn public_and_private_edits_apply_together_or_not_at_all() {
     market.write("lot.json", json!({"number": "L", "note": "stored"}));
     market.commit(SELLER, "submit lot.json --type lot", &["1 new"]);
     let write = |number: &str, note: &str| {
-        let invoice = json!({"number": number, "seller": "Org01", "buyer": "Org02", "note": "open", "lot": "L"});
+        let invoice = json!({
+            "number": number,
+            "seller": "Org01",
+            "buyer": "Org02",
+            "note": "open",
+            "lot": "L",
+        });
         let lot = json!({"type": "lot", "key": "L", "set": {"note": note}});
         market.write("edits.json", json!([lot, {"type": "invoice", "create": invoice}]));
     };
@@ -93,11 +111,18 @@ fn public_and_private_edits_apply_together_or_not_at_all() {
     market.commit(SELLER, "record apply edits.json", &["1 record private to Org01, Org02"]);
     market.fails(SELLER, "send late.json", 1, &["it has revision 2"]);
 
-    let (invoices, (_, lot)) = (market.lists(BUYER, "A:open"), market.get(BANK, "/v1/records/lot/L"));
-    assert_eq!((&lot["content"]["note"], &lot["transaction"]), (&json!("sold"), &invoices[0]["transaction"]));
+    let (invoices, (_, lot)) =
+        (market.lists(BUYER, "A:open"), market.get(BANK, "/v1/records/lot/L"));
+    assert_eq!(
+        (&lot["content"]["note"], &lot["transaction"]),
+        (&json!("sold"), &invoices[0]["transaction"])
+    );
     market.run(BUYER, "record links invoice A", &["lot L@Org01"]);
     market.run(BUYER, "record links lot L", &["invoice A@Org01"]);
-    assert!(!market.run(BANK, "record links lot L", &[]).contains("A@Org01") && !market.has_stored(BANK));
+    assert!(
+        !market.run(BANK, "record links lot L", &[]).contains("A@Org01")
+            && !market.has_stored(BANK)
+    );
 }
 
 #[test]
@@ -110,5 +135,9 @@ fn deleted_index_is_rebuilt() {
     fs::remove_dir_all(market.0.node(BUYER).join("data/private.index")).unwrap();
     market.start_node(BUYER);
     market.lists(BUYER, "A:open B:paid");
-    assert!(!market.run(BUYER, "record list invoice --where note:eq:open", &["A@Org01"]).contains("B@Org01"));
+    assert!(
+        !market
+            .run(BUYER, "record list invoice --where note:eq:open", &["A@Org01"])
+            .contains("B@Org01")
+    );
 }

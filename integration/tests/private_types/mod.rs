@@ -1,4 +1,5 @@
-//! Private types. Org01 sells, Org02 buys, Org03 is a bank or another buyer, and Org04 is the regulator.
+//! Private types. Org01 sells, Org02 buys, Org03 is a bank or another buyer, and Org04 is the
+//! regulator.
 
 mod bad_input;
 mod holders;
@@ -36,7 +37,12 @@ fn rules(readers: &[&str]) -> Value {
     let holders = ["/seller", "/buyer", "/financier"];
     let any = holders.map(|field| json!({"organisation_in": field, "role": "submitter"}));
     let private = json!({"holders": holders, "readers": readers});
-    json!({"key": ["number"], "amend": {"any": any}, "references": {"lot": "lot"}, "private": private})
+    json!({
+        "key": ["number"],
+        "amend": {"any": any},
+        "references": {"lot": "lot"},
+        "private": private,
+    })
 }
 
 struct Market(Cluster);
@@ -60,7 +66,9 @@ impl Market {
 
     /// A node is ready with a quorum, but a private record needs each of its holders.
     fn wait_connected(&self, node: usize) {
-        until("it is connected with all", || self.run(node, "status", &[]).matches(": connected").count() == 3);
+        until("it is connected with all", || {
+            self.run(node, "status", &[]).matches(": connected").count() == 3
+        });
     }
 
     fn start_node(&mut self, node: usize) {
@@ -94,7 +102,10 @@ impl Market {
     /// Writes the file for [`LOAD`]. Rows are `number,buyer,note`, with spaces between them.
     fn sheet(&self, rows: &str) {
         let lines = rows.split_whitespace().map(|row| format!("Org01,{row}\n"));
-        self.write("invoices.csv", format!("seller,number,buyer,note\n{}", String::from_iter(lines)));
+        self.write(
+            "invoices.csv",
+            format!("seller,number,buyer,note\n{}", String::from_iter(lines)),
+        );
     }
 
     #[track_caller]
@@ -120,7 +131,9 @@ impl Market {
     fn client(&self, node: usize, who: usize) -> impl FnMut(&str) -> (u16, Value) {
         let mut client = Client::new(&self.0, node, USERS[who]).patient();
         move |path: &str| {
-            let (status, body) = client.request(&format!("GET {path} HTTP/1.1\r\n"), &[], PATIENCE).expect("an answer");
+            let (status, body) = client
+                .request(&format!("GET {path} HTTP/1.1\r\n"), &[], PATIENCE)
+                .expect("an answer");
             (status, serde_json::from_str(&body).expect("JSON"))
         }
     }
@@ -145,7 +158,9 @@ impl Market {
             status == 200 && page["lacking"].as_u64().unwrap_or(0) == 0
         });
         let records = page["records"].as_array().expect("records");
-        let found = Vec::from_iter(records.iter().map(|one| format!("{}:{}", one["key"], one["content"]["note"])));
+        let found = Vec::from_iter(
+            records.iter().map(|one| format!("{}:{}", one["key"], one["content"]["note"])),
+        );
         assert_eq!(found.join(" ").replace('"', ""), expected, "node {who}");
         records.clone()
     }

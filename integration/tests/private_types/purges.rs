@@ -20,10 +20,14 @@ fn has(market: &Market, who: usize, ids: &[String], count: usize) {
     }
     market.lists(who, &NOTES[..count].last().map(|note| format!("A:{note}")).unwrap_or_default());
     market.run(who, &format!("mirror --to {who}.sqlite --private --once"), &[]);
-    let read = |end| fs::read(market.0.directory.path().join(format!("{who}.{end}"))).unwrap_or_default();
+    let read =
+        |end| fs::read(market.0.directory.path().join(format!("{who}.{end}"))).unwrap_or_default();
     let mirror = String::from_utf8_lossy(&["sqlite", "sqlite-wal"].map(read).concat()).into_owned();
     for text in [mirror, market.get(who, "/v1/records/invoice/A/history").1.to_string()] {
-        assert_eq!(Vec::from_iter(NOTES.into_iter().filter(|note| text.contains(note))), NOTES[..count]);
+        assert_eq!(
+            Vec::from_iter(NOTES.into_iter().filter(|note| text.contains(note))),
+            NOTES[..count]
+        );
     }
 }
 
@@ -35,7 +39,8 @@ fn former_holder_keeps_its_revisions_until_it_purges_them() {
     let mut ids = vec![market.private_id("A")];
     market.agree(r#"policy set private.purge {"majority":"peer"}"#, &[BUYER, READER]);
     market.fails(BUYER, "policy accept private.purge", 2, &["counts nodes"]);
-    let any = ["Org01", "Org02"].map(|organisation| json!({"organisation": organisation, "role": "admin"}));
+    let any = ["Org01", "Org02"]
+        .map(|organisation| json!({"organisation": organisation, "role": "admin"}));
     market.agree(&format!("policy set private.purge {}", json!({"any": any})), &[BUYER, READER]);
     market.fails(SELLER, "private purge invoice A", 1, &["admin of Org02"]);
     for change in ["buyer= note=NOTE-removed", "note=NOTE-alone"] {
@@ -67,9 +72,15 @@ fn former_holder_keeps_its_revisions_until_it_purges_them() {
     has(&market, BUYER, &ids, 0);
     has(&market, READER, &ids, 0);
     let mut receiver = Receiver::in_javascript(&market.0);
-    configure(&market.0, &[("erp", receiver.port, "ca: network/ca.crt, events: [{event: private.purged}]")]);
+    configure(
+        &market.0,
+        &[("erp", receiver.port, "ca: network/ca.crt, events: [{event: private.purged}]")],
+    );
     let _sender = deliver(&market.0, USERS[READER], &[]);
-    assert_eq!([(); 2].map(|()| receiver.next()["body"]["data"]["keep"].clone()), [json!(ids[..2]), json!(null)]);
+    assert_eq!(
+        [(); 2].map(|()| receiver.next()["body"]["data"]["keep"].clone()),
+        [json!(ids[..2]), json!(null)]
+    );
 
     market.load("B,Org02,open", &["1 new"]);
     market.fails(BUYER, "policy accept private.purge --revision 0", 2, &["has revision 1"]);

@@ -24,7 +24,8 @@ with connect(sys.argv[1], ssl=context, proxy=None) as stream:
 fn search_finds_one_row_of_a_batch() {
     let market = Market::start();
     market.load("A,Org02,open B,Org02,paid C,Org02,open", &["3 new"]);
-    let [buyer, bank] = [BUYER, BANK].map(|who| market.get(who, "/v1/transactions?where=note:eq:paid").1);
+    let [buyer, bank] =
+        [BUYER, BANK].map(|who| market.get(who, "/v1/transactions?where=note:eq:paid").1);
     let found = &buyer["transactions"][0];
     assert_eq!(found["matches"], json!([1]), "{buyer}");
     assert_eq!(found["transaction"]["private"][1]["content"]["number"], "B");
@@ -40,8 +41,13 @@ fn stream_has_private_revisions_only_for_a_holder_that_asks() {
         market.commit(SELLER, &format!("submit lot.json --type lot{flags}"), &["1 new"]);
     }
     let asked = "&private=true";
-    for (who, query, first) in [(BUYER, asked, "hidden"), (BUYER, "", "public"), (BANK, asked, "public")] {
-        let url = format!("{}/v1/events?from=0&revisions=lot{query}", market.0.api(who).replace("https", "wss"));
+    for (who, query, first) in
+        [(BUYER, asked, "hidden"), (BUYER, "", "public"), (BANK, asked, "public")]
+    {
+        let url = format!(
+            "{}/v1/events?from=0&revisions=lot{query}",
+            market.0.api(who).replace("https", "wss")
+        );
         let mut command = Command::new(python());
         command.args(["-c", PRINT_FIRST_KEY, &url]).arg(market.0.network().join("ca.crt"));
         assert_eq!(run(command.current_dir(market.0.user(USERS[who]))).trim(), first, "{url}");

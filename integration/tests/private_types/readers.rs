@@ -16,8 +16,10 @@ fn reader_that_is_down_blocks_nothing_and_proves_that_it_caught_up() {
     market.0.wait_agreed();
     market.lists(READER, "A:paid B:disputed");
     market.run(READER, "statement --type invoice --disclose note --out statement", &[]);
-    let said = market
-        .verifies("statement", &["all 2 records and 1 amendment", "Org04 is a reader", "\"open\"", "disputed", "paid"]);
+    let said = market.verifies(
+        "statement",
+        &["all 2 records and 1 amendment", "Org04 is a reader", "\"open\"", "disputed", "paid"],
+    );
     assert!(!said.contains("without any content"), "{said}");
     market.fails(READER, "record set invoice A note=void", 1, &["would not hold"]);
 }
@@ -32,7 +34,12 @@ fn added_reader_gets_nothing_until_all_holders_accept() {
     market.agree("record-type set invoice --from invoice.yaml", &[BANK, READER]);
     for (row, holder) in [("A,Org02,open", SELLER), ("B,Org02,open", BUYER)] {
         market.load(row, &["Org02; read by Org04"]);
-        market.fails(holder, "record-type accept invoice --holder Org03", 2, &["has no holder Org03"]);
+        market.fails(
+            holder,
+            "record-type accept invoice --holder Org03",
+            2,
+            &["has no holder Org03"],
+        );
         market.commit(
             holder,
             "record-type accept invoice --reader Org03",

@@ -46,13 +46,21 @@ fn digit(random: &mut Random, original: &str) -> (String, Vec<u8>) {
     let digits: Vec<usize> = (0..bytes.len()).filter(|at| bytes[*at].is_ascii_digit()).collect();
     let at = *random.choose(&digits);
     bytes[at] = *random.choose(b"0123456789");
-    (format!("digit {at} is {} for {}", char::from(bytes[at]), char::from(original.as_bytes()[at])), bytes)
+    (
+        format!(
+            "digit {at} is {} for {}",
+            char::from(bytes[at]),
+            char::from(original.as_bytes()[at])
+        ),
+        bytes,
+    )
 }
 
 /// Swaps the values of two lines, if both have one. The formatting stays valid.
 fn swap(lines: &mut [String], one: usize, other: usize) -> (String, Vec<u8>) {
     if let (Some(of_one), Some(of_other)) = (value(&lines[one]), value(&lines[other])) {
-        let values = (lines[one][of_one.clone()].to_owned(), lines[other][of_other.clone()].to_owned());
+        let values =
+            (lines[one][of_one.clone()].to_owned(), lines[other][of_other.clone()].to_owned());
         lines[one].replace_range(of_one, &values.1);
         if one != other {
             lines[other].replace_range(of_other, &values.0);
@@ -61,7 +69,8 @@ fn swap(lines: &mut [String], one: usize, other: usize) -> (String, Vec<u8>) {
     (format!("values of lines {one} and {other} swapped"), joined(lines))
 }
 
-/// Returns the position of the value in a line of indented JSON. None if the value spans several lines.
+/// Returns the position of the value in a line of indented JSON. None if the value spans several
+/// lines.
 fn value(line: &str) -> Option<Range<usize>> {
     let start = line.find("\": ").map_or(line.len() - line.trim_start().len(), |key| key + 3);
     let end = line.trim_end_matches(',').len();

@@ -1,4 +1,5 @@
-//! Transactions that wait at the nodes for the signatures of people: passed on, merged, and submitted by themselves.
+//! Transactions that wait at the nodes for the signatures of people: passed on, merged, and
+//! submitted by themselves.
 
 mod many;
 mod order;
@@ -26,7 +27,8 @@ fn waiting(cluster: &Cluster, node: usize) -> Option<Vec<String>> {
 fn until_there(cluster: &Cluster, nodes: &[usize], ids: &[&str]) {
     let has_them = |node: &usize| {
         let Some(waiting) = waiting(cluster, *node) else { return false };
-        waiting.len() == ids.len() && ids.iter().all(|id| waiting.iter().any(|one| one.starts_with(id)))
+        waiting.len() == ids.len()
+            && ids.iter().all(|id| waiting.iter().any(|one| one.starts_with(id)))
     };
     until("the proposals are there", || nodes.iter().all(has_them));
 }
@@ -41,7 +43,11 @@ fn propose(cluster: &Cluster, name: &str) -> String {
 /// The words of a command. What stands in single quotes is one word.
 fn words(command: &str) -> Vec<&str> {
     let parts = command.split('\'').enumerate();
-    parts.flat_map(|(at, part)| if at % 2 == 1 { vec![part] } else { part.split_whitespace().collect() }).collect()
+    parts
+        .flat_map(
+            |(at, part)| if at % 2 == 1 { vec![part] } else { part.split_whitespace().collect() },
+        )
+        .collect()
 }
 
 /// A command that goes on and lists proposals.
@@ -62,17 +68,26 @@ fn admins_sign_at_their_own_nodes_while_that_of_the_author_is_down() {
     let mine = |user| done(&cluster, user, &["proposals", "list", "--mine"]);
     assert!(mine("trader").starts_with("nothing waits for your signature"));
     let said = done(&cluster, "admin-Org02", &["proposals", "sign", &id]);
-    assert!(said.contains(r#""name": "one""#) && said.contains("signed by admin-Org02@Org02; it waits for"), "{said}");
+    assert!(
+        said.contains(r#""name": "one""#)
+            && said.contains("signed by admin-Org02@Org02; it waits for"),
+        "{said}"
+    );
     seen.wait_for("admin-Org02@Org02 has signed; waits for", PATIENCE);
-    until("the next node knows it", || cluster.get(2, "/v1/proposals")["proposals"][0]["endorsers"] != json!([]));
+    until("the next node knows it", || {
+        cluster.get(2, "/v1/proposals")["proposals"][0]["endorsers"] != json!([])
+    });
 
     cluster.kill_node(0);
     let mut command = program(&[]);
     command.args(["proposals", "sign", &id, "--as"]).arg(cluster.user("admin-Org03"));
-    // Only the author's node may submit it, and it may not have heard of the last signature before it ended.
+    // Only the author's node may submit it, and it may not have heard of the last signature before
+    // it ended.
     let mut last = Foreground::start(command);
     last.wait_for(r#""name": "one""#, PATIENCE);
-    until("the last signature is there", || cluster.get(3, "/v1/proposals")["proposals"][0]["complete"] == true);
+    until("the last signature is there", || {
+        cluster.get(3, "/v1/proposals")["proposals"][0]["complete"] == true
+    });
     cluster.start_node(0);
     last.wait_for("policy one set in block 1", PATIENCE);
     seen.wait_for(&format!("{id}  admin@Org01  committed at 2"), PATIENCE);
@@ -85,12 +100,17 @@ fn signature_with_another_key_than_that_on_the_ledger_is_refused() {
     let cluster = Cluster::start(4, Mode::Bft);
     let id = propose(&cluster, "one");
     until_there(&cluster, &[1], &[&id]);
-    let (own, other) = (cluster.user("admin-Org02").join("user.key"), cluster.user("admin-Org03").join("user.key"));
+    let (own, other) = (
+        cluster.user("admin-Org02").join("user.key"),
+        cluster.user("admin-Org03").join("user.key"),
+    );
     fs::copy(other, own).expect("replaced");
     let (code, said) = minidlt(&cluster, "admin-Org02", &["proposals", "sign", &id]);
     assert_eq!(code, 1, "{said}");
     assert!(
-        said.contains("the endorsement of admin-Org02@Org02 does not hold: the signature is not by this key"),
+        said.contains(
+            "the endorsement of admin-Org02@Org02 does not hold: the signature is not by this key"
+        ),
         "{said}"
     );
     assert_eq!(cluster.get(1, "/v1/proposals")["proposals"][0]["endorsers"], json!([]));
@@ -102,7 +122,10 @@ fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
     let cluster = Cluster::start_with_first_rules(2, Mode::Bft);
     let id = propose(&cluster, "one");
     let listed = &cluster.get(0, "/v1/proposals")["proposals"][0];
-    assert_eq!(listed["expires"].as_u64(), listed["created"].as_u64().map(|created| created + 24 * 3_600_000));
+    assert_eq!(
+        listed["expires"].as_u64(),
+        listed["created"].as_u64().map(|created| created + 24 * 3_600_000)
+    );
     fs::write(cluster.directory.path().join("record.json"), "{}").expect("written");
     let policy = format!("policy set two '{POLICY}' --propose");
     for (user, command) in [
@@ -119,7 +142,9 @@ fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
     // What was signed under earlier rules can be withdrawn under later ones.
     done(&cluster, "admin", &words(&format!("policy set old '{POLICY}' --out old.json")));
     agree(&cluster, 0, &["rules", "adopt", "4"], "admin", &["admin-Org02"]);
-    until("rules 4 are in force", || (0..2).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == 4));
+    until("rules 4 are in force", || {
+        (0..2).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == 4)
+    });
     done(&cluster, "admin", &words("proposals withdraw --file old.json"));
     done(&cluster, "admin-Org02", &words("endorse old.json"));
     assert!(refused(&cluster, "admin", &words("send old.json")).contains("was withdrawn"));
@@ -135,7 +160,12 @@ fn withdrawn_proposal_comes_back_from_no_node() {
     assert!(said.contains("only admin@Org01 and admins of Org01 can withdraw it"), "{said}");
     cluster.kill_node(3);
     // As clients of release 0.3.0 do: at the nodes only.
-    assert_eq!(cluster.ask(0, "admin", &format!("/v1/proposals/{first}/withdraw"), &["--request", "POST"]).status, 200);
+    assert_eq!(
+        cluster
+            .ask(0, "admin", &format!("/v1/proposals/{first}/withdraw"), &["--request", "POST"])
+            .status,
+        200
+    );
     until_there(&cluster, &[0, 1, 2], &[&second]);
     for node in [0, 1, 2] {
         cluster.kill_node(node);
@@ -159,9 +189,11 @@ fn copies_of_withdrawn_signatures_are_useless(cluster: &Cluster, waiting: &str) 
         assert!(code == 1 && said.contains(reason), "{command}: {said}");
     };
     let replace = format!("policy set other '{POLICY}' --propose --replaces");
-    for (name, command) in
-        [("withdrawn", "proposals withdraw"), ("replaced", &replace), ("token", "proposals withdraw --out w.json")]
-    {
+    for (name, command) in [
+        ("withdrawn", "proposals withdraw"),
+        ("replaced", &replace),
+        ("token", "proposals withdraw --out w.json"),
+    ] {
         run("admin", &format!("policy set {name} '{POLICY}' --out {name}.json"));
         let said = run("admin", &format!("send {name}.json --propose"));
         run("admin", &format!("{command} {}", said.split_whitespace().last().expect("an id")));
@@ -171,19 +203,27 @@ fn copies_of_withdrawn_signatures_are_useless(cluster: &Cluster, waiting: &str) 
         for endorser in ["admin-Org02", "admin-Org03"] {
             run(endorser, &format!("endorse {name}.json"));
         }
-        fail("admin", &format!("send {name}.json"), "the signature of admin@Org01 on this transaction was withdrawn");
+        fail(
+            "admin",
+            &format!("send {name}.json"),
+            "the signature of admin@Org01 on this transaction was withdrawn",
+        );
     }
 
     // An endorser's withdrawal leaves the proposal to the others.
-    let (sign, withdraw) = (format!("proposals sign {waiting}"), format!("proposals withdraw {waiting}"));
+    let (sign, withdraw) =
+        (format!("proposals sign {waiting}"), format!("proposals withdraw {waiting}"));
     run("admin-Org02", &sign);
-    assert!(run("admin-Org02", &withdraw).contains("no longer has the signature of admin-Org02@Org02"));
+    assert!(
+        run("admin-Org02", &withdraw).contains("no longer has the signature of admin-Org02@Org02")
+    );
     fail("admin-Org02", &sign, "was withdrawn");
     cluster.wait_agreed();
     assert!(!run("admin-Org03", &sign).contains(" in block "));
     run("admin-Org04", &sign);
     until("it is committed", || {
-        cluster.ask(0, "admin", &format!("/v1/transactions/{waiting}"), &[]).json()["status"] == "committed"
+        cluster.ask(0, "admin", &format!("/v1/transactions/{waiting}"), &[]).json()["status"]
+            == "committed"
     });
     fail("admin", &withdraw, "too late: the proposal was committed in block");
 }

@@ -1,5 +1,6 @@
-//! Four gateways race to spend the same balances while nodes are killed, until `TEST_RACE_MOVES` moves are committed.
-//! All parties sign, so a transaction can fail only by a shortfall or by another edit of its record.
+//! Four gateways race to spend the same balances while nodes are killed, until `TEST_RACE_MOVES`
+//! moves are committed. All parties sign, so a transaction can fail only by a shortfall or by
+//! another edit of its record.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,10 +34,16 @@ fn no_amount_is_spent_twice_while_nodes_are_killed() {
     let (target, mut random) = (figures::knob("TEST_RACE_MOVES", 3_000) as usize, Random::seeded());
     let book = json!({"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}});
     let mut cluster = network(&json!({"payment": rules()}), json!({"cash": book}));
-    let (mut model, mut racers) = (Model::default(), [0, 1, 2, 3].map(|number| Racer::new(&cluster, number)));
-    let issue = |to| ASSETS.map(|asset| json!({"asset": asset, "to": to, "amount": amount(OPENING_CENTS)}));
-    let opening = json!({"number": "opening", "status": "paid", "issues": ACCOUNTS.map(issue).concat()});
-    racers[0].play(&[Move { by: ORGANISATIONS.into(), edits: vec![create(ORGANISATIONS[0], &opening)] }]);
+    let (mut model, mut racers) =
+        (Model::default(), [0, 1, 2, 3].map(|number| Racer::new(&cluster, number)));
+    let issue =
+        |to| ASSETS.map(|asset| json!({"asset": asset, "to": to, "amount": amount(OPENING_CENTS)}));
+    let opening =
+        json!({"number": "opening", "status": "paid", "issues": ACCOUNTS.map(issue).concat()});
+    racers[0].play(&[Move {
+        by: ORGANISATIONS.into(),
+        edits: vec![create(ORGANISATIONS[0], &opening)],
+    }]);
     cluster.wait_agreed();
     follow(&cluster, model.height, |block| model.replay(block));
     assert!(model.moves > 0, "{}", racers[0].attempts[0].answer);
@@ -44,8 +51,14 @@ fn no_amount_is_spent_twice_while_nodes_are_killed() {
     let (mut round, mut kills) = (0, 0);
     while model.moves < target || round < ROUNDS {
         assert!(round < ROUNDS + target / 100, "only {} moves after {round} rounds", model.moves);
-        let mut plan = Round { model: &model, random: &mut random, number: round, lines: (target / 500).clamp(4, 40) };
-        let transactions = [0, 1, 2, 3].map(|racer| Vec::from_iter((0..9).map(|at| plan.transaction(racer, at))));
+        let mut plan = Round {
+            model: &model,
+            random: &mut random,
+            number: round,
+            lines: (target / 500).clamp(4, 40),
+        };
+        let transactions =
+            [0, 1, 2, 3].map(|racer| Vec::from_iter((0..9).map(|at| plan.transaction(racer, at))));
         thread::scope(|scope| {
             for (racer, transactions) in racers.iter_mut().zip(&transactions) {
                 scope.spawn(|| racer.play(transactions));
@@ -66,11 +79,18 @@ fn no_amount_is_spent_twice_while_nodes_are_killed() {
     let memory = check_answers(&model, racers.iter().flat_map(|racer| &racer.attempts));
     for (node, user) in USERS.iter().enumerate() {
         let mut client = Client::new(&cluster, node, user).patient();
-        // The nodes share the work on the past: their blocks, and so their state roots, are compared below.
+        // The nodes share the work on the past: their blocks, and so their state roots, are
+        // compared below.
         for height in (1..model.height).skip(node).step_by(NODES).chain([model.height]) {
-            assert_eq!(balances(&mut client, height), model.balances(height), "node {node} at block {height}");
+            assert_eq!(
+                balances(&mut client, height),
+                model.balances(height),
+                "node {node} at block {height}"
+            );
         }
-        for (id, closing) in model.balances(model.height).iter().skip(ASSETS.len() + node).step_by(NODES) {
+        for (id, closing) in
+            model.balances(model.height).iter().skip(ASSETS.len() + node).step_by(NODES)
+        {
             assert_eq!(sum_of_movements(&mut client, id), *closing, "{id:?} at node {node}");
         }
     }
@@ -84,11 +104,36 @@ pub fn rules() -> Value {
     let steps = steps.map(|[from, to]| json!({"from": from, "to": to}));
     json!({
         "key": ["number"], "common": true,
-        "states": {"field": "status", "first": ["held", "paid"], "pending": ["held"], "posted": ["paid"], "steps": steps},
+        "states": {
+            "field": "status",
+            "first": ["held", "paid"],
+            "pending": ["held"],
+            "posted": ["paid"],
+            "steps": steps,
+        },
         "moves": [
-            {"book": "cash", "each": "/issues", "asset": "/asset", "to": "/to", "amount": "/amount"},
-            {"book": "cash", "each": "/consumptions", "asset": "/asset", "from": "/from", "amount": "/amount"},
-            {"book": "cash", "each": "/transfers", "asset": "/asset", "from": "/from", "to": "/to", "amount": "/amount"},
+            {
+                "book": "cash",
+                "each": "/issues",
+                "asset": "/asset",
+                "to": "/to",
+                "amount": "/amount",
+            },
+            {
+                "book": "cash",
+                "each": "/consumptions",
+                "asset": "/asset",
+                "from": "/from",
+                "amount": "/amount",
+            },
+            {
+                "book": "cash",
+                "each": "/transfers",
+                "asset": "/asset",
+                "from": "/from",
+                "to": "/to",
+                "amount": "/amount",
+            },
         ],
     })
 }
@@ -98,12 +143,21 @@ pub fn amount(cents: i64) -> String {
 }
 
 fn consent(content: &Value) -> Value {
-    let accounts = lines(content).flat_map(|line| [&line["from"], &line["to"]]).filter_map(Value::as_str);
-    json!({"terms": 0, "parties": BTreeSet::from_iter(accounts.filter_map(|account| account.split('/').next()))})
+    let accounts =
+        lines(content).flat_map(|line| [&line["from"], &line["to"]]).filter_map(Value::as_str);
+    json!({
+        "terms": 0,
+        "parties": BTreeSet::from_iter(accounts.filter_map(|account| account.split('/').next())),
+    })
 }
 
 fn create(owner: &str, content: &Value) -> Value {
-    json!({"type": "payment", "owner": owner, "content": content, "consent": {"after": consent(content)}})
+    json!({
+        "type": "payment",
+        "owner": owner,
+        "content": content,
+        "consent": {"after": consent(content)},
+    })
 }
 
 /// Makes transactions from the state at the start of a round.
@@ -119,14 +173,16 @@ impl Round<'_> {
     fn transaction(&mut self, racer: usize, at: usize) -> Move {
         let (mut by, round) = (ORGANISATIONS.to_vec(), self.number);
         by.rotate_left(racer);
-        let mut contents = [0, 1, 2].map(|part| self.content(&format!("{round:05}-{at}-{racer}-{part}")));
+        let mut contents =
+            [0, 1, 2].map(|part| self.content(&format!("{round:05}-{at}-{racer}-{part}")));
         // Only one of these is covered. The first two meet in a block, and the last comes too late.
         let is_large = matches!(at, 0 | 1 | 8);
         if is_large {
             let (available, from, asset) = self.payers().pop().expect("an account");
             let others = Vec::from_iter(ACCOUNTS.into_iter().filter(|to| *to != from));
             let (to, most) = (self.random.choose(&others), amount(available * 3 / 5));
-            contents[2]["transfers"][0] = json!({"asset": asset, "from": from, "to": to, "amount": most});
+            contents[2]["transfers"][0] =
+                json!({"asset": asset, "from": from, "to": to, "amount": most});
         }
         let mut edits = Vec::from_iter(contents.iter().map(|content| create(by[0], content)));
         edits.extend(self.edit().filter(|_| !is_large));
@@ -135,23 +191,38 @@ impl Round<'_> {
 
     /// What is available, with its account and asset, the largest last.
     fn payers(&self) -> Vec<(i64, String, String)> {
-        let all = self.model.balances(self.model.height).into_iter().filter(|((account, _), _)| !account.is_empty());
-        let mut all = Vec::from_iter(all.map(|((account, asset), [total, held])| (total - held, account, asset)));
+        let all = self
+            .model
+            .balances(self.model.height)
+            .into_iter()
+            .filter(|((account, _), _)| !account.is_empty());
+        let mut all = Vec::from_iter(
+            all.map(|((account, asset), [total, held])| (total - held, account, asset)),
+        );
         all.sort_unstable();
         all
     }
 
     fn content(&mut self, number: &str) -> Value {
-        let (payers, count, status) = (self.payers(), self.lines, *self.random.choose(&["held", "paid", "paid"]));
+        let (payers, count, status) =
+            (self.payers(), self.lines, *self.random.choose(&["held", "paid", "paid"]));
         let mut line = |without: &str| {
-            let ((_, from, asset), to) = (self.random.choose(&payers), self.random.choose(&ACCOUNTS));
+            let ((_, from, asset), to) =
+                (self.random.choose(&payers), self.random.choose(&ACCOUNTS));
             let small = amount(self.random.below(500) as i64);
             let mut line = json!({"asset": asset, "from": from, "to": to, "amount": small});
             line.as_object_mut().expect("a line").remove(without);
             line
         };
-        let (issue, consumption, transfers) = (line("from"), line("to"), Vec::from_iter((0..count).map(|_| line(""))));
-        json!({"number": number, "status": status, "issues": [issue], "consumptions": [consumption], "transfers": transfers})
+        let (issue, consumption, transfers) =
+            (line("from"), line("to"), Vec::from_iter((0..count).map(|_| line(""))));
+        json!({
+            "number": number,
+            "status": status,
+            "issues": [issue],
+            "consumptions": [consumption],
+            "transfers": transfers,
+        })
     }
 
     /// Cancels or amends a record, or takes a step. The opening issue sorts last, and is skipped.
@@ -168,7 +239,10 @@ impl Round<'_> {
             _ => (before.clone(), "void"),
         };
         let mut edit = json!({
-            "type": "payment", "owner": last["owner"], "replaces": revisions.len(), "before": before,
+            "type": "payment",
+            "owner": last["owner"],
+            "replaces": revisions.len(),
+            "before": before,
             "consent": {"before": consent(before), "after": consent(&content)},
         });
         if content.is_object() {
@@ -179,7 +253,8 @@ impl Round<'_> {
     }
 }
 
-/// Racers must have heard the results in the blocks, or a refusal that was right at a height that their gateway had.
+/// Racers must have heard the results in the blocks, or a refusal that was right at a height that
+/// their gateway had.
 fn check_answers<'a>(model: &Model, attempts: impl Iterator<Item = &'a Attempt>) -> Memory {
     let (mut memory, mut counts) = (Memory::default(), BTreeMap::<String, usize>::new());
     for Attempt { id, transaction, fate, answer, heights: (before, after), .. } in attempts {
@@ -191,7 +266,10 @@ fn check_answers<'a>(model: &Model, attempts: impl Iterator<Item = &'a Attempt>)
             };
             let mut heights = *before..=after.saturating_add(1).min(model.height);
             // A gateway that is catching up may lack the revision, which is a conflict, too.
-            assert!(heights.any(|height| model.judge(transaction, height) == Err(cause)), "{transaction}: {answer}");
+            assert!(
+                heights.any(|height| model.judge(transaction, height) == Err(cause)),
+                "{transaction}: {answer}"
+            );
             format!("refused_{cause}")
         } else {
             assert_eq!(model.results.get(id), Some(answer), "{transaction}");
@@ -212,7 +290,15 @@ fn check_answers<'a>(model: &Model, attempts: impl Iterator<Item = &'a Attempt>)
         *counts.entry(kind.into()).or_default() += 1;
     }
     counts.iter().for_each(|(name, count)| figures::count(name, count));
-    for name in ["won", "shortfall", "refused_shortfall", "refused_conflict", "amended", "stepped", "cancelled"] {
+    for name in [
+        "won",
+        "shortfall",
+        "refused_shortfall",
+        "refused_conflict",
+        "amended",
+        "stepped",
+        "cancelled",
+    ] {
         assert!(counts.contains_key(name), "it was no race: no {name} in {counts:?}");
     }
     memory
@@ -237,7 +323,8 @@ pub fn list(node: &mut Client, what: &str, query: &str) -> Vec<Value> {
 
 /// Also checks that each asset adds up to its amount outstanding.
 pub fn balances(node: &mut Client, height: u64) -> Balances {
-    let rows = [false, true].map(|all| list(node, "balances", &format!("height={height}&outstanding={all}")));
+    let rows = [false, true]
+        .map(|all| list(node, "balances", &format!("height={height}&outstanding={all}")));
     for asset in ASSETS {
         let sum = |rows: &[Value]| -> i64 {
             rows.iter().filter(|row| row["asset"] == asset).map(|row| cents(&row["balance"])).sum()
@@ -245,7 +332,10 @@ pub fn balances(node: &mut Client, height: u64) -> Balances {
         assert_eq!(sum(&rows[0]), sum(&rows[1]), "{asset} at block {height}");
     }
     let id = |row: &Value| (text(&row["account"]).to_owned(), text(&row["asset"]).to_owned());
-    rows.iter().flatten().map(|row| (id(row), [&row["balance"], &row["reserved"]].map(cents))).collect()
+    rows.iter()
+        .flatten()
+        .map(|row| (id(row), [&row["balance"], &row["reserved"]].map(cents)))
+        .collect()
 }
 
 /// Also checks that nothing was overdrawn within a block.
@@ -253,7 +343,11 @@ pub fn sum_of_movements(node: &mut Client, (account, asset): &(String, String)) 
     let mut sum = [0, 0];
     for movement in list(node, "movements", &format!("account={account}&asset={asset}")) {
         sum = [sum[0] + cents(&movement["amount"]), sum[1] + cents(&movement["reserved"])];
-        assert_eq!(["balance", "reserved"].map(|column| cents(&movement["after"][column])), sum, "{movement}");
+        assert_eq!(
+            ["balance", "reserved"].map(|column| cents(&movement["after"][column])),
+            sum,
+            "{movement}"
+        );
         assert!(sum[0] >= sum[1] && sum[1] >= 0, "{movement}");
     }
     sum

@@ -9,7 +9,8 @@ use super::model::{items, text};
 /// The lists of a record, whose items are its moves.
 pub const LISTS: [&str; 3] = ["issues", "consumptions", "transfers"];
 
-/// Balance and reserved, by account and asset. The empty account has what was issued less what was consumed.
+/// Balance and reserved, by account and asset. The empty account has what was issued less what was
+/// consumed.
 pub type Balances = BTreeMap<(String, String), [i64; 2]>;
 
 #[derive(Default)]
@@ -26,14 +27,23 @@ pub struct Model {
 
 impl Model {
     pub fn balances(&self, height: u64) -> Balances {
-        self.history.range(..=height).next_back().map(|(_, balances)| balances.clone()).unwrap_or_default()
+        self.history
+            .range(..=height)
+            .next_back()
+            .map(|(_, balances)| balances.clone())
+            .unwrap_or_default()
     }
 
     /// The balances if a transaction followed this height, or why it would fail.
     pub fn judge(&self, transaction: &Value, height: u64) -> Result<Balances, &'static str> {
         let mut balances = self.balances(height);
         for edit in items(&transaction["operation"]["revise"]) {
-            let revisions = self.records.get(key(edit)).into_iter().flatten().filter(|(made, _)| *made <= height);
+            let revisions = self
+                .records
+                .get(key(edit))
+                .into_iter()
+                .flatten()
+                .filter(|(made, _)| *made <= height);
             if revisions.count() as u64 != edit["replaces"].as_u64().unwrap_or(0) {
                 return Err("conflict");
             }
@@ -51,7 +61,11 @@ impl Model {
         assert_eq!(block["height"], self.height);
         for transaction in items(&block["content"]) {
             let (expected, result) = (self.judge(transaction, self.height), &transaction["result"]);
-            assert_eq!(outcome(result), expected.as_ref().err().copied().unwrap_or("won"), "{transaction}");
+            assert_eq!(
+                outcome(result),
+                expected.as_ref().err().copied().unwrap_or("won"),
+                "{transaction}"
+            );
             self.results.insert(text(&transaction["id"]).into(), result.clone());
             let Ok(balances) = expected else { continue };
             self.history.insert(self.height, balances);
@@ -75,7 +89,9 @@ impl Model {
 pub fn outcome(result: &Value) -> &'static str {
     if result["status"] == "ok" {
         "won"
-    } else if ["available in book", "the keeper of its books"].iter().any(|part| text(&result["reason"]).contains(part))
+    } else if ["available in book", "the keeper of its books"]
+        .iter()
+        .any(|part| text(&result["reason"]).contains(part))
     {
         "shortfall"
     } else {
@@ -100,7 +116,10 @@ type Route<'a> = (&'a str, Option<&'a str>, Option<&'a str>);
 fn flows(edit: &Value) -> BTreeMap<Route<'_>, [i64; 2]> {
     let mut flows = BTreeMap::<_, [i64; 2]>::new();
     for (content, sign) in [(&edit["before"], -1), (&edit["content"], 1)] {
-        let Some(column) = ["paid", "held"].iter().position(|status| content["status"] == *status) else { continue };
+        let Some(column) = ["paid", "held"].iter().position(|status| content["status"] == *status)
+        else {
+            continue;
+        };
         for line in lines(content) {
             let route = (text(&line["asset"]), line["from"].as_str(), line["to"].as_str());
             flows.entry(route).or_default()[column] += sign * cents(&line["amount"]);
@@ -109,7 +128,8 @@ fn flows(edit: &Value) -> BTreeMap<Route<'_>, [i64; 2]> {
     flows
 }
 
-/// A payment to the same account needs cover after the credits of its transaction, and before the debits.
+/// A payment to the same account needs cover after the credits of its transaction, and before the
+/// debits.
 fn covers_self_transfers(before: &Balances, transaction: &Value) -> bool {
     let mut available = BTreeMap::new();
     for ((account, asset), [balance, reserved]) in before {
@@ -118,7 +138,9 @@ fn covers_self_transfers(before: &Balances, transaction: &Value) -> bool {
     let mut self_transfers = Vec::new();
     for edit in items(&transaction["operation"]["revise"]) {
         for ((asset, from, to), [posted, reserved]) in flows(edit) {
-            let mut credit = |account, amount: i64| *available.entry((account, asset)).or_default() += amount.max(0);
+            let mut credit = |account, amount: i64| {
+                *available.entry((account, asset)).or_default() += amount.max(0)
+            };
             if from != to {
                 credit(from, -posted - reserved);
                 credit(to, posted);
@@ -152,7 +174,8 @@ fn add(balances: &mut Balances, content: &Value, sign: i64) {
             _ => vec![],
         };
         for (account, column, change) in changes {
-            balances.entry((account.into(), text(&line["asset"]).into())).or_default()[column] += change;
+            balances.entry((account.into(), text(&line["asset"]).into())).or_default()[column] +=
+                change;
         }
     }
     balances.retain(|_, amounts| *amounts != [0, 0]);

@@ -1,7 +1,9 @@
-//! Four gateways race for keys and amendments while nodes are killed. A model of the rules replays the blocks, and must
-//! agree with each result, each refusal, and each node's records. `TEST_RACE_KEYS` says for how many keys.
+//! Four gateways race for keys and amendments while nodes are killed. A model of the rules replays
+//! the blocks, and must agree with each result, each refusal, and each node's records.
+//! `TEST_RACE_KEYS` says for how many keys.
 //!
-//! The seed decides the moves and the kills. Who wins depends on the machine, and later moves on that.
+//! The seed decides the moves and the kills. Who wins depends on the machine, and later moves on
+//! that.
 
 mod balances;
 mod books;
@@ -16,7 +18,9 @@ use std::{
     time::Duration,
 };
 
-use minidlt_integration::{Client, Cluster, Memory, Mode, Random, checker, figures, program, run, until};
+use minidlt_integration::{
+    Client, Cluster, Memory, Mode, Random, checker, figures, program, run, until,
+};
 use serde_json::{Value, json};
 
 use self::{
@@ -41,7 +45,9 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     let mut racers = [0, 1, 2, 3].map(|number| Racer::new(&cluster, number));
     let (step, mut kills) = (keys.div_ceil(ROUNDS).min(ROUND_KEYS), 0);
     for (round, first) in (0..keys).step_by(step).enumerate() {
-        let moves = Moves { model: &model, random: &mut random, new: first..keys.min(first + step) }.of_round();
+        let moves =
+            Moves { model: &model, random: &mut random, new: first..keys.min(first + step) }
+                .of_round();
         thread::scope(|scope| {
             for (racer, moves) in racers.iter_mut().zip(&moves) {
                 scope.spawn(|| racer.play(moves));
@@ -67,11 +73,13 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     let taken: BTreeSet<(&String, &String)> =
         model.records.keys().map(|(record_type, key, _)| (record_type, key)).collect();
     assert_eq!(taken.len(), keys, "each key has a winner");
-    let named = attempts.iter().flat_map(|attempt| model.judge(&attempt.transaction, 0).1.into_keys());
+    let named =
+        attempts.iter().flat_map(|attempt| model.judge(&attempt.transaction, 0).1.into_keys());
     let named: BTreeSet<Id> = named.collect();
     thread::scope(|scope| {
         for (node, user) in USERS.iter().enumerate() {
-            let (client, model, named) = (Client::new(&cluster, node, user).patient(), &model, &named);
+            let (client, model, named) =
+                (Client::new(&cluster, node, user).patient(), &model, &named);
             scope.spawn(move || check_records(client, model, named));
         }
     });
@@ -82,13 +90,15 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     figures::count("revisions", model.records.values().map(Vec::len).sum::<usize>());
 }
 
-/// A running network that begins with these types and books, in which each user may submit through any node.
+/// A running network that begins with these types and books, in which each user may submit through
+/// any node.
 fn network(types: &Value, books: Value) -> Cluster {
     let mut cluster = Cluster::init(NODES, Mode::Bft);
     cluster.change_genesis(|genesis| {
         genesis.books = serde_json::from_value(books).expect("books");
         for (name, keyed) in types.as_object().expect("types") {
-            let definition = serde_json::from_value(json!({"schema": {"type": "object"}, "keyed": keyed}));
+            let definition =
+                serde_json::from_value(json!({"schema": {"type": "object"}, "keyed": keyed}));
             genesis.record_types.insert(name.parse().expect("a name"), definition.expect("a type"));
         }
         for user in &mut genesis.users {
@@ -99,7 +109,8 @@ fn network(types: &Value, books: Value) -> Cluster {
     cluster
 }
 
-/// Kills one node or two. Two stop the network, so they are started again at once. Returns how many it killed.
+/// Kills one node or two. Two stop the network, so they are started again at once. Returns how many
+/// it killed.
 fn kill(cluster: &mut Cluster, random: &mut Random, is_two: bool) -> usize {
     thread::sleep(Duration::from_millis(random.below(KILL_WITHIN_MILLIS) as u64));
     let first = random.below(NODES);
@@ -129,8 +140,9 @@ fn follow(cluster: &Cluster, mut height: u64, mut replay: impl FnMut(&Value)) {
     }
 }
 
-/// Checks that racers were told the results that the blocks have, and that the model finds the fault of each refused
-/// transaction at a height that its gateway had. Returns the answers that the ledger must bear out.
+/// Checks that racers were told the results that the blocks have, and that the model finds the
+/// fault of each refused transaction at a height that its gateway had. Returns the answers that the
+/// ledger must bear out.
 fn check_answers(model: &Model, attempts: &[Attempt]) -> Memory {
     let (mut memory, mut counts) = (Memory::default(), BTreeMap::<String, usize>::new());
     for Attempt { id, transaction, fate, answer, heights: (before, after), .. } in attempts {
@@ -142,7 +154,10 @@ fn check_answers(model: &Model, attempts: &[Attempt]) -> Memory {
             assert!(is_right, "refused from height {before} to {after}: {transaction}: {answer}");
             // These two are for ever, so whoever hears them must have lost.
             let has_won = model.results.get(id).is_some_and(|result| result["status"] == "ok");
-            assert!(!has_won || !matches!(kind, "record-exists" | "record-cancelled"), "{id} won, and heard {answer}");
+            assert!(
+                !has_won || !matches!(kind, "record-exists" | "record-cancelled"),
+                "{id} won, and heard {answer}"
+            );
             format!("refused_{kind}")
         } else {
             assert_eq!(model.results.get(id), Some(answer), "{transaction}");
@@ -162,13 +177,20 @@ fn check_answers(model: &Model, attempts: &[Attempt]) -> Memory {
         refused.filter(|attempt| model.results.contains_key(&attempt.id)).count(),
     );
     counts.iter().for_each(|(outcome, count)| figures::count(outcome, count));
-    for outcome in ["won", "failed", "refused_record-exists", "refused_stale-revision", "refused_bad-reference"] {
+    for outcome in [
+        "won",
+        "failed",
+        "refused_record-exists",
+        "refused_stale-revision",
+        "refused_bad-reference",
+    ] {
         assert!(counts.contains_key(outcome), "it was no race: nothing {outcome}");
     }
     memory
 }
 
-/// Checks a node's history of each record that a move named, and the record as it is or as it was at some height.
+/// Checks a node's history of each record that a move named, and the record as it is or as it was
+/// at some height.
 fn check_records(mut node: Client, model: &Model, named: &BTreeSet<Id>) {
     let mut read = |path: String| {
         let mut answer = None;
@@ -187,14 +209,22 @@ fn check_records(mut node: Client, model: &Model, named: &BTreeSet<Id>) {
     for (at, id) in named.iter().enumerate() {
         let path = format!("/v1/records/{}/{}", id.0, name(id).replace('/', "%2F"));
         let history = read(format!("{path}/history")).unwrap_or_default();
-        let history: Vec<Value> =
-            items(&history["revisions"]).iter().map(|one| without("changes", one.clone())).collect();
+        let history: Vec<Value> = items(&history["revisions"])
+            .iter()
+            .map(|one| without("changes", one.clone()))
+            .collect();
         assert_eq!(history, model.shown(id, model.height), "{path}");
 
         // Every other one is read as it was just before or after one of its revisions.
-        let heights = history.iter().filter_map(|one| one["height"].as_u64()).flat_map(|height| [height - 1, height]);
+        let heights = history
+            .iter()
+            .filter_map(|one| one["height"].as_u64())
+            .flat_map(|height| [height - 1, height]);
         let height = heights.cycle().nth(at / 2 % 7).filter(|_| at % 2 == 1);
-        let expected = model.shown(id, height.unwrap_or(model.height)).pop().map(|one| without("endorsers", one));
+        let expected = model
+            .shown(id, height.unwrap_or(model.height))
+            .pop()
+            .map(|one| without("endorsers", one));
         let query = height.map(|height| format!("?height={height}")).unwrap_or_default();
         assert_eq!(read(format!("{path}{query}")), expected, "{path}{query}");
     }
@@ -203,16 +233,22 @@ fn check_records(mut node: Client, model: &Model, named: &BTreeSet<Id>) {
 /// A copy in SQL finds each revision's links by itself.
 fn check_copy(cluster: &Cluster, model: &Model) {
     let copy = cluster.directory.path().join("copy.sqlite").display().to_string();
-    let select = "select distinct json_array(type, key, owner, revision, target_type, target_key) as link, target_owner \
-                  from ledger_references";
+    let select = "select distinct json_array(type, key, owner, revision, target_type, target_key) \
+                  as link, target_owner from ledger_references";
     let mut sql = program(&[]);
-    let rows = run(sql.args(["sql", select, "--format", "jsonl", "--copy", &copy, "--as"]).arg(cluster.user(USERS[0])));
+    let rows = run(sql
+        .args(["sql", select, "--format", "jsonl", "--copy", &copy, "--as"])
+        .arg(cluster.user(USERS[0])));
     let mut expected = BTreeSet::new();
     for ((record_type, key, _), revisions) in &model.records {
         for (revision, number) in revisions.iter().zip(1..) {
             for target in revision.links.values() {
-                let link = json!([record_type, key, revision.owner, number, target.0, target.1]).to_string();
-                expected.insert(json!({"link": link, "target_owner": model.records[target][0].owner}).to_string());
+                let link = json!([record_type, key, revision.owner, number, target.0, target.1])
+                    .to_string();
+                expected.insert(
+                    json!({"link": link, "target_owner": model.records[target][0].owner})
+                        .to_string(),
+                );
             }
         }
     }

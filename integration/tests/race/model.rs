@@ -1,5 +1,6 @@
-//! The rules of records with a key, as `protocol/docs/records.md` tells them. It reads blocks as JSON, as any client can,
-//! and shares no code with the program. It knows what the race's types use.
+//! The rules of records with a key, as `protocol/docs/records.md` tells them. It reads blocks as
+//! JSON, as any client can, and shares no code with the program. It knows what the race's types
+//! use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -65,21 +66,34 @@ impl Model {
             let (faults, made) = self.judge(transaction, self.height);
             let result = &transaction["result"];
             let is_told = |(fault, words): &(&str, &str)| {
-                faults.contains(fault) && result["reason"].as_str().is_some_and(|reason| reason.contains(words))
+                faults.contains(fault)
+                    && result["reason"].as_str().is_some_and(|reason| reason.contains(words))
             };
             let is_conflict = |fault: &&str| REASONS.iter().any(|(conflict, _)| conflict == fault);
-            assert!(faults.iter().all(is_conflict), "no block may hold this, for {faults:?}: {transaction}");
-            let is_right = if faults.is_empty() { result["status"] == "ok" } else { REASONS.iter().any(is_told) };
+            assert!(
+                faults.iter().all(is_conflict),
+                "no block may hold this, for {faults:?}: {transaction}"
+            );
+            let is_right = if faults.is_empty() {
+                result["status"] == "ok"
+            } else {
+                REASONS.iter().any(is_told)
+            };
             assert!(is_right, "the model finds {faults:?} in block {}: {transaction}", self.height);
             self.results.insert(text(&transaction["id"]).to_owned(), result.clone());
             let endorsers: Vec<&Value> =
                 items(&transaction["endorsements"]).iter().map(|one| &one["endorser"]).collect();
             let origin = json!({
-                "author": transaction["author"], "endorsers": endorsers, "transaction": transaction["id"],
+                "author": transaction["author"],
+                "endorsers": endorsers,
+                "transaction": transaction["id"],
                 "height": block["height"], "created": block["created"],
             });
             for (id, revision) in made.into_iter().filter(|_| faults.is_empty()) {
-                self.records.entry(id).or_default().push(Revision { origin: origin.clone(), ..revision });
+                self.records
+                    .entry(id)
+                    .or_default()
+                    .push(Revision { origin: origin.clone(), ..revision });
             }
         }
     }
@@ -98,15 +112,19 @@ impl Model {
         (record_type.to_owned(), key, (rules["common"] != true).then(|| owner.to_owned()))
     }
 
-    /// What is wrong with a transaction after a block, and the revisions that it makes if nothing is.
+    /// What is wrong with a transaction after a block, and the revisions that it makes if nothing
+    /// is.
     pub fn judge(&self, transaction: &Value, height: u64) -> (Faults, BTreeMap<Id, Revision>) {
         let author = text(&transaction["author"]["organisation"]);
-        let endorsers = items(&transaction["endorsements"]).iter().map(|one| text(&one["endorser"]["organisation"]));
+        let endorsers = items(&transaction["endorsements"])
+            .iter()
+            .map(|one| text(&one["endorser"]["organisation"]));
         let signers: BTreeSet<&str> = endorsers.chain([author]).collect();
         let (mut faults, mut made) = (Faults::new(), BTreeMap::new());
         let mut is_alone = true;
         for edit in items(&transaction["operation"]["revise"]) {
-            let (record_type, before, content) = (text(&edit["type"]), edit.get("before"), edit.get("content"));
+            let (record_type, before, content) =
+                (text(&edit["type"]), edit.get("before"), edit.get("content"));
             let owner = edit["owner"].as_str().unwrap_or(author);
             let last = content.or(before).expect("an edit has a content");
             let id = self.id(record_type, last, owner);
@@ -121,29 +139,47 @@ impl Model {
             faults.extend(conflict(history, edit, owner));
             let links = history.last().map(|current| current.links.clone()).unwrap_or_default();
             let (owner, cancelled) = (owner.to_owned(), content.is_none());
-            made.insert(id, Revision { owner, content: last.clone(), cancelled, links, origin: Value::Null });
+            made.insert(
+                id,
+                Revision { owner, content: last.clone(), cancelled, links, origin: Value::Null },
+            );
         }
         // References see all edits of their transaction.
         let all = made.clone();
         let current = |id: &Id| all.get(id).or(self.history(id, height).last());
-        let is_known = |id: &Id| all.contains_key(id) || (is_alone && id.2.as_deref() == Some(author));
+        let is_known =
+            |id: &Id| all.contains_key(id) || (is_alone && id.2.as_deref() == Some(author));
         let is_contested = |id: &Id| {
             let target = &current(id).expect("it was found").origin;
             let is_rival = |other: Id| match self.history(&other, height) {
                 [] => false,
-                [only] if !all.contains_key(&other) => only.origin["height"].as_u64() <= target["height"].as_u64(),
+                [only] if !all.contains_key(&other) => {
+                    only.origin["height"].as_u64() <= target["height"].as_u64()
+                }
                 _ => true,
             };
-            let others = self.organisations.iter().map(|owner| (id.0.clone(), id.1.clone(), Some(owner.clone())));
+            let others = self
+                .organisations
+                .iter()
+                .map(|owner| (id.0.clone(), id.1.clone(), Some(owner.clone())));
             let time = |of: &Value| of["created"].as_u64().expect("a time");
-            time(target) + RECENT_MILLIS >= time(transaction) && others.filter(|other| other != id).any(is_rival)
+            time(target) + RECENT_MILLIS >= time(transaction)
+                && others.filter(|other| other != id).any(is_rival)
         };
-        for ((record_type, ..), revision) in made.iter_mut().filter(|(_, revision)| !revision.cancelled) {
+        for ((record_type, ..), revision) in
+            made.iter_mut().filter(|(_, revision)| !revision.cancelled)
+        {
             let kept = std::mem::take(&mut revision.links);
-            for (field, target) in self.types[record_type]["references"].as_object().into_iter().flatten() {
+            for (field, target) in
+                self.types[record_type]["references"].as_object().into_iter().flatten()
+            {
                 for name in items(&revision.content[field]).iter().map(text) {
-                    let is_certain = |id: &Id| name.contains('@') || is_known(id) || !is_contested(id);
-                    let found = || self.resolve(text(target), name, &revision.owner, current).filter(is_certain);
+                    let is_certain =
+                        |id: &Id| name.contains('@') || is_known(id) || !is_contested(id);
+                    let found = || {
+                        self.resolve(text(target), name, &revision.owner, current)
+                            .filter(is_certain)
+                    };
                     match kept.get(name).cloned().or_else(found) {
                         Some(id) => drop(revision.links.insert(name.to_owned(), id)),
                         None => faults.extend(["bad-reference"]),
@@ -178,15 +214,21 @@ impl Model {
             Some(owner) => json!({"type": record_type, "key": key, "owner": owner}),
             None => json!({"type": record_type, "key": key}),
         };
-        let show = |(Revision { owner, content, cancelled, links, origin }, number): (&Revision, u64)| {
-            let links: Vec<Value> = links.values().collect::<BTreeSet<_>>().into_iter().map(link).collect();
-            let mut shown = json!({
-                "type": id.0, "key": id.1, "name": name(id), "owner": owner, "revision": number,
-                "cancelled": cancelled, "content": content, "links": links,
-            });
-            origin.as_object().into_iter().flatten().for_each(|(field, value)| shown[field] = value.clone());
-            shown
-        };
+        let show =
+            |(Revision { owner, content, cancelled, links, origin }, number): (&Revision, u64)| {
+                let links: Vec<Value> =
+                    links.values().collect::<BTreeSet<_>>().into_iter().map(link).collect();
+                let mut shown = json!({
+                    "type": id.0, "key": id.1, "name": name(id), "owner": owner, "revision": number,
+                    "cancelled": cancelled, "content": content, "links": links,
+                });
+                origin
+                    .as_object()
+                    .into_iter()
+                    .flatten()
+                    .for_each(|(field, value)| shown[field] = value.clone());
+                shown
+            };
         self.history(id, height).iter().zip(1..).map(show).collect()
     }
 }
@@ -198,7 +240,9 @@ pub fn name((_, key, owner): &Id) -> String {
 /// Why an edit does not fit the revisions that its record has.
 fn conflict(history: &[Revision], edit: &Value, owner: &str) -> Option<&'static str> {
     let Some(current) = history.last() else { return edit.get("before").map(|_| "not-there") };
-    let is_current = edit["replaces"] == history.len() && edit["before"] == current.content && owner == current.owner;
+    let is_current = edit["replaces"] == history.len()
+        && edit["before"] == current.content
+        && owner == current.owner;
     match edit.get("before") {
         _ if current.cancelled => Some("record-cancelled"),
         None => Some("record-exists"),
@@ -206,7 +250,8 @@ fn conflict(history: &[Revision], edit: &Value, owner: &str) -> Option<&'static 
     }
 }
 
-/// The organisations that must sign an edit besides its author, or why its type allows it to nobody.
+/// The organisations that must sign an edit besides its author, or why its type allows it to
+/// nobody.
 fn signers_of<'a>(
     rules: &Value,
     owner: &'a str,
@@ -214,21 +259,27 @@ fn signers_of<'a>(
     content: Option<&'a Value>,
 ) -> Result<BTreeSet<&'a str>, &'static str> {
     let named = |policy: &Value| -> BTreeSet<&str> {
-        let party = |content: &'a Value| text(content.pointer(text(&policy["organisation_in"])).expect("a party"));
+        let party = |content: &'a Value| {
+            text(content.pointer(text(&policy["organisation_in"])).expect("a party"))
+        };
         before.into_iter().chain(content).map(party).collect()
     };
     let to_amend = rules.get("amend").map_or_else(|| [owner].into(), named);
     let (states, state) = (&rules["states"], rules["states"]["field"].as_str());
     let (before, content) = match (before, content) {
-        (None, Some(new)) if state.is_some_and(|state| !items(&states["first"]).contains(&new[state])) => {
+        (None, Some(new))
+            if state.is_some_and(|state| !items(&states["first"]).contains(&new[state])) =>
+        {
             return Err("bad-step");
         }
         (None, _) => return Ok(BTreeSet::new()),
         (Some(_), None) => return Ok(to_amend),
         (Some(before), Some(content)) => (before, content),
     };
-    let fields = [before, content].into_iter().flat_map(|of| of.as_object().expect("a record").keys());
-    let changed: BTreeSet<&str> = fields.map(String::as_str).filter(|field| before[field] != content[field]).collect();
+    let fields =
+        [before, content].into_iter().flat_map(|of| of.as_object().expect("a record").keys());
+    let changed: BTreeSet<&str> =
+        fields.map(String::as_str).filter(|field| before[field] != content[field]).collect();
     if changed.is_empty() {
         return Err("no-change");
     }

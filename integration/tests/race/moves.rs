@@ -1,4 +1,5 @@
-//! What the racers try. In a round all go for the same keys and records, each with contents of its own.
+//! What the racers try. In a round all go for the same keys and records, each with contents of its
+//! own.
 
 use std::{collections::BTreeSet, ops::Range};
 
@@ -12,13 +13,22 @@ const STATES: [&str; 3] = ["packed", "sent", "received"];
 /// Amendments go for the newest keys, so many, so that records get several revisions.
 const RECENT: usize = 300;
 
-/// The `keyed` of each type. Each organisation has its own lots. Vouchers and shipments have common keys.
+/// The `keyed` of each type. Each organisation has its own lots. Vouchers and shipments have common
+/// keys.
 pub fn types() -> Value {
     let by = |field: &str| json!({"organisation_in": field, "role": "submitter"});
-    let steps = json!([{"from": "packed", "to": "sent"}, {"from": "sent", "to": "received", "policy": by("/to")}]);
+    let steps = json!([
+        {"from": "packed", "to": "sent"},
+        {"from": "sent", "to": "received", "policy": by("/to")},
+    ]);
     json!({
         "lot": {"key": ["number"], "amend": by("/holder"), "fixed": ["origin"]},
-        "voucher": {"key": ["series", "number"], "common": true, "amend": by("/holder"), "fixed": ["origin"]},
+        "voucher": {
+            "key": ["series", "number"],
+            "common": true,
+            "amend": by("/holder"),
+            "fixed": ["origin"],
+        },
         "shipment": {
             "key": ["number"], "common": true, "fixed": ["origin"], "references": {"lots": "lot"},
             "states": {"field": "status", "first": ["packed"], "steps": steps},
@@ -37,19 +47,23 @@ pub struct Move {
 pub struct Moves<'a> {
     pub model: &'a Model,
     pub random: &'a mut Random,
-    /// The numbers of the keys that are new in this round. They go to lots, vouchers and shipments in turn.
+    /// The numbers of the keys that are new in this round. They go to lots, vouchers and shipments
+    /// in turn.
     pub new: Range<usize>,
 }
 
 impl Moves<'_> {
-    /// The moves of each racer, in an order of its own: one for each new key, and as many for older ones.
+    /// The moves of each racer, in an order of its own: one for each new key, and as many for older
+    /// ones.
     pub fn of_round(&mut self) -> [Vec<Move>; 4] {
         let mut all = [const { Vec::new() }; 4];
         for number in self.new.clone() {
             let older = self.older();
             for (racer, moves) in all.iter_mut().enumerate() {
                 for one in
-                    [Some(self.creation(number, racer)), older.map(|older| self.amendment(older))].into_iter().flatten()
+                    [Some(self.creation(number, racer)), older.map(|older| self.amendment(older))]
+                        .into_iter()
+                        .flatten()
                 {
                     moves.insert(self.random.below(moves.len() + 1), one);
                 }
@@ -78,7 +92,11 @@ impl Moves<'_> {
 
     /// The creation of a key. Racer 0 names no lots, so each key can be won.
     fn creation(&mut self, number: usize, racer: usize) -> Move {
-        let author = if number.is_multiple_of(3) { owner_of_lot(number, racer) } else { ORGANISATIONS[racer] };
+        let author = if number.is_multiple_of(3) {
+            owner_of_lot(number, racer)
+        } else {
+            ORGANISATIONS[racer]
+        };
         let (record_type, mut content) = self.content(number);
         let mut edits = Vec::new();
         if record_type == "shipment" && racer > 0 {
@@ -101,11 +119,25 @@ impl Moves<'_> {
     fn content(&mut self, number: usize) -> (&'static str, Value) {
         let (party, origin) = (self.organisation(), self.random.below(1_000_000));
         match number % 3 {
-            0 => ("lot", json!({"number": format!("L-{number}"), "holder": party, "origin": origin})),
-            1 => ("voucher", json!({"series": "V", "number": number, "holder": party, "origin": origin})),
+            0 => {
+                ("lot", json!({"number": format!("L-{number}"), "holder": party, "origin": origin}))
+            }
+            1 => (
+                "voucher",
+                json!({"series": "V", "number": number, "holder": party, "origin": origin}),
+            ),
             _ => {
                 let number = format!("S-{number}");
-                ("shipment", json!({"number": number, "to": party, "status": "packed", "lots": [], "origin": origin}))
+                (
+                    "shipment",
+                    json!({
+                        "number": number,
+                        "to": party,
+                        "status": "packed",
+                        "lots": [],
+                        "origin": origin,
+                    }),
+                )
             }
         }
     }
@@ -113,26 +145,41 @@ impl Moves<'_> {
     fn name_of_lot(&mut self) -> Value {
         let number = self.older_of(0);
         let owner = if self.one_in(5) { self.organisation() } else { owner_of_lot(number, 0) };
-        if self.one_in(3) { format!("L-{number}@{owner}").into() } else { format!("L-{number}").into() }
+        if self.one_in(3) {
+            format!("L-{number}@{owner}").into()
+        } else {
+            format!("L-{number}").into()
+        }
     }
 
-    /// An edit that changes nothing yet. Usually it replaces the current revision, and sometimes one that is not.
+    /// An edit that changes nothing yet. Usually it replaces the current revision, and sometimes
+    /// one that is not.
     fn replacement(&mut self, number: usize) -> Value {
         let (record_type, unknown) = self.content(number);
         let guess = if self.one_in(20) { self.organisation() } else { owner_of_lot(number, 0) };
         let id: Id = self.model.id(record_type, &unknown, guess);
         let history = self.model.history(&id, self.model.height);
-        let known = if self.one_in(10) { self.random.below(history.len() + 1) } else { history.len() };
+        let known =
+            if self.one_in(10) { self.random.below(history.len() + 1) } else { history.len() };
         let (owner, before) = match history[..known].last() {
-            Some(Revision { owner, content, .. }) if self.one_in(30) => (self.other_than(owner), content),
+            Some(Revision { owner, content, .. }) if self.one_in(30) => {
+                (self.other_than(owner), content)
+            }
             Some(Revision { owner, content, .. }) => (owner.as_str(), content),
             None => (guess, &unknown),
         };
-        json!({"type": record_type, "owner": owner, "replaces": known.max(1), "before": before, "content": before})
+        json!({
+            "type": record_type,
+            "owner": owner,
+            "replaces": known.max(1),
+            "before": before,
+            "content": before,
+        })
     }
 
     fn other_than(&mut self, owner: &str) -> &'static str {
-        let others: Vec<&'static str> = ORGANISATIONS.into_iter().filter(|other| *other != owner).collect();
+        let others: Vec<&'static str> =
+            ORGANISATIONS.into_iter().filter(|other| *other != owner).collect();
         self.random.choose::<&str>(&others)
     }
 
@@ -155,10 +202,16 @@ impl Moves<'_> {
             }
         }
         let author = self.organisation();
-        let parties = edits.iter().flat_map(|edit| [&edit["owner"], &edit["before"]["holder"], &edit["before"]["to"]]);
+        let parties = edits
+            .iter()
+            .flat_map(|edit| [&edit["owner"], &edit["before"]["holder"], &edit["before"]["to"]]);
         let parties: BTreeSet<&str> = parties.filter_map(Value::as_str).collect();
-        let endorsers = ORGANISATIONS.into_iter().filter(|one| *one != author && parties.contains(one));
-        Move { by: [author].into_iter().chain(endorsers.filter(|_| !self.one_in(12))).collect(), edits }
+        let endorsers =
+            ORGANISATIONS.into_iter().filter(|one| *one != author && parties.contains(one));
+        Move {
+            by: [author].into_iter().chain(endorsers.filter(|_| !self.one_in(12))).collect(),
+            edits,
+        }
     }
 
     /// Names one more lot, or one fewer. No key stands twice.
@@ -183,7 +236,8 @@ impl Moves<'_> {
     }
 }
 
-/// All racers create most lots for one organisation. For each fourth they are of two minds, so its bare key is ambiguous.
+/// All racers create most lots for one organisation. For each fourth they are of two minds, so its
+/// bare key is ambiguous.
 fn owner_of_lot(number: usize, racer: usize) -> &'static str {
     let other = if (number / 12).is_multiple_of(4) { racer % 2 } else { 0 };
     ORGANISATIONS[(number + other) % ORGANISATIONS.len()]

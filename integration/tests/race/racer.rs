@@ -12,10 +12,11 @@ use super::{
 
 /// A user of each organisation who may submit.
 pub const USERS: [&str; 4] = ["admin", "admin-Org02", "admin-Org03", "admin-Org04"];
-/// A racer sends a round's moves in so many requests. Moves that meet in a block fail; later ones are refused.
+/// A racer sends a round's moves in so many requests. Moves that meet in a block fail; later ones
+/// are refused.
 const REQUESTS: usize = 3;
-const SUBMIT: &str =
-    "POST /v1/transactions?wait=committed&timeout=2s HTTP/1.1\r\ncontent-type: application/cbor-seq\r\n";
+const SUBMIT: &str = "POST /v1/transactions?wait=committed&timeout=2s HTTP/1.1\r\n\
+                      content-type: application/cbor-seq\r\n";
 const WITHIN: Duration = Duration::from_secs(20);
 
 /// A transaction, and what the racer heard of it.
@@ -42,8 +43,10 @@ pub struct Racer {
 impl Racer {
     pub fn new(cluster: &Cluster, number: usize) -> Self {
         let gateway = |next| Client::new(cluster, (number + next) % cluster.size(), USERS[number]);
-        let (authors, gateways) =
-            (USERS.map(|user| Author::of(cluster, user)), (0..cluster.size()).map(gateway).collect());
+        let (authors, gateways) = (
+            USERS.map(|user| Author::of(cluster, user)),
+            (0..cluster.size()).map(gateway).collect(),
+        );
         Self { authors, gateways, nonce: (number as u64) << 32, attempts: Vec::new() }
     }
 
@@ -60,14 +63,20 @@ impl Racer {
 
     fn sign(&mut self, Move { by, edits }: &Move) -> Attempt {
         self.nonce += 1;
-        let of = |organisation| &self.authors[ORGANISATIONS.iter().position(|one| one == organisation).expect("one")];
+        let of = |organisation| {
+            &self.authors[ORGANISATIONS.iter().position(|one| one == organisation).expect("one")]
+        };
         let (author, operation) = (of(&by[0]), json!({ "revise": edits }));
         let (body, endorsers) = (author.body_of(self.nonce, &operation), by[1..].iter().map(of));
-        let endorsements: Vec<Value> = endorsers.clone().map(|one| json!({"endorser": one.identity})).collect();
+        let endorsements: Vec<Value> =
+            endorsers.clone().map(|one| json!({"endorser": one.identity})).collect();
         Attempt {
             id: author.id(&body),
             transaction: json!({
-                "author": author.identity, "created": body.created, "endorsements": endorsements, "operation": operation,
+                "author": author.identity,
+                "created": body.created,
+                "endorsements": endorsements,
+                "operation": operation,
             }),
             bytes: author.sign_with(&body, endorsers),
             fate: Fate::default(),
@@ -93,14 +102,17 @@ fn submit(gateway: &mut Client, open: &mut [Attempt]) -> Option<()> {
     if matches!(status, 408 | 429 | 503 | 504) {
         return None;
     }
-    let (answer, after) = (serde_json::from_str::<Value>(&body).expect("JSON"), height(gateway).unwrap_or(u64::MAX));
+    let (answer, after) =
+        (serde_json::from_str::<Value>(&body).expect("JSON"), height(gateway).unwrap_or(u64::MAX));
     assert_eq!(items(&answer["transactions"]).len(), open.len(), "{status}: {answer}");
     for (attempt, item) in open.iter_mut().zip(items(&answer["transactions"])) {
         let pending = if item["status"] == "pending" { 202 } else { 200 };
-        attempt
-            .fate
-            .hear(item["problem"]["status"].as_u64().map_or(pending, |status| status as u16), &item.to_string());
-        (attempt.answer, attempt.heights) = (item.get("problem").unwrap_or(&item["result"]).clone(), (before, after));
+        attempt.fate.hear(
+            item["problem"]["status"].as_u64().map_or(pending, |status| status as u16),
+            &item.to_string(),
+        );
+        (attempt.answer, attempt.heights) =
+            (item.get("problem").unwrap_or(&item["result"]).clone(), (before, after));
     }
     Some(())
 }

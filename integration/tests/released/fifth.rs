@@ -1,5 +1,5 @@
-//! What release 0.5.0 added: versions of types, authorities, value dates, e-invoices, applications, mail and printable
-//! proofs.
+//! What release 0.5.0 added: versions of types, authorities, value dates, e-invoices, applications,
+//! mail and printable proofs.
 
 use std::{fs, process::Command};
 
@@ -82,12 +82,15 @@ pub fn continues(cluster: &Cluster) {
 
 fn charges_are_settled_by_their_own_versions(cluster: &Cluster, book: &Book) {
     let Book { name, charge, authority } = book;
-    let set = |user, key, status| format!("record set {charge} {key} status={status} --as users/{user}");
+    let set =
+        |user, key, status| format!("record set {charge} {key} status={status} --as users/{user}");
     let fees = || balance(cluster, authority, name, "Org03/fees");
 
-    // It was approved before its day was closed, so it can still be settled. That day's balances stay.
+    // It was approved before its day was closed, so it can still be settled. That day's balances
+    // stay.
     minidlt(cluster, &set(authority, "C-7@Org02", "settled"));
-    let november = format!("balance list {name} --value-date 2026-11-30 --json --as users/admin-Org03");
+    let november =
+        format!("balance list {name} --value-date 2026-11-30 --json --as users/admin-Org03");
     cluster.wait_agreed();
     assert_same_rows(cluster, &format!("{name}-november"), &minidlt(cluster, &november));
 
@@ -104,17 +107,25 @@ fn charges_are_settled_by_their_own_versions(cluster: &Cluster, book: &Book) {
 fn waiting_application_is_approved(cluster: &Cluster) {
     let proposal = read(cluster, "waiting-app.id");
     minidlt(cluster, &format!("proposals sign {} --as users/admin-Org03", proposal.trim()));
-    until("the new book is there", || commands::minidlt(cluster, "trader", &["book", "show", "points"]).0 == 0);
+    until("the new book is there", || {
+        commands::minidlt(cluster, "trader", &["book", "show", "points"]).0 == 0
+    });
     commands::expect(cluster, "trader", "record-type show charge --version 2", 0, &["0.02"]);
 }
 
 fn e_invoice_has_its_original(cluster: &Cluster) {
-    let history = rows(&minidlt(cluster, "record history e-invoice Org02/invoice/R-1001 --json --as users/trader"));
+    let history = rows(&minidlt(
+        cluster,
+        "record history e-invoice Org02/invoice/R-1001 --json --as users/trader",
+    ));
     let first = history.iter().find(|row| row["revision"] == 1).expect("the first revision");
     let id = first["private_id"].as_str().expect("an id");
     minidlt(cluster, &format!("private show {id} --save originals --as users/trader"));
     assert_eq!(read(cluster, "originals/original.xml"), read(cluster, "invoice.xml"));
-    assert_eq!(record(cluster, "e-invoice Org02/invoice/R-1001 --as users/trader")["content"]["status"], "approved");
+    assert_eq!(
+        record(cluster, "e-invoice Org02/invoice/R-1001 --as users/trader")["content"]["status"],
+        "approved"
+    );
 }
 
 fn subscriptions_are_kept(cluster: &Cluster) {
@@ -128,12 +139,15 @@ fn webhooks_resume_where_they_stopped(cluster: &Cluster) {
     receiver.args(["receiver.py", "events.jsonl", "mail.txt"]).current_dir(cluster.network());
     let _receiver = Foreground::start(receiver);
     let mut sender = program(&[]);
-    sender.args(["deliver", "--config", "hooks.yaml", "--as", "users/admin-Org02"]).current_dir(cluster.network());
+    sender
+        .args(["deliver", "--config", "hooks.yaml", "--as", "users/admin-Org02"])
+        .current_dir(cluster.network());
     let _sender = Foreground::start(sender);
 
     let events = || fs::read_to_string(cluster.network().join("events.jsonl")).unwrap_or_default();
     until("an event has arrived", || events().contains('\n'));
-    let first: Value = serde_json::from_str(events().lines().next().expect("a line")).expect("JSON");
+    let first: Value =
+        serde_json::from_str(events().lines().next().expect("a line")).expect("JSON");
     let released = rows(&expected(cluster, "events.jsonl"));
     let last = released.last().expect("the release sent some");
     assert!(first["sequence"].as_str() > last["sequence"].as_str(), "{first}");

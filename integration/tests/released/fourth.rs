@@ -1,4 +1,5 @@
-//! What release 0.4.0 added: private types, checks, books, hosted members, withdrawals and revocations.
+//! What release 0.4.0 added: private types, checks, books, hosted members, withdrawals and
+//! revocations.
 
 use std::fs;
 
@@ -44,7 +45,17 @@ pub fn has_the_same_views(cluster: &Cluster) {
     for copy in ["mirror.sqlite", "new.sqlite"] {
         for view in ["bill_private", "deal_private", "delivery", "lot"] {
             let select = format!("select * from {view} order by _key");
-            let sql = ["sql", &select, "--copy", copy, "--private", "--format", "jsonl", "--as", "users/trader"];
+            let sql = [
+                "sql",
+                &select,
+                "--copy",
+                copy,
+                "--private",
+                "--format",
+                "jsonl",
+                "--as",
+                "users/trader",
+            ];
             let answer = run(program(&[]).args(sql).current_dir(cluster.network()));
             assert_same_rows(cluster, &format!("mirror.{view}"), &answer);
         }
@@ -75,15 +86,25 @@ pub fn continues(cluster: &Cluster) {
 }
 
 pub fn balance(cluster: &Cluster, user: &str, book: &str, account: &str) -> Value {
-    let balances = rows(&minidlt(cluster, &format!("balance list {book} --json --as users/{user}")));
-    balances.iter().find(|row| row["account"] == account).expect("the account is listed")["balance"].clone()
+    let balances =
+        rows(&minidlt(cluster, &format!("balance list {book} --json --as users/{user}")));
+    balances.iter().find(|row| row["account"] == account).expect("the account is listed")["balance"]
+        .clone()
 }
 
 fn bank_joins_a_bill(cluster: &Cluster) {
     let proposal = read(cluster, "waiting-private.id");
     minidlt(cluster, &format!("proposals sign {} --as users/admin-Org03", proposal.trim()));
-    until("the bank has joined", || record(cluster, "bill B-4 --as users/trader")["content"]["bank"] == "Org03");
-    commands::expect(cluster, "trader", "record set bill B-2 total=8", 1, &["The total must be the sum of the lines"]);
+    until("the bank has joined", || {
+        record(cluster, "bill B-4 --as users/trader")["content"]["bank"] == "Org03"
+    });
+    commands::expect(
+        cluster,
+        "trader",
+        "record set bill B-2 total=8",
+        1,
+        &["The total must be the sum of the lines"],
+    );
 }
 
 fn reservation_is_posted(cluster: &Cluster) {
@@ -105,7 +126,10 @@ fn deals_are_settled(cluster: &Cluster) {
         assert_eq!(balance(cluster, user, "shares", "Org01"), "889");
         assert_eq!(balance(cluster, user, "cash", "Org01"), "3021");
     }
-    minidlt(cluster, &format!("balance proof shares --asset {SHARE} --out later.proof --as users/trader"));
+    minidlt(
+        cluster,
+        &format!("balance proof shares --asset {SHARE} --out later.proof --as users/trader"),
+    );
     assert!(verifies(cluster, "later.proof").contains("889"));
     commands::expect(cluster, "admin-Org04", "book check cash", 0, &["no difference"]);
 }

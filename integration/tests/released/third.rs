@@ -1,4 +1,5 @@
-//! What release 0.3.0 added: records with a key, long proposals, documents, statements, the archive and the mirror.
+//! What release 0.3.0 added: records with a key, long proposals, documents, statements, the archive
+//! and the mirror.
 
 use std::fs;
 
@@ -29,7 +30,8 @@ pub fn verifies(cluster: &Cluster, file: &str) -> String {
 /// The id of the transaction that has a document.
 fn notice_id(cluster: &Cluster) -> String {
     let transactions = expected(cluster, "transactions.jsonl");
-    let line = transactions.lines().find(|line| line.contains("notice.txt")).expect("one has the notice");
+    let line =
+        transactions.lines().find(|line| line.contains("notice.txt")).expect("one has the notice");
     let exported: Value = serde_json::from_str(line).expect("JSON");
     exported["transaction"]["id"].as_str().expect("an id").to_owned()
 }
@@ -41,10 +43,19 @@ pub fn has_the_same_records(cluster: &Cluster) {
     let links = minidlt(cluster, "record links lot L-0042 --direction in --as users/trader");
     assert!(links.contains("S-1") && links.contains("S-2"), "{links}");
     for user in ["trader", "admin-Org03"] {
-        let invoice = record(cluster, &format!("invoice INV-17@Org01 --private-to Org01,Org03 --as users/{user}"));
-        assert_eq!((&invoice["revision"], &invoice["content"]["amount"]), (&json!(2), &json!(2500.25)));
+        let invoice = record(
+            cluster,
+            &format!("invoice INV-17@Org01 --private-to Org01,Org03 --as users/{user}"),
+        );
+        assert_eq!(
+            (&invoice["revision"], &invoice["content"]["amount"]),
+            (&json!(2), &json!(2500.25))
+        );
     }
-    minidlt(cluster, &format!("documents {} --save documents --as users/trader", notice_id(cluster)));
+    minidlt(
+        cluster,
+        &format!("documents {} --save documents --as users/trader", notice_id(cluster)),
+    );
     assert_eq!(read(cluster, "documents/notice.txt"), read(cluster, "notice.txt"));
     for (file, words) in [
         ("lots.statement", "470.5"),
@@ -60,7 +71,8 @@ pub fn has_the_same_records(cluster: &Cluster) {
 /// Under the newest rules, everything goes on from where the release left it.
 pub fn continues(cluster: &Cluster) {
     let id = |name: &str| read(cluster, &format!("{name}.id")).trim().to_owned();
-    let (code, said) = commands::minidlt(cluster, "trader", &["proposals", "show", &id("declined")]);
+    let (code, said) =
+        commands::minidlt(cluster, "trader", &["proposals", "show", &id("declined")]);
     assert!(code == 1 && said.contains("declined: too late"), "{said}");
     minidlt(cluster, &format!("proposals sign {} --as users/admin-Org02", id("waiting")));
     let shipment = || record(cluster, "shipment S-1 --as users/trader");
@@ -76,13 +88,24 @@ pub fn continues(cluster: &Cluster) {
 
     minidlt(cluster, "archive archive --private archive.crt --as users/trader");
     let archived = minidlt(cluster, "verify archive --private-key archive.key");
-    let blocks = archived.strip_prefix("ok: ").and_then(|rest| rest.split(' ').next()?.parse().ok());
+    let blocks =
+        archived.strip_prefix("ok: ").and_then(|rest| rest.split(' ').next()?.parse().ok());
     assert!(blocks >= Some(height), "{archived}");
 
     minidlt(cluster, "mirror --to mirror.sqlite --private --once --as users/trader");
     minidlt(cluster, "mirror --to mirror.sqlite --private --verify --as users/trader");
     let select = "select kg, amount from lot join invoice_private i on i.lot = lot.number";
-    let sql = ["sql", select, "--copy", "mirror.sqlite", "--private", "--format", "csv", "--as", "users/trader"];
+    let sql = [
+        "sql",
+        select,
+        "--copy",
+        "mirror.sqlite",
+        "--private",
+        "--format",
+        "csv",
+        "--as",
+        "users/trader",
+    ];
     let found = run(program(&[]).args(sql).current_dir(cluster.network()));
     assert!(found.contains("465.25,2400"), "{found}");
     invoices_become_private(cluster);
@@ -90,7 +113,9 @@ pub fn continues(cluster: &Cluster) {
 
 /// The release's invoice has no field that names a party, and keeps its holders.
 fn invoices_become_private(cluster: &Cluster) {
-    let write = |name: &str, text: &str| fs::write(cluster.directory.path().join(name), text).expect("written");
+    let write = |name: &str, text: &str| {
+        fs::write(cluster.directory.path().join(name), text).expect("written")
+    };
     let parties = "properties: {seller: {type: string}, buyer: {type: string}, ";
     let file = read(cluster, "invoice.yaml").replace("properties: {", parties);
     write("invoice.yaml", &format!("{file}private: {{holders: [/seller, /buyer]}}\n"));
@@ -105,7 +130,10 @@ fn invoices_become_private(cluster: &Cluster) {
     let listed = says("admin-Org03", "record list invoice", "revision 4, private to Org01, Org03");
     assert!(listed.contains("2300") && !listed.contains("INV-90"), "{listed}");
     assert!(!says("admin-Org02", "record list invoice", "INV-90").contains("INV-17"));
-    assert!(!says("trader", "record list invoice --format csv", "private records left out").contains("INV-17"));
+    assert!(
+        !says("trader", "record list invoice --format csv", "private records left out")
+            .contains("INV-17")
+    );
     says("trader", "record list invoice --format csv --private", "INV-17");
 }
 
@@ -113,7 +141,8 @@ fn invoices_become_private(cluster: &Cluster) {
 pub fn restores_from_the_archive(cluster: &Cluster) {
     let data = cluster.node(0).join("data");
     for lost in ["ledger", "private", "private.attachments", "private.keys"] {
-        fs::rename(data.join(lost), cluster.directory.path().join(format!("lost-{lost}"))).expect("it is moved away");
+        fs::rename(data.join(lost), cluster.directory.path().join(format!("lost-{lost}")))
+            .expect("it is moved away");
     }
     let said = minidlt(cluster, "restore node0 --from archive --private-key archive.key");
     assert!(said.contains("restored node0@Org01: "), "{said}");

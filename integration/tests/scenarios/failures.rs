@@ -55,7 +55,8 @@ const ACTIONS: [&str; 9] = [
     "as: alder, step: charge, to: approved, where: {creditor: Brich}",
     "as: alder, sign: all",
     "as: birch, cancel: charge B-9, refused: B-9",
-    "as: birch, load: charge, rows: [{number: B-4, debtor: Cedar}, {number: B-5}], amend: true, refused: is fixed",
+    "as: birch, load: charge, rows: [{number: B-4, debtor: Cedar}, {number: B-5}], amend: true, \
+     refused: is fixed",
 ];
 
 #[test]
@@ -134,8 +135,10 @@ fn action_with_another_outcome_stops_its_scenario() {
     let workspace = Workspace::with_example("clearing");
     let mut names = String::new();
     for (number, action) in ACTIONS.iter().enumerate() {
-        let steps =
-            format!("steps:\n- {{as: birch, load: charge, file: late.csv}}\n- {{{action}}}\n- record: charge X");
+        let steps = format!(
+            "steps:\n- {{as: birch, load: charge, file: late.csv}}\n- {{{action}}}\n\
+             - record: charge X"
+        );
         workspace.write(&format!("scenarios/{number}.yaml"), &steps);
         names += &format!(" {number}");
     }

@@ -15,7 +15,8 @@ use tempfile::TempDir;
 
 use crate::manual::{marked, type_at};
 
-const EXAMPLES: [&str; 6] = ["clearing", "e-invoices", "food", "invoices", "mass-balance", "securities"];
+const EXAMPLES: [&str; 6] =
+    ["clearing", "e-invoices", "food", "invoices", "mass-balance", "securities"];
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A user's directory, with an application in the folder `pool`.
@@ -30,14 +31,20 @@ impl Workspace {
 
     fn with_example(example: &str) -> Self {
         let workspace = Self::empty();
-        run(program(&[]).args(["app", "new", "pool", "--example", example]).current_dir(workspace.path()));
+        run(program(&[])
+            .args(["app", "new", "pool", "--example", example])
+            .current_dir(workspace.path()));
         workspace
     }
 
     /// Runs the manual's page, which leaves the scenarios `month` and `deadline`.
     fn from_manual() -> Self {
         let workspace = Self::empty();
-        let script = marked("node/docs/build/scenarios.md", "<!-- run by integration/tests/scenarios/mod.rs", &[]);
+        let script = marked(
+            "node/docs/build/scenarios.md",
+            "<!-- run by integration/tests/scenarios/mod.rs",
+            &[],
+        );
         assert_eq!(type_at(workspace.path(), &script).matches("1 scenario passed").count(), 2);
         workspace
     }
@@ -76,7 +83,10 @@ fn output_of(mut command: Command, code: i32) -> String {
     assert_eq!(status.code(), Some(code), "{text}");
     let mut lines = String::new();
     for line in text.lines() {
-        let timed = line.strip_suffix(" s").and_then(|line| line.rsplit_once(" in ")).inspect(|_| println!("{line}"));
+        let timed = line
+            .strip_suffix(" s")
+            .and_then(|line| line.rsplit_once(" in "))
+            .inspect(|_| println!("{line}"));
         lines += &format!("{}\n", timed.map_or(line, |(result, _)| result));
     }
     lines.replace("pool/scenarios/", "")
@@ -96,7 +106,9 @@ fn examples_pass_in_memory() {
 #[test]
 fn folder_without_scenarios_is_validated() {
     let workspace = Workspace::with_example("clearing");
-    assert!(workspace.test("usual", 2).contains("no scenario 'usual'; there are: dishonest, ordinary"));
+    assert!(
+        workspace.test("usual", 2).contains("no scenario 'usual'; there are: dishonest, ordinary")
+    );
     fs::remove_dir_all(workspace.path().join("pool/scenarios")).expect("removed");
     assert!(workspace.test("", 0).contains("has no scenarios; write one as"));
     workspace.edit("charge.yaml", "book: clearing", "book: clering");
@@ -131,9 +143,16 @@ steps:
 #[test]
 fn inline_values_are_read_as_they_are_written() {
     let workspace = Workspace::with_example("food");
-    workspace.edit("network.yaml", "record_types: {", "record_types: {parcel: parcel.yaml, note: note.yaml, ");
+    workspace.edit(
+        "network.yaml",
+        "record_types: {",
+        "record_types: {parcel: parcel.yaml, note: note.yaml, ",
+    );
     workspace.write("parcel.yaml", PARCEL);
-    workspace.write("note.yaml", "{schema: {type: object}, policy: {organisation: Mill, role: submitter}}");
+    workspace.write(
+        "note.yaml",
+        "{schema: {type: object}, policy: {organisation: Mill, role: submitter}}",
+    );
     workspace.write("scenarios/values.yaml", VALUES);
     expect_test::expect![[r#"
         values.yaml:2: farmer: success

@@ -1,8 +1,11 @@
-//! `--nodes` gives the same results as a run in memory, down to the text of each refusal, and leaves nothing behind.
+//! `--nodes` gives the same results as a run in memory, down to the text of each refusal, and
+//! leaves nothing behind.
 
 use std::{env, fs};
 
-use minidlt_integration::{Clock, Foreground, free_base_port, not_run, processes_of, program, until};
+use minidlt_integration::{
+    Clock, Foreground, free_base_port, not_run, processes_of, program, until,
+};
 
 use super::{EXAMPLES, Workspace, output_of};
 
@@ -35,12 +38,15 @@ fn examples_give_the_same_results_on_nodes() {
 #[ignore = "full"]
 fn deadline_after_a_change_of_types_runs_on_nodes_only_if_their_clock_can_be_set() {
     let workspace = Workspace::from_manual();
-    assert!(workspace.test("deadline --nodes", 1).starts_with("deadline: not run: it sets the time"));
+    assert!(
+        workspace.test("deadline --nodes", 1).starts_with("deadline: not run: it sets the time")
+    );
     let clock = match Clock::in_file(workspace.path().join("clock")) {
         Ok(clock) => clock,
         Err(why) => return not_run("a deadline on real nodes", &why),
     };
-    let command = workspace.command(clock.program(), &on_nodes("deadline --verbose --clock-file clock"));
+    let command =
+        workspace.command(clock.program(), &on_nodes("deadline --verbose --clock-file clock"));
     // The refusal has the time of day, so the two texts differ.
     for output in [output_of(command, 0), workspace.test("deadline --verbose", 0)] {
         assert!(output.contains("B-3@Birch: Too late: now is 2027-01-15T"), "{output}");

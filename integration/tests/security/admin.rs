@@ -10,15 +10,22 @@ fn lost_admin_is_replaced_only_by_its_ca_together_with_the_others() {
     let request = "minidlt organisation request-admin admin@Org01 --key other.key $T";
     sh(
         &cluster,
-        "minidlt user enrol thief@Org01 --new users/thief --roles admin $A; minidlt keygen --out other.key > other.hex",
+        "minidlt user enrol thief@Org01 --new users/thief --roles admin $A; minidlt keygen --out \
+         other.key > other.hex",
         0,
         "",
     );
-    sh(&cluster, &format!("below organisations/Org01 sub; {request} --issuer sub"), 2, "did not issue the approval");
+    sh(
+        &cluster,
+        &format!("below organisations/Org01 sub; {request} --issuer sub"),
+        2,
+        "did not issue the approval",
+    );
     sh(
         &cluster,
         &format!(
-            "{request} --issuer organisations/Org01 --out good.json; {request} --csr csr; sign organisations/Org02 <csr >false.crt"
+            "{request} --issuer organisations/Org01 --out good.json; {request} --csr csr; sign \
+             organisations/Org02 <csr >false.crt"
         ),
         0,
         "",
@@ -28,19 +35,39 @@ fn lost_admin_is_replaced_only_by_its_ca_together_with_the_others() {
             for n in {others}; do minidlt endorse tx --as users/admin-Org0$n; done; minidlt send tx --as users/{author}");
         sh(&cluster, &script, 1, part);
     };
-    // All others without the CA, with an ordinary certificate of it, and with its approval of somebody else.
-    send("--rawfile c false.crt '.certificate = $c'", "admin-Org02", "3 4", "did not issue the approval");
-    send("--rawfile c users/admin/tls.crt '.certificate = $c'", "admin-Org02", "3 4", "approved another admin");
+    // All others without the CA, with an ordinary certificate of it, and with its approval of
+    // somebody else.
+    send(
+        "--rawfile c false.crt '.certificate = $c'",
+        "admin-Org02",
+        "3 4",
+        "did not issue the approval",
+    );
+    send(
+        "--rawfile c users/admin/tls.crt '.certificate = $c'",
+        "admin-Org02",
+        "3 4",
+        "approved another admin",
+    );
     send(r#"'.request.admin.name = "ours"'"#, "admin-Org02", "3 4", "approved another admin");
     // The CA without a majority.
     send(".", "admin-Org02", "", "is not met");
     send(".", "admin", "2 3", "another organisation with a vote");
 
-    let page = marked("node/docs/govern/stolen-keys.md", "<!-- run by integration/tests/security/admin.rs -->", &[]);
+    let page = marked(
+        "node/docs/govern/stolen-keys.md",
+        "<!-- run by integration/tests/security/admin.rs -->",
+        &[],
+    );
     type_in(&cluster, &format!("rm network/users/admin/user.key\n{page}"));
     cluster.wait_agreed();
     assert_eq!(cluster.get(0, "/v1/users/thief@Org01").to_string().matches("suspended").count(), 1);
-    sh(&cluster, "minidlt user revoke thief@Org01 $A; minidlt organisation history Org01 $A", 0, "admin-Org02@Org02");
+    sh(
+        &cluster,
+        "minidlt user revoke thief@Org01 $A; minidlt organisation history Org01 $A",
+        0,
+        "admin-Org02@Org02",
+    );
     send(".", "admin-Org02", "3 4", "has revision 1 by now");
 }
 
@@ -48,7 +75,9 @@ fn lost_admin_is_replaced_only_by_its_ca_together_with_the_others() {
 #[ignore = "wrong result: it still uses the certificate of an admin who was replaced"]
 fn external_cas_of_the_usual_kinds_approve_an_admin() {
     let cluster = Cluster::start(1, Mode::Bft);
-    for (n, key, hash) in [(1, "rsa:2048", "-sha512"), (2, "ec -pkeyopt ec_paramgen_curve:P-384", "-sha384")] {
+    for (n, key, hash) in
+        [(1, "rsa:2048", "-sha512"), (2, "ec -pkeyopt ec_paramgen_curve:P-384", "-sha384")]
+    {
         let script = format!(
             r#"ca ca{n} -newkey {key}; minidlt organisation change-ca Org01 --ca ca{n}/ca.crt $A
             rm users/admin/user.key; minidlt keygen --out users/admin/user.key
@@ -66,7 +95,9 @@ fn external_cas_of_the_usual_kinds_approve_an_admin() {
 #[ignore = "full"]
 fn admin_that_an_external_ca_approves_needs_a_new_certificate() {
     let cluster = Cluster::start(1, Mode::Bft);
-    for (n, key, hash) in [(1, "rsa:2048", "-sha512"), (2, "ec -pkeyopt ec_paramgen_curve:P-384", "-sha384")] {
+    for (n, key, hash) in
+        [(1, "rsa:2048", "-sha512"), (2, "ec -pkeyopt ec_paramgen_curve:P-384", "-sha384")]
+    {
         let script = format!(
             r#"ca ca{n} -newkey {key}; minidlt organisation change-ca Org01 --ca ca{n}/ca.crt $A
             rm users/admin/user.key; minidlt keygen --out users/admin/user.key
@@ -117,7 +148,12 @@ fn further_kinds_of_cas_approve_an_admin_from_version_5() {
             );
             sh(&cluster, &script, 0, "");
             if rules == "4" {
-                sh(&cluster, &format!("{request} --issued company.crt"), 2, "needs version 5 of the rules");
+                sh(
+                    &cluster,
+                    &format!("{request} --issued company.crt"),
+                    2,
+                    "needs version 5 of the rules",
+                );
                 sh(&cluster, &submit("company.crt"), 1, "did not issue the approval");
             } else {
                 sh(&cluster, &submit("forger.crt"), 1, "did not issue the approval");
@@ -128,9 +164,20 @@ fn further_kinds_of_cas_approve_an_admin_from_version_5() {
                 );
                 sh(&cluster, &script, 0, "made the only admin in block");
             }
-            sh(&cluster, "minidlt organisation change-ca Org01 --ca organisations/Org01/ca.crt $A", 0, "");
+            sh(
+                &cluster,
+                "minidlt organisation change-ca Org01 --ca organisations/Org01/ca.crt $A",
+                0,
+                "",
+            );
         }
-        let (code, said) = if rules == "4" { (0, "in block") } else { (2, "could not approve a new admin") };
-        sh(&cluster, "ca rare -newkey ed448; minidlt organisation change-ca Org01 --ca rare/ca.crt $A", code, said);
+        let (code, said) =
+            if rules == "4" { (0, "in block") } else { (2, "could not approve a new admin") };
+        sh(
+            &cluster,
+            "ca rare -newkey ed448; minidlt organisation change-ca Org01 --ca rare/ca.crt $A",
+            code,
+            said,
+        );
     }
 }

@@ -12,17 +12,24 @@ use crate::{
 #[ignore = "full"]
 fn encrypted_keys_work_with_their_passphrase_only() {
     let mut cluster = Cluster::init(1, Mode::Bft);
-    let files = "node0/node.key node0/tls.key users/trader/user.key users/trader/tls.key organisations/Org01/ca.key";
+    let files = "node0/node.key node0/tls.key users/trader/user.key users/trader/tls.key \
+                 organisations/Org01/ca.key";
     sh(
         &cluster,
         &format!(
-            "mkdir secrets; echo 'größe 7' >secrets/passphrase; minidlt encrypt-key {files} --passphrase-file secrets/passphrase"
+            "mkdir secrets; echo 'größe 7' >secrets/passphrase; minidlt encrypt-key {files} \
+             --passphrase-file secrets/passphrase"
         ),
         0,
         "tls.p12 has the same key",
     );
     sh(&cluster, "minidlt start node0", 2, "node.key is encrypted");
-    sh(&cluster, "echo other >wrong; MINIDLT_PASSPHRASE_FILE=wrong minidlt start node0", 2, "node.key is wrong");
+    sh(
+        &cluster,
+        "echo other >wrong; MINIDLT_PASSPHRASE_FILE=wrong minidlt start node0",
+        2,
+        "node.key is wrong",
+    );
     let credentials = format!("CREDENTIALS_DIRECTORY={}/secrets", cluster.network().display());
     cluster.start_node_by(0, &["env", &credentials]);
     cluster.wait_ready(0);
@@ -61,8 +68,9 @@ fn data_directory_is_useless_without_the_wrapping_key() {
         "",
     );
     let network = cluster.network();
-    let setting =
-        |which: &str, file: &str| format!("MINIDLT_PRIVATE__{which}WRAPPING_KEY={}/{file}", network.display());
+    let setting = |which: &str, file: &str| {
+        format!("MINIDLT_PRIVATE__{which}WRAPPING_KEY={}/{file}", network.display())
+    };
     let restart = |cluster: &mut Cluster, settings: &[&str]| {
         cluster.start_node_by(0, &[&["env"], settings].concat());
         cluster.wait_ready(0);
@@ -92,24 +100,34 @@ fn data_directory_is_useless_without_the_wrapping_key() {
         }
     }
     restart(&mut cluster, &[&setting("", "two"), &setting("FORMER_", "one")]);
-    sh(&cluster, &format!("{} minidlt start node0", setting("", "one")), 2, "that the settings lack");
+    sh(
+        &cluster,
+        &format!("{} minidlt start node0", setting("", "one")),
+        2,
+        "that the settings lack",
+    );
     sh(&cluster, "cp -a node0/data copy; tar -cf copy.tar copy", 0, "");
     restart(&mut cluster, &[&setting("FORMER_", "two")]);
 
     // The copy has no text, and none of the keys from before or since.
     secrets.extend(plain_keys());
     let copy = fs::read(network.join("copy.tar")).unwrap();
-    let keys = std::collections::BTreeSet::from_iter(secrets.chunks(32).filter(|key| *key != [0; 32]));
+    let keys =
+        std::collections::BTreeSet::from_iter(secrets.chunks(32).filter(|key| *key != [0; 32]));
     assert!(keys.len() > 8 && !copy.windows(32).any(|bytes| keys.contains(bytes)));
     sh(&cluster, &format!("grep -aF -e quoted-price -e 'Invoice 17' -e '{PRICE}' copy.tar"), 1, "");
     sh(
         &cluster,
-        "rm -r node0/data; mv copy node0/data; cd node0/data; mv private.keys-* private.keys; mv proposals/keys-* proposals/keys",
+        "rm -r node0/data; mv copy node0/data; cd node0/data; mv private.keys-* private.keys; mv \
+         proposals/keys-* proposals/keys",
         0,
         "",
     );
     cluster.start_all();
-    assert_ne!(cluster.request(0, "trader", &format!("/v1/transactions/{first}/private"), &[]).0, 200);
+    assert_ne!(
+        cluster.request(0, "trader", &format!("/v1/transactions/{first}/private"), &[]).0,
+        200
+    );
 }
 
 #[test]
@@ -119,6 +137,11 @@ fn group_may_write_keys_only_on_its_own_volume() {
     sh(&cluster, "chmod -R g+rwX node0; minidlt check-config node0", 2, "has mode 0660");
     // The rest of what Kubernetes' fsGroup does.
     sh(&cluster, "chmod g+s node0; minidlt check-config node0", 0, "ok: ");
-    sh(&cluster, "minidlt renew node0 --ca organisations/Org01; stat -c 'mode %a' node0/tls.key", 0, "mode 660");
+    sh(
+        &cluster,
+        "minidlt renew node0 --ca organisations/Org01; stat -c 'mode %a' node0/tls.key",
+        0,
+        "mode 660",
+    );
     sh(&cluster, "chmod o+r node0/node.key; minidlt check-config node0", 2, "has mode 0664");
 }

@@ -24,7 +24,10 @@ sign() { openssl x509 -req -CA $1/ca.crt -CAkey $1/ca.key -days 90 -copy_extensi
 /// Runs a script in the network's directory, and checks its exit code and its output.
 #[track_caller]
 fn sh(cluster: &Cluster, script: &str, code: i32, part: &str) -> String {
-    let said = type_in(cluster, &format!("{PRELUDE}set +e; (set -e; {script}) </dev/null 2>&1; echo \"exit $?\""));
+    let said = type_in(
+        cluster,
+        &format!("{PRELUDE}set +e; (set -e; {script}) </dev/null 2>&1; echo \"exit $?\""),
+    );
     assert!(
         said.trim_end().ends_with(&format!("exit {code}")) && said.contains(part),
         "{script}: {code}, {part}:\n{said}"

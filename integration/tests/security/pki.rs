@@ -3,7 +3,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Cluster, Load, Mode, Plan, checker, commands::agree, figures, signal, until};
+use minidlt_integration::{
+    Cluster, Load, Mode, Plan, checker, commands::agree, figures, signal, until,
+};
 
 use super::sh;
 use crate::manual::{USUAL, marked, type_in};
@@ -38,7 +40,8 @@ fn chains_lead_to_the_ca_on_the_ledger_or_are_refused() {
     // The company's root stays off the ledger.
     sh(
         &cluster,
-        "ca root $EC; below root ledger; below ledger issuing; below root sibling; echo 'ca: ../../ca.crt' | tee -a users/*/user.yaml",
+        "ca root $EC; below root ledger; below ledger issuing; below root sibling; echo 'ca: \
+         ../../ca.crt' | tee -a users/*/user.yaml",
         0,
         "",
     );
@@ -53,7 +56,8 @@ fn chains_lead_to_the_ca_on_the_ledger_or_are_refused() {
     assert_eq!(fs::read(cluster.node(0).join("tls.crt")).unwrap(), before);
     sh(
         &cluster,
-        "cat issuing/ca.crt >>crt; minidlt renew node0 --issued crt; minidlt renew users/trader --ca ledger",
+        "cat issuing/ca.crt >>crt; minidlt renew node0 --issued crt; minidlt renew users/trader \
+         --ca ledger",
         0,
         "renewed",
     );
@@ -62,7 +66,8 @@ fn chains_lead_to_the_ca_on_the_ledger_or_are_refused() {
     // Nobody beside it, below another member's CA, or with an ordinary certificate names a member.
     sh(
         &cluster,
-        "below organisations/Org02 foreign; mkdir leaf users/false; cp users/trader/tls.crt leaf/ca.crt; cp users/trader/tls.key leaf/ca.key",
+        "below organisations/Org02 foreign; mkdir leaf users/false; cp users/trader/tls.crt \
+         leaf/ca.crt; cp users/trader/tls.key leaf/ca.key",
         0,
         "",
     );
@@ -76,7 +81,11 @@ fn chains_lead_to_the_ca_on_the_ledger_or_are_refused() {
             0,
             "",
         );
-        assert_eq!(cluster.request(1, "false", "/v1/me", &[]).0 == 200, issuer == "issuing", "{issuer}");
+        assert_eq!(
+            cluster.request(1, "false", "/v1/me", &[]).0 == 200,
+            issuer == "issuing",
+            "{issuer}"
+        );
     }
 }
 
@@ -87,12 +96,14 @@ fn short_certificates_are_renewed_under_load_and_bad_ones_are_refused() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     for node in 0..4 {
         let ca = format!("../organisations/Org0{}", node + 1);
-        let settings = "[ca]\ndefault_ca=it\n[it]\ndatabase=issued\nserial=serial\nnew_certs_dir=.\nunique_subject=no\ncopy_extensions=copy\npolicy=names\n\
+        let settings = "[ca]\ndefault_ca=it\n[it]\ndatabase=issued\nserial=serial\n\
+                        new_certs_dir=.\nunique_subject=no\ncopy_extensions=copy\npolicy=names\n\
                         [names]\norganizationName=supplied\ncommonName=supplied\n";
         fs::write(cluster.node(node).join("ca.cnf"), settings).unwrap();
         let sign = format!(
-            "touch issued; openssl ca -config ca.cnf -batch -rand_serial -md sha256 -in /dev/stdin -cert {ca}/ca.crt \
-             -keyfile {ca}/ca.key -enddate $(date -u -d '{seconds} seconds' +%y%m%d%H%M%SZ)"
+            "touch issued; openssl ca -config ca.cnf -batch -rand_serial -md sha256 -in /dev/stdin \
+             -cert {ca}/ca.crt -keyfile {ca}/ca.key -enddate $(date -u -d '{seconds} seconds' \
+             +%y%m%d%H%M%SZ)"
         );
         fs::write(cluster.node(node).join("sign.sh"), sign).unwrap();
         sh(
@@ -109,16 +120,23 @@ fn short_certificates_are_renewed_under_load_and_bad_ones_are_refused() {
     let (load, began) = (Load::start(&cluster, Plan::default()), Instant::now());
     for count in 1..=renewals {
         (0..4).for_each(|node| {
-            until("a renewal", || cluster.log(node).matches("the certificate was renewed").count() >= count)
+            until("a renewal", || {
+                cluster.log(node).matches("the certificate was renewed").count() >= count
+            })
         });
     }
     // The connections are older than any certificate, and yet the nodes know each other's dates.
-    until("the first certificates have expired", || began.elapsed() > Duration::from_secs(seconds as u64));
-    until("no expiry is near", || cluster.get(0, "/v1/status")["certificates"]["next"]["urgent"] == false);
+    until("the first certificates have expired", || {
+        began.elapsed() > Duration::from_secs(seconds as u64)
+    });
+    until("no expiry is near", || {
+        cluster.get(0, "/v1/status")["certificates"]["next"]["urgent"] == false
+    });
     assert!((0..4).all(|node| cluster.metric(node, "minidlt_sessions_ended_total") == 0.0));
     let memory = load.finish();
 
-    let answer = "minidlt renew - --for node3@Org04 --hosts localhost,127.0.0.1,::1 --ca ../organisations/Org04";
+    let answer = "minidlt renew - --for node3@Org04 --hosts localhost,127.0.0.1,::1 --ca \
+                  ../organisations/Org04";
     let answer = answer.replace("minidlt", &minidlt_integration::binary().display().to_string());
     let mut kept = None;
     for (command, why) in [
@@ -131,12 +149,14 @@ fn short_certificates_are_renewed_under_load_and_bad_ones_are_refused() {
         fs::write(cluster.node(3).join("sign.sh"), command).unwrap();
         signal("HUP", cluster.pid(3).into());
         until(why, || cluster.log(3).contains(why));
-        let files = ["tls.crt", "tls.key"].map(|file| fs::read(cluster.node(3).join(file)).unwrap());
+        let files =
+            ["tls.crt", "tls.key"].map(|file| fs::read(cluster.node(3).join(file)).unwrap());
         assert!(*kept.get_or_insert(files.clone()) == files);
     }
     assert_eq!(cluster.metric(3, "minidlt_renewal_failing"), 1.0);
     until("the others warn", || {
-        cluster.get(0, "/v1/status")["certificates"]["next"]["of"] == "the certificate of node3@Org04"
+        cluster.get(0, "/v1/status")["certificates"]["next"]["of"]
+            == "the certificate of node3@Org04"
             && cluster.metric(0, "minidlt_certificates_expiring") >= 1.0
     });
     fs::write(cluster.node(3).join("sign.sh"), answer).unwrap();

@@ -6,7 +6,12 @@ use crate::manual::{USUAL, marked, type_in};
 #[test]
 #[ignore = "full"]
 fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
-    sh(&Cluster::init(3, Mode::Bft), "minidlt check-config --production node0", 1, "too few validators");
+    sh(
+        &Cluster::init(3, Mode::Bft),
+        "minidlt check-config --production node0",
+        1,
+        "too few validators",
+    );
     let mut cluster = Cluster::start(4, Mode::Bft);
     let review = "minidlt check-config --production node0";
     assert!(!sh(&cluster, review, 1, "").contains("expire together"), "init spreads them");
@@ -36,7 +41,10 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
         "",
     );
     type_in(&cluster, &marked("node/docs/operate/production.md", USUAL, &[]));
-    let passphrase = format!("MINIDLT_PASSPHRASE_FILE={}/secrets/passphrase", cluster.directory.path().display());
+    let passphrase = format!(
+        "MINIDLT_PASSPHRASE_FILE={}/secrets/passphrase",
+        cluster.directory.path().display()
+    );
     let review = format!("env {passphrase} {review} --archive ../archive");
     sh(&cluster, &review, 1, "is not in use yet");
     cluster.stop_node(0);

@@ -22,21 +22,38 @@ fn revoked_certificate_loses_its_connections_at_every_node() {
         0,
         "1 committed",
     );
-    let ask = |client: &mut Client| client.request("GET /v1/me HTTP/1.1\r\n", &[], PATIENCE).unwrap();
+    let ask =
+        |client: &mut Client| client.request("GET /v1/me HTTP/1.1\r\n", &[], PATIENCE).unwrap();
     let mut open = [0, 1, 2, 3].map(|node| Client::new(&cluster, node, "stolen").patient());
     assert!(open.iter_mut().all(|client| ask(client).0 == 200));
     let mut watch = program(&[]);
-    watch.args(["watch", "--from", "1", "--node", &cluster.api(2), "--as"]).arg(cluster.user("stolen"));
+    watch
+        .args(["watch", "--from", "1", "--node", &cluster.api(2), "--as"])
+        .arg(cluster.user("stolen"));
     let mut watch = Foreground::start(watch);
     watch.wait_for("1", PATIENCE);
     // A request that began before, and is answered afterwards.
     let changes = cluster.get(0, "/v1/proposals")["changes"].to_string().replace('"', "");
     let mut slow = try_tls(cluster.api_port(0), &Credentials::of(&cluster.user("stolen"))).unwrap();
-    write!(slow, "GET /v1/proposals?changes={changes} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")
-        .unwrap();
+    write!(
+        slow,
+        "GET /v1/proposals?changes={changes} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\
+         \r\n"
+    )
+    .unwrap();
 
-    sh(&cluster, "minidlt user revoke-certificates trader@Org01 --as users/admin-Org02", 1, "another organisation");
-    sh(&cluster, "minidlt user revoke-certificates trader@Org01 --issued-before 2999-01-01 $A", 2, "not issued yet");
+    sh(
+        &cluster,
+        "minidlt user revoke-certificates trader@Org01 --as users/admin-Org02",
+        1,
+        "another organisation",
+    );
+    sh(
+        &cluster,
+        "minidlt user revoke-certificates trader@Org01 --issued-before 2999-01-01 $A",
+        2,
+        "not issued yet",
+    );
     type_in(&cluster, &marked("node/docs/govern/stolen-keys.md", USUAL, &[]));
     cluster.wait_agreed();
     for client in &mut open {
@@ -60,7 +77,8 @@ fn revoked_certificate_loses_its_connections_at_every_node() {
     );
     sh(
         &cluster,
-        "minidlt user revoke-certificates admin@Org01 --serial $(openssl x509 -in users/admin/tls.crt -noout -serial) $A",
+        "minidlt user revoke-certificates admin@Org01 --serial $(openssl x509 -in \
+         users/admin/tls.crt -noout -serial) $A",
         0,
         "revoked in block",
     );
@@ -81,7 +99,9 @@ fn revoked_certificate_loses_its_connections_at_every_node() {
     );
     for node in 1..4 {
         until("it is disconnected", || {
-            cluster.log(node).contains("node0@Org01 is closed: this certificate of node0@Org01 is revoked")
+            cluster
+                .log(node)
+                .contains("node0@Org01 is closed: this certificate of node0@Org01 is revoked")
         });
     }
     until("it cannot come back", || {

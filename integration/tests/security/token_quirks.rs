@@ -5,7 +5,8 @@ use minidlt_integration::{Cluster, Mode, root};
 use super::sh;
 
 const URI: &str = r#""pkcs11:token=card;object=key?module-path=$PWD/module.so&pin-value=1234""#;
-const CARD: &str = "pkcs11-tool --module $PWD/module.so --token-label card --login --pin 1234 --id 02 --label key";
+const CARD: &str =
+    "pkcs11-tool --module $PWD/module.so --token-label card --login --pin 1234 --id 02 --label key";
 
 /// Makes an empty token. `macros` are those of `token_quirks.c`.
 fn new_token(cluster: &Cluster, macros: &str) {
@@ -33,9 +34,13 @@ fn assert_user_signs(cluster: &Cluster, create_key: &str) {
 fn card_signs_with_a_pin_for_each_use_and_without_a_public_key() {
     let cluster = Cluster::start(1, Mode::Bft);
     new_token(&cluster, "");
-    assert_user_signs(&cluster, &format!("{CARD} --keypairgen --key-type EC:prime256v1 --usage-sign --always-auth"));
+    assert_user_signs(
+        &cluster,
+        &format!("{CARD} --keypairgen --key-type EC:prime256v1 --usage-sign --always-auth"),
+    );
     new_token(&cluster, "");
-    let import = format!("ca holder $EC; {CARD} --write-object holder/ca.key --type privkey --usage-sign");
+    let import =
+        format!("ca holder $EC; {CARD} --write-object holder/ca.key --type privkey --usage-sign");
     sh(
         &cluster,
         &format!("{import}; minidlt user rotate-key trader@Org01 --key {URI} $A"),
@@ -65,8 +70,10 @@ fn token_with_a_length_limit_is_not_enrolled_or_else_refuses_only_long_transacti
         let cluster = Cluster::start(1, Mode::Bft);
         new_token(&cluster, &format!("-DTOO_LONG={error}"));
         let rotate = "minidlt node rotate-key node0@Org01 $A --key";
-        let script =
-            format!("minidlt keygen --kind ed25519 --token {URI} --out node0/node.key.next >public; {rotate} {URI}");
+        let script = format!(
+            "minidlt keygen --kind ed25519 --token {URI} --out node0/node.key.next >public; \
+             {rotate} {URI}"
+        );
         sh(&cluster, &script, 2, "does not sign long transactions");
         // The public key alone does not show the limit.
         let script = format!(

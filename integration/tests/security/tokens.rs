@@ -14,12 +14,20 @@ fn node_resumes_when_its_token_is_back_and_tries_a_wrong_pin_once() {
     let before = logins(&cluster);
     sh(&cluster, "echo 1111 >node1/pin; minidlt start node1", 2, "refused the PIN");
     assert_eq!(logins(&cluster), before + 1);
-    sh(&cluster, "echo 8642 >node1/pin; touch node1/away; minidlt start node1", 1, "the token has failed");
+    sh(
+        &cluster,
+        "echo 8642 >node1/pin; touch node1/away; minidlt start node1",
+        1,
+        "the token has failed",
+    );
     sh(&cluster, "rm node1/away", 0, "");
     cluster.start_all();
     let load = Load::start(&cluster, Plan::default());
-    let says =
-        |node, part| until(part, || cluster.ask_health(node, "/readyz").is_some_and(|(_, said)| said.contains(part)));
+    let says = |node, part| {
+        until(part, || {
+            cluster.ask_health(node, "/readyz").is_some_and(|(_, said)| said.contains(part))
+        })
+    };
     let goes_on = || {
         let height = cluster.height(0);
         until("blocks are decided", || cluster.height(0) > height + 3);
@@ -45,7 +53,8 @@ fn node_resumes_when_its_token_is_back_and_tries_a_wrong_pin_once() {
     let memory = load.finish();
     sh(
         &cluster,
-        "seq 40 | jq -c '{n: .}' >rows.jsonl; minidlt submit rows.jsonl --private-to Org01,Org02,Org03 --wait $T",
+        "seq 40 | jq -c '{n: .}' >rows.jsonl; minidlt submit rows.jsonl --private-to \
+         Org01,Org02,Org03 --wait $T",
         0,
         "40 committed",
     );
@@ -58,7 +67,12 @@ fn node_resumes_when_its_token_is_back_and_tries_a_wrong_pin_once() {
         minidlt check-config users/trader; echo '{{}}' | minidlt submit - --format json --wait $T"
     );
     assert!(!sh(&cluster, &script, 0, "1 committed").contains("pin-value"));
-    sh(&cluster, &format!("minidlt keygen --token '{uri}' --out again"), 2, "has such a key already");
+    sh(
+        &cluster,
+        &format!("minidlt keygen --token '{uri}' --out again"),
+        2,
+        "has such a key already",
+    );
     assert_eq!(cluster.get(0, "/v1/status")["evidence"], serde_json::json!([]));
     checker::check(&mut cluster, &memory);
 }

@@ -14,17 +14,31 @@ use serde_json::{Value, json};
 use super::{Receiver, commit, configure, deliver, says};
 use crate::{
     archive::follower::liar,
-    mirror::books::{agree, amend, create, definitions, private_definitions, sale, shipment, submit},
+    mirror::books::{
+        agree, amend, create, definitions, private_definitions, sale, shipment, submit,
+    },
 };
 
 /// Commits something of each kind. Returns the id of a private record.
 fn fill(cluster: &Cluster) -> String {
-    let lot = |kg, status| json!({"id": "L-1", "kg": kg, "status": status, "price": if kg == 400 { "9.50" } else { "9.500" }});
-    let edit = |replaces, before, content| json!({"revise": [{"type": "lot", "replaces": replaces, "before": before, "content": content}]});
+    let lot = |kg, status| {
+        json!({
+            "id": "L-1",
+            "kg": kg,
+            "status": status,
+            "price": if kg == 400 { "9.50" } else { "9.500" },
+        })
+    };
+    let edit = |replaces, before, content| {
+        json!({
+            "revise": [{"type": "lot", "replaces": replaces, "before": before, "content": content}],
+        })
+    };
     commit(cluster, &json!({"record": {"contents": [{"kg": u64::MAX, "text": "\u{0}é"}]}}));
     commit(cluster, &json!({"revise": [{"type": "lot", "content": lot(400, "packed")}]}));
     // Both are taken, and the second fails in its block.
-    let (trader, twice) = (Author::of(cluster, "trader"), edit(1, lot(400, "packed"), lot(500, "packed")));
+    let (trader, twice) =
+        (Author::of(cluster, "trader"), edit(1, lot(400, "packed"), lot(500, "packed")));
     let both = [1, 2].map(|nonce| trader.sign(&trader.body_of(nonce, &twice))).concat();
     cluster.post(0, "trader", "", "application/cbor-seq", &both);
     until("it is amended", || cluster.get(0, "/v1/records/lot/L-1")["revision"] == 2);
@@ -38,7 +52,11 @@ fn fill(cluster: &Cluster) -> String {
 
     let file = cluster.directory.path().join("terms.json");
     fs::write(&file, r#"{"terms": "confidential"}"#).unwrap();
-    let said = done(cluster, "trader", &["submit", file.to_str().unwrap(), "--private-to", "Org01", "--wait"]);
+    let said = done(
+        cluster,
+        "trader",
+        &["submit", file.to_str().unwrap(), "--private-to", "Org01", "--wait"],
+    );
     let id = said.rsplit_once("transaction ").unwrap().1.lines().next().unwrap();
     done(cluster, "trader", &["private", "share", id, "--with", "Org02"]);
     done(cluster, "admin", &["private", "purge", id]);
@@ -53,36 +71,43 @@ fn each(requests: &[Value], pointer: &str) -> Value {
 #[ignore = "full"]
 fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
     let mut cluster = Cluster::init(2, Mode::Bft);
-    let lot = serde_json::from_value(
-        json!({"schema": {"properties": {"price": {"format": "decimal"}}}, "keyed": {"key": ["id"]}}),
-    )
+    let lot = serde_json::from_value(json!({
+        "schema": {"properties": {"price": {"format": "decimal"}}},
+        "keyed": {"key": ["id"]},
+    }))
     .unwrap();
     cluster.change_genesis(|genesis| genesis.record_types = [("lot".parse().unwrap(), lot)].into());
     cluster.start_all();
     let (mut python, mut javascript) = (Receiver::in_python(0), Receiver::in_javascript(&cluster));
     let all = "events: [{event: record}, {event: contract}, {event: private}]";
-    let some = "events: [{event: record.amended, type: lot, changed: status, where: [price:eq:9.5]}, \
-                {event: record.amended, type: lot, changed: price}, {event: contract, name: kept}, \
-                {event: record.created, type: lot, where: [kg:gt:400]}, {event: private.purged}]";
+    let some = "events: [{event: record.amended, type: lot, changed: status, where: \
+                [price:eq:9.5]}, {event: record.amended, type: lot, changed: price}, {event: \
+                contract, name: kept}, {event: record.created, type: lot, where: [kg:gt:400]}, \
+                {event: private.purged}]";
     configure(&cluster, &[("all", python.port, all), ("some", python.port, some)]);
     let _live = deliver(&cluster, "trader", &[]);
     let private = fill(&cluster);
 
     let requests = python.first(9, "all");
-    let kinds = "record.created record.created record.amended record.amended record.cancelled contract.emitted \
-                 contract.emitted private.committed private.purged";
+    let kinds = "record.created record.created record.amended record.amended record.cancelled \
+                 contract.emitted contract.emitted private.committed private.purged";
     assert_eq!(
         each(&requests, "/body/type"),
         kinds.split(' ').map(|kind| format!("minidlt.{kind}")).collect::<Value>()
     );
     assert_eq!(each(&requests, "/id"), each(&requests, "/body/id"));
-    assert!(requests.is_sorted_by(|one, next| one["body"]["sequence"].as_str() < next["body"]["sequence"].as_str()));
+    assert!(requests.is_sorted_by(
+        |one, next| one["body"]["sequence"].as_str() < next["body"]["sequence"].as_str()
+    ));
     assert_eq!(requests[0]["media_type"], "application/cloudevents+json");
     assert_eq!(requests[0]["body"]["source"], format!("urn:minidlt:{}", cluster.genesis().id()));
     let data = each(&requests, "/body/data");
     assert_eq!(data[0]["content"], json!({"kg": u64::MAX, "text": "\u{0}é"}));
     assert_eq!(json!([data[3]["name"], data[3]["revision"]]), json!(["L-1@Org01", 3]));
-    assert_eq!(data[3]["changes"], json!([{"field": "status", "from": "packed", "to": "received"}]));
+    assert_eq!(
+        data[3]["changes"],
+        json!([{"field": "status", "from": "packed", "to": "received"}])
+    );
     assert_eq!(json!([data[6]["contract"], data[6]["data"]]), json!(["keeper", "7"]));
     assert_eq!(json!([data[7]["transaction"], data[8]["record"]]), json!([private, private]));
     assert!(!data.to_string().contains("confidential"));
@@ -95,11 +120,17 @@ fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
     let batches = format!("{all}, batch: 3, receipt: true, ca: network/ca.crt");
     let untrusted = format!("{all}, ca: network/users/trader/tls.crt");
     let (port, secure) = (python.port, javascript.port);
-    configure(&cluster, &[("later", port, all), ("batches", secure, &batches), ("untrusted", secure, &untrusted)]);
+    configure(
+        &cluster,
+        &[("later", port, all), ("batches", secure, &batches), ("untrusted", secure, &untrusted)],
+    );
     let mut later = deliver(&cluster, "admin-Org02", &["--positions", "other"]);
     let others = python.first(9, "later");
     assert_eq!(each(&others[..7], "/body"), each(&requests[..7], "/body"));
-    assert_eq!(each(&others[7..], "/body/type"), json!(["minidlt.private.shared", "minidlt.private.purged"]));
+    assert_eq!(
+        each(&others[7..], "/body/type"),
+        json!(["minidlt.private.shared", "minidlt.private.purged"])
+    );
     let mut events = Vec::new();
     while events.len() < others.len() {
         let request = javascript.next();
@@ -124,7 +155,9 @@ fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
 fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     let cluster = Cluster::start(2, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
-    let propose = |user, name| done(&cluster, user, &["policy", "set", name, r#"{"majority": "admin"}"#, "--propose"]);
+    let propose = |user, name| {
+        done(&cluster, user, &["policy", "set", name, r#"{"majority": "admin"}"#, "--propose"])
+    };
     configure(&cluster, &[("inbox", receiver.port, "events: [{event: proposal}]")]);
     propose("admin", "own");
     propose("admin-Org02", "first");
@@ -139,12 +172,16 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     });
     // Nothing is certified before the first block.
     commit(&cluster, &json!({"record": {"contents": [1]}}));
-    says(&mut deliver(&cluster, "trader", &["--node", &forger]), &["a proposal that its author's key has not signed"]);
+    says(
+        &mut deliver(&cluster, "trader", &["--node", &forger]),
+        &["a proposal that its author's key has not signed"],
+    );
 
     let mut sender = deliver(&cluster, "trader", &[]);
     receiver.next();
     until("it is noted", || {
-        let noted = fs::read_to_string(cluster.directory.path().join("hooks.yaml.positions")).unwrap();
+        let noted =
+            fs::read_to_string(cluster.directory.path().join("hooks.yaml.positions")).unwrap();
         noted.contains(receiver.requests[0]["body"]["data"]["transaction"].as_str().unwrap())
     });
     assert_eq!(sender.interrupt(), Some(130));
@@ -153,7 +190,9 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     let names = each(&receiver.first(2, "inbox"), "/body/data/operation/change/set_policy/name");
     assert_eq!(names, json!(["first", "second"]));
 
-    let id = |at: usize| cluster.get(0, "/v1/proposals")["proposals"][at]["id"].as_str().unwrap().to_owned();
+    let id = |at: usize| {
+        cluster.get(0, "/v1/proposals")["proposals"][at]["id"].as_str().unwrap().to_owned()
+    };
     let (own, first) = (id(0), id(1));
     done(&cluster, "admin", &["proposals", "withdraw", &own]);
     receiver.next();
@@ -169,11 +208,17 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
 fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
     let mut cluster = Cluster::init(2, Mode::Bft);
     let keyed = json!({"key": ["id"], "private": {"holders": ["Org01"], "readers": ["Org02"]}});
-    let types = json!({"deal": {"schema": {"properties": {"id": {"type": "string"}, "terms": {"type": "string"}}}, "keyed": keyed}});
+    let types = json!({
+        "deal": {
+            "schema": {"properties": {"id": {"type": "string"}, "terms": {"type": "string"}}},
+            "keyed": keyed,
+        },
+    });
     cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
     cluster.start_all();
     let mut receiver = Receiver::in_python(0);
-    let (asked, plain) = ("events: [{event: record, private: true}]", "events: [{event: record}, {event: private}]");
+    let (asked, plain) =
+        ("events: [{event: record, private: true}]", "events: [{event: record}, {event: private}]");
     configure(&cluster, &[("asked", receiver.port, asked), ("plain", receiver.port, plain)]);
     let _sender = deliver(&cluster, "admin-Org02", &[]);
     let file = cluster.directory.path().join("deals.csv");
@@ -188,7 +233,10 @@ fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
         assert_eq!(event["id"], format!("{batch}_{number}"));
     }
     let last = &asked[2]["data"];
-    assert_eq!(json!([last["name"], last["revision"], last["holders"]]), json!(["B@Org01", 2, ["Org01"]]));
+    assert_eq!(
+        json!([last["name"], last["revision"], last["holders"]]),
+        json!(["B@Org01", 2, ["Org01"]])
+    );
     assert_eq!(last["changes"], json!([{"field": "terms", "from": "confidential", "to": "net"}]));
     assert!(!plain.to_string().contains("confidential"));
 }
@@ -197,7 +245,10 @@ fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
 #[ignore = "full"]
 fn webhooks_deliver_movements_only_on_request() {
     let cluster = Cluster::start(2, Mode::Bft);
-    definitions().iter().chain(&private_definitions(&[])).for_each(|change| agree(&cluster, change));
+    definitions()
+        .iter()
+        .chain(&private_definitions(&[]))
+        .for_each(|change| agree(&cluster, change));
     submit(&cluster, "bar", &[json!({"id": "B", "kg": 10})]);
     submit(&cluster, "sale", &[sale("S1", 0.1, "Org02")]);
     // It is covered when it is signed, and no longer when the keeper decides.
@@ -207,13 +258,18 @@ fn webhooks_deliver_movements_only_on_request() {
     expect(&cluster, "trader", &format!("send {late}"), 1, &["keeper"]);
     done(&cluster, "trader", &["record", "set", "sale", "S1", "kg=0.3"]);
     let [lot, other] = ["A", "B"].map(|id| create("lot", json!({"id": id, "kg": 10})));
-    let (packed, empty) = (shipment("S1", 0.1, "Org01/mill", "packed"), shipment("S0", 0.0, "Org01/mill", "sent"));
+    let (packed, empty) =
+        (shipment("S1", 0.1, "Org01/mill", "packed"), shipment("S0", 0.0, "Org01/mill", "sent"));
     let id = commit(&cluster, &json!({"revise": [lot, other, empty, packed]}));
     commit(&cluster, &json!({"revise": [amend(&packed, Some(("lot", "B")))]}));
     let mut receiver = Receiver::in_python(0);
     let receivers = [
         ("all", "events: [{event: balance, book: mass, account: Org01}]"),
-        ("some", "events: [{event: balance, book: cash}, {event: balance, account: Org01/mill, asset: B@Org01}]"),
+        (
+            "some",
+            "events: [{event: balance, book: cash}, {event: balance, account: Org01/mill, asset: \
+             B@Org01}]",
+        ),
         ("records", "events: [{event: record}]"),
         ("public", "events: [{event: balance}, {event: record.cancelled, private: true}]"),
         ("keeper", "events: [{event: balance, book: gold, private: true}]"),
@@ -227,9 +283,20 @@ fn webhooks_deliver_movements_only_on_request() {
     let transfers = each(&all, "/body/data/transfers");
     assert_eq!(
         transfers[0],
-        json!([{"book": "mass", "asset": "A@Org01", "to": "Org01", "amount": "10", "reserved": "0"}])
+        json!([
+            {"book": "mass", "asset": "A@Org01", "to": "Org01", "amount": "10", "reserved": "0"},
+        ])
     );
-    let reserves = |asset: &str, kg: &str| json!({"book": "mass", "asset": asset, "from": "Org01", "to": "Org01/mill", "amount": "0", "reserved": kg});
+    let reserves = |asset: &str, kg: &str| {
+        json!({
+            "book": "mass",
+            "asset": asset,
+            "from": "Org01",
+            "to": "Org01/mill",
+            "amount": "0",
+            "reserved": kg,
+        })
+    };
     assert_eq!(transfers[2], json!([reserves("A@Org01", "0.1")]));
     assert_eq!(transfers[3], json!([reserves("A@Org01", "-0.1"), reserves("B@Org01", "0.1")]));
     assert_eq!(receiver.first(1, "some")[0]["body"], all[3]["body"]);
@@ -239,7 +306,18 @@ fn webhooks_deliver_movements_only_on_request() {
     let kept = receiver.first(4, "keeper");
     assert_eq!(each(&kept, "/body/data/key"), json!(["B", "S1", "S2", "S1"]));
     let sales = [&kept[1], &kept[3]].map(Value::clone);
-    let sold = |kg: &str| json!([{"book": "gold", "asset": "B@Org01", "from": "Org01", "to": "Org02", "amount": kg, "reserved": "0"}]);
+    let sold = |kg: &str| {
+        json!([
+            {
+                "book": "gold",
+                "asset": "B@Org01",
+                "from": "Org01",
+                "to": "Org02",
+                "amount": kg,
+                "reserved": "0",
+            },
+        ])
+    };
     assert_eq!(each(&sales, "/body/data/transfers"), json!([sold("0.1"), sold("0.2")]));
     drop(sender);
     configure(&cluster, &[("party", receiver.port, receivers[4].1)]);

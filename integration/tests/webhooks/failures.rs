@@ -23,13 +23,18 @@ fn number(event: &Value) -> usize {
 #[test]
 #[ignore = "full"]
 fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
-    let (count, mut random) = (figures::knob("TEST_WEBHOOK_EVENTS", 600) as usize, Random::seeded());
+    let (count, mut random) =
+        (figures::knob("TEST_WEBHOOK_EVENTS", 600) as usize, Random::seeded());
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(random.below(1 << 32));
     let (began, mut ids) = (Instant::now(), BTreeSet::new());
     let (mut committed, mut taken, mut kills, mut failures) = (0, 0, 0, 0);
     while taken < count {
-        let batch = if random.below(3) == 0 { format!(", batch: {}", 1 + random.below(20)) } else { String::new() };
+        let batch = if random.below(3) == 0 {
+            format!(", batch: {}", 1 + random.below(20))
+        } else {
+            String::new()
+        };
         configure(&cluster, &[("random", receiver.port, &format!("{RECORDS}{batch}"))]);
         let _killed_at_the_end = deliver(&cluster, "trader", &[]);
         let goal = count.min(taken + 1 + random.below(200));
@@ -54,7 +59,10 @@ fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
         kills += 1;
     }
     let requests = receiver.requests.len();
-    println!("{count} events in {requests} requests, {failures} failed, {kills} kills, {:.1?}", began.elapsed());
+    println!(
+        "{count} events in {requests} requests, {failures} failed, {kills} kills, {:.1?}",
+        began.elapsed()
+    );
     assert_eq!(ids.len(), count, "an event that comes again has its id");
 }
 
@@ -64,9 +72,13 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
     let (port, health) = (receiver.port, format!("127.0.0.1:{}", free_base_port(1)));
-    let mut all =
-        ["good", "broken", "busy", "endless", "gone", "hinting", "moved"].map(|name| (name, port, RECORDS)).to_vec();
-    all.extend([("hanging", port, "events: [{event: record}], timeout: 1s"), ("away", free_base_port(1), RECORDS)]);
+    let mut all = ["good", "broken", "busy", "endless", "gone", "hinting", "moved"]
+        .map(|name| (name, port, RECORDS))
+        .to_vec();
+    all.extend([
+        ("hanging", port, "events: [{event: record}], timeout: 1s"),
+        ("away", free_base_port(1), RECORDS),
+    ]);
     configure(&cluster, &all);
     commit_numbers(&cluster, 0..3);
     let mut sender = deliver(&cluster, "trader", &["--health-listen", &health]);
@@ -85,34 +97,58 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
         ],
     );
     let gaps = |requests: Vec<Value>| -> Vec<f64> {
-        requests.windows(2).map(|pair| pair[1]["at"].as_f64().unwrap() - pair[0]["at"].as_f64().unwrap()).collect()
+        requests
+            .windows(2)
+            .map(|pair| pair[1]["at"].as_f64().unwrap() - pair[0]["at"].as_f64().unwrap())
+            .collect()
     };
     assert!(gaps(receiver.first(2, "busy"))[0] >= 2.0);
     let pauses = gaps(receiver.first(5, "broken"));
-    assert!(pauses.iter().zip([0.1, 0.2, 0.4, 0.8]).all(|(pause, least)| *pause >= least), "{pauses:?}");
+    assert!(
+        pauses.iter().zip([0.1, 0.2, 0.4, 0.8]).all(|(pause, least)| *pause >= least),
+        "{pauses:?}"
+    );
     commit_numbers(&cluster, 3..4);
     for name in ["good", "endless"] {
-        assert!(receiver.first(4, name).iter().map(|request| number(&request["body"])).eq(0..4), "{name}");
+        assert!(
+            receiver.first(4, name).iter().map(|request| number(&request["body"])).eq(0..4),
+            "{name}"
+        );
     }
     for name in ["broken", "hanging", "moved"] {
         assert!(receiver.seen(name).iter().all(|request| number(&request["body"]) == 0), "{name}");
     }
     assert_eq!(["gone", "elsewhere"].map(|name| receiver.seen(name).len()), [1, 0]);
 
-    let served = |path: &str| run(Command::new("curl").args(["--silent", &format!("http://{health}/{path}")]));
+    let served = |path: &str| {
+        run(Command::new("curl").args(["--silent", &format!("http://{health}/{path}")]))
+    };
     let gauge = |name: &str, receiver: &str| -> u64 {
-        let (metrics, start) = (served("metrics"), format!("minidlt_deliver_{name}{{receiver=\"{receiver}\"}} "));
+        let (metrics, start) =
+            (served("metrics"), format!("minidlt_deliver_{name}{{receiver=\"{receiver}\"}} "));
         metrics.lines().find_map(|line| line.strip_prefix(&start)?.parse().ok()).expect(name)
     };
     let height = cluster.wait_agreed();
     until("it is at the head", || gauge("height", "good") == height);
-    assert!(gauge("height", "broken") == 0 && gauge("lag_seconds", "broken") > gauge("lag_seconds", "good"));
+    assert!(
+        gauge("height", "broken") == 0
+            && gauge("lag_seconds", "broken") > gauge("lag_seconds", "good")
+    );
     assert!(served("readyz").contains("receiver away: "));
 
     let mut second = deliver(&cluster, "trader", &[]);
-    assert!(second.end() == Some(2) && second.saw("is in use by another sender"), "{:?}", second.seen);
+    assert!(
+        second.end() == Some(2) && second.saw("is in use by another sender"),
+        "{:?}",
+        second.seen
+    );
     assert_eq!(sender.interrupt(), Some(130));
-    assert_eq!(sender.seen.iter().filter(|line| line.contains("receiver broken")).count(), 1, "{:?}", sender.seen);
+    assert_eq!(
+        sender.seen.iter().filter(|line| line.contains("receiver broken")).count(),
+        1,
+        "{:?}",
+        sender.seen
+    );
     assert!(!sender.saw(&SECRETS[0][6..]) && !sender.saw("/moved"), "{:?}", sender.seen);
 }
 
@@ -139,10 +175,15 @@ fn only_a_person_skips_events_and_a_position_holds_for_one_chain() {
 
     let refused = |cluster: &Cluster, part: &str| {
         let mut sender = deliver(cluster, "trader", &[]);
-        assert!(sender.end() == Some(2) && sender.saw(part) && !sender.saw("short"), "{:?}", sender.seen);
+        assert!(
+            sender.end() == Some(2) && sender.saw(part) && !sender.saw("short"),
+            "{:?}",
+            sender.seen
+        );
     };
     let other = Cluster::init(1, Mode::Bft);
-    let [positions, secrets] = ["hooks.yaml.positions", "hooks.secret"].map(|name| other.directory.path().join(name));
+    let [positions, secrets] =
+        ["hooks.yaml.positions", "hooks.secret"].map(|name| other.directory.path().join(name));
     configure(&other, &[("picky", receiver.port, RECORDS)]);
     fs::copy(cluster.directory.path().join("hooks.yaml.positions"), &positions).unwrap();
     refused(&other, "is not on this network's chain");
@@ -160,12 +201,24 @@ fn batch_is_halved_down_to_the_event_that_is_refused() {
     let id = commit_numbers(&cluster, 0..5);
     commit_numbers(&cluster, 5..6);
     configure(&cluster, &[("picky", receiver.port, &format!("{RECORDS}, batch: 10"))]);
-    says(&mut deliver(&cluster, "trader", &[]), &[&format!("it answers 400; event {id}_1 is retried")]);
-    configure(&cluster, &[("picky", receiver.port, &format!("{RECORDS}, batch: 10, skip: [{id}]"))]);
+    says(
+        &mut deliver(&cluster, "trader", &[]),
+        &[&format!("it answers 400; event {id}_1 is retried")],
+    );
+    configure(
+        &cluster,
+        &[("picky", receiver.port, &format!("{RECORDS}, batch: 10, skip: [{id}]"))],
+    );
     let _sender = deliver(&cluster, "trader", &[]);
     while number(&receiver.next()["body"][0]) != 5 {}
     let taken = receiver.requests.iter().filter(|request| request["status"] == 204);
-    assert_eq!(taken.flat_map(|request| request["body"].as_array().unwrap()).map(number).collect::<Vec<_>>(), [0, 5]);
+    assert_eq!(
+        taken
+            .flat_map(|request| request["body"].as_array().unwrap())
+            .map(number)
+            .collect::<Vec<_>>(),
+        [0, 5]
+    );
 }
 
 #[test]
@@ -179,7 +232,9 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
     cluster.wait_agreed();
     says(&mut deliver(&cluster, "trader", &[]), &["it has all events"]);
     assert_eq!(cluster.stop_node(0), 0);
-    run(Command::new("cp").args(["-r", "network/node0/data/ledger", "backup"]).current_dir(&cluster.directory));
+    run(Command::new("cp")
+        .args(["-r", "network/node0/data/ledger", "backup"])
+        .current_dir(&cluster.directory));
     make_recovery(&cluster);
     // The old network goes on for a while, and only `late` sees that.
     cluster.start_all();
@@ -194,11 +249,18 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
     assert_eq!((sender.interrupt(), cluster.stop_node(0)), (Some(130), 0));
 
     fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
-    fs::copy(cluster.directory.path().join("next.yaml"), cluster.network().join("genesis.yaml")).unwrap();
+    fs::copy(cluster.directory.path().join("next.yaml"), cluster.network().join("genesis.yaml"))
+        .unwrap();
     expect(&cluster, None, "restore network/node0 --from backup", 0, "");
     cluster.start_node_with(0, &["--vote-from", "3"]);
     cluster.wait_ready(0);
-    configure(&cluster, &[("early", receiver.port, &format!("{records}, from: 2")), ("late", receiver.port, records)]);
+    configure(
+        &cluster,
+        &[
+            ("early", receiver.port, &format!("{records}, from: 2")),
+            ("late", receiver.port, records),
+        ],
+    );
     // A node that gives no receipts is passed over.
     let mute = liar(&cluster, |path, body| body.retain(|_| !path.ends_with("/receipt")));
     let mut sender = deliver(&cluster, "trader", &["--node", &mute, "--node", &cluster.api(0)]);
@@ -214,10 +276,13 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
 #[ignore = "full"]
 fn filter_that_the_schema_rules_out_is_warned_of() {
     let mut cluster = Cluster::init(1, Mode::Bft);
-    let types = json!({"shipment": {"schema": {"properties": {"status": {"enum": ["packed", "received"]}}}}});
+    let types = json!({
+        "shipment": {"schema": {"properties": {"status": {"enum": ["packed", "received"]}}}},
+    });
     cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
     cluster.start_all();
-    let events = "events: [{event: record.amended, type: shipment, changed: staus, where: 'status:eq:recieved'}]";
+    let events = "events: [{event: record.amended, type: shipment, changed: staus, where: \
+                  'status:eq:recieved'}]";
     configure(&cluster, &[("erp", free_base_port(1), events)]);
     says(
         &mut deliver(&cluster, "trader", &[]),

@@ -5,12 +5,15 @@ mod failures;
 
 use std::{fs, os::unix::fs::PermissionsExt as _, process::Command};
 
-use minidlt_integration::{Author, CBOR, Cluster, Foreground, Mode, PATIENCE, binary, free_base_port, program, root};
+use minidlt_integration::{
+    Author, CBOR, Cluster, Foreground, Mode, PATIENCE, binary, free_base_port, program, root,
+};
 use serde_json::{Value, json};
 
 use crate::{generated_clients::node_modules, manual::blocks, websocket::python};
 
-/// The sender signs with both. The receiver in Python has the first, the one in JavaScript the second.
+/// The sender signs with both. The receiver in Python has the first, the one in JavaScript the
+/// second.
 pub const SECRETS: [&str; 2] =
     ["whsec_dGhlIG9sZCBzZWNyZXQgb2YgdGhlIHRlc3Rz", "whsec_dGhlIG5ldyBzZWNyZXQgb2YgdGhlIHRlc3Rz"];
 
@@ -32,8 +35,12 @@ impl Receiver {
     /// It has the certificate of node 0.
     pub fn in_javascript(cluster: &Cluster) -> Self {
         let (mut command, port) = (Command::new("node"), free_base_port(1));
-        command.env("NODE_PATH", node_modules()).arg(root().join("integration/clients/receiver.cjs"));
-        command.args([&port.to_string(), SECRETS[1], "tls.crt", "tls.key"]).current_dir(cluster.node(0));
+        command
+            .env("NODE_PATH", node_modules())
+            .arg(root().join("integration/clients/receiver.cjs"));
+        command
+            .args([&port.to_string(), SECRETS[1], "tls.crt", "tls.key"])
+            .current_dir(cluster.node(0));
         Self::start(command, port)
     }
 
@@ -46,7 +53,9 @@ impl Receiver {
     pub fn next(&mut self) -> &Value {
         self.process.wait_for("", PATIENCE);
         let line = self.process.seen.last().unwrap();
-        self.requests.push(serde_json::from_str(line).unwrap_or_else(|_| panic!("the receiver says: {line}")));
+        self.requests.push(
+            serde_json::from_str(line).unwrap_or_else(|_| panic!("the receiver says: {line}")),
+        );
         self.requests.last().unwrap()
     }
 
@@ -63,14 +72,17 @@ impl Receiver {
     }
 }
 
-/// Writes `hooks.yaml`. A receiver has a name, which is also its path, a port, and more settings. With `ca`, it speaks TLS.
+/// Writes `hooks.yaml`. A receiver has a name, which is also its path, a port, and more settings.
+/// With `ca`, it speaks TLS.
 pub fn configure(cluster: &Cluster, receivers: &[(&str, u16, &str)]) {
     let line = |(name, port, more): &(&str, u16, &str)| {
         let host = if more.contains("ca:") { "https://localhost" } else { "http://127.0.0.1" };
         format!("  {name}: {{url: '{host}:{port}/{name}', secrets: hooks.secret, {more}}}\n")
     };
-    let [settings, secrets] = ["hooks.yaml", "hooks.secret"].map(|name| cluster.directory.path().join(name));
-    fs::write(settings, format!("receivers:\n{}", receivers.iter().map(line).collect::<String>())).unwrap();
+    let [settings, secrets] =
+        ["hooks.yaml", "hooks.secret"].map(|name| cluster.directory.path().join(name));
+    fs::write(settings, format!("receivers:\n{}", receivers.iter().map(line).collect::<String>()))
+        .unwrap();
     fs::write(&secrets, SECRETS.join("\n")).unwrap();
     fs::set_permissions(secrets, fs::Permissions::from_mode(0o600)).unwrap();
 }
@@ -119,8 +131,14 @@ fn manual_webhook_reaches_its_receiver() {
         Foreground::start(command)
     };
     fs::write(directory.join("hooks.yaml"), part("settings", "yaml\n")).unwrap();
-    let mut sender = start("bash", part("sender", "sh\n").replace("minidlt", &format!("exec {}", binary().display())));
-    says(&mut sender, &["receiver erp: it has all events up to block", "there is no record-type/shipment yet"]);
+    let mut sender = start(
+        "bash",
+        part("sender", "sh\n").replace("minidlt", &format!("exec {}", binary().display())),
+    );
+    says(
+        &mut sender,
+        &["receiver erp: it has all events up to block", "there is no record-type/shipment yet"],
+    );
     let mut receiver = start(&python(), part("receiver", "python\n"));
     let id = commit(&cluster, &json!({"record": {"contents": [{"price": 24}, {"price": 27.18}]}}));
     receiver.wait_for(&id, PATIENCE);

@@ -9,7 +9,8 @@ const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/examples.rs")
 pub const EMPTY: &str = "empty";
 
 pub fn files(example: &str) -> Files {
-    let own =
-        |(path, text): &(&str, &str)| Some((path.strip_prefix(example)?.strip_prefix('/')?.into(), (*text).into()));
+    let own = |(path, text): &(&str, &str)| {
+        Some((path.strip_prefix(example)?.strip_prefix('/')?.into(), (*text).into()))
+    };
     Files(FILES.iter().filter_map(own).collect())
 }

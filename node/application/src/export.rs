@@ -1,4 +1,5 @@
-//! A network's definitions as a folder. They are written as the ledger serialises them, so no option can be left out.
+//! A network's definitions as a folder. They are written as the ledger serialises them, so no
+//! option can be left out.
 
 use std::collections::BTreeSet;
 
@@ -20,8 +21,8 @@ use crate::{
 };
 
 const ORDER: &str = "x-order";
-const MEMBERS_COMMENT: &str =
-    "# The members are for `minidlt app test` and `minidlt demo --app`. A running network keeps its own.\n";
+const MEMBERS_COMMENT: &str = "# The members are for `minidlt app test` and `minidlt demo --app`. \
+                               A running network keeps its own.\n";
 
 pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
     let mut files = Files::default();
@@ -45,7 +46,8 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
     for (name, entry) in &registry.policies {
         let is_default = policies::ALL.contains(&name.as_str()) && entry.policy == default_policy();
         if !is_default && policies::IN_USE.contains(&name.as_str()) {
-            manifest.entry("policies".into()).or_insert(Value::Null)[name.as_str()] = to_value(&entry.policy)?;
+            manifest.entry("policies".into()).or_insert(Value::Null)[name.as_str()] =
+                to_value(&entry.policy)?;
         }
     }
     files.0.insert(NETWORK_FILE.into(), format!("{MEMBERS_COMMENT}{}", yaml::write(&manifest)));
@@ -64,7 +66,10 @@ fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
     let mut users = Vec::new();
     for user in registry.users.values().filter(|user| user.standing.is_active()) {
         let numbered = (2..).map(|number| format!("{:.48}-{number}", user.name.as_str()));
-        let name = [user.name.to_string()].into_iter().chain(numbered).find(|name| taken.insert(name.clone()));
+        let name = [user.name.to_string()]
+            .into_iter()
+            .chain(numbered)
+            .find(|name| taken.insert(name.clone()));
         users.push(json!({"name": name, "organisation": user.organisation, "roles": user.roles}));
     }
     Ok(Mapping::from_iter([
@@ -99,10 +104,16 @@ fn type_file(set: &SetRecordType) -> Result<Mapping> {
     restore_order(&mut schema);
     file.insert("schema".into(), schema);
     // Loading puts limits and freezes last, so any other order must stay among the moves.
-    let moves = set.keyed.as_ref().map(|rules| &rules.moves).filter(|moves| moves.is_sorted_by_key(Move::control));
+    let moves = set
+        .keyed
+        .as_ref()
+        .map(|rules| &rules.moves)
+        .filter(|moves| moves.is_sorted_by_key(Move::control));
     let Some(moves) = moves else { return Ok(file) };
     file.shift_remove("moves");
-    for (list, control) in [("moves", None), ("limits", Some(Control::Limit)), ("freezes", Some(Control::Freeze))] {
+    for (list, control) in
+        [("moves", None), ("limits", Some(Control::Limit)), ("freezes", Some(Control::Freeze))]
+    {
         let own = moves.iter().filter(|stated| stated.control() == control);
         let items = own.map(written_move).collect::<Result<Vec<_>>>()?;
         if !items.is_empty() {
@@ -121,9 +132,14 @@ fn written_move(stated: &Move) -> Result<Mapping> {
     Ok(options(stated)?.into_iter().filter_map(rename).collect())
 }
 
-/// Puts fields in their noted order. Loading notes it again, so that an added field needs no second edit.
+/// Puts fields in their noted order. Loading notes it again, so that an added field needs no second
+/// edit.
 fn restore_order(schema: &mut Value) {
-    let fields = schema.get_mut("properties").and_then(Value::as_mapping_mut).into_iter().flat_map(Mapping::values_mut);
+    let fields = schema
+        .get_mut("properties")
+        .and_then(Value::as_mapping_mut)
+        .into_iter()
+        .flat_map(Mapping::values_mut);
     fields.filter_map(|field| field.get_mut("items")).for_each(order_fields);
     order_fields(schema);
 }
@@ -135,7 +151,9 @@ fn order_fields(object: &mut Value) {
     else {
         return;
     };
-    let ordered = Mapping::from_iter(order.iter().filter_map(|name| Some((name.clone(), fields.get(name)?.clone()))));
+    let ordered = Mapping::from_iter(
+        order.iter().filter_map(|name| Some((name.clone(), fields.get(name)?.clone()))),
+    );
     let mut required = keywords.get("required").and_then(Value::as_sequence).into_iter().flatten();
     let has_other_fields = ["$ref", "allOf"].iter().any(|keyword| keywords.contains_key(keyword))
         || required.any(|name| !order.contains(name));

@@ -36,7 +36,8 @@ impl Application {
                 return None;
             }
         };
-        let network = source.parse(NetworkFile::parse, "{organisations: [], nodes: []}", mistakes)?;
+        let network =
+            source.parse(NetworkFile::parse, "{organisations: [], nodes: []}", mistakes)?;
         let open = |place: String, file: &Path, mistakes: &mut Mistakes| {
             let source = Source::read(folder.join(file));
             source.inspect_err(|error| mistakes.add(network.source.mistake(&place, error))).ok()
@@ -44,13 +45,16 @@ impl Application {
         let mut books = BTreeMap::new();
         for (name, file) in &network.value.books {
             let source = open(format!("books.{name}"), file, mistakes);
-            let book = source.and_then(|source| source.parse(parse_book, "{decimals: 0}", mistakes));
+            let book =
+                source.and_then(|source| source.parse(parse_book, "{decimals: 0}", mistakes));
             books.extend(book.map(|book| (name.clone(), book)));
         }
         let mut types = BTreeMap::new();
         for (name, file) in &network.value.record_types {
             let source = open(format!("record_types.{name}"), file, mistakes);
-            let found = source.and_then(|source| source.parse(TypeFile::parse, "{schema: {}, key: []}", mistakes));
+            let found = source.and_then(|source| {
+                source.parse(TypeFile::parse, "{schema: {}, key: []}", mistakes)
+            });
             types.extend(found.map(|found| (name.clone(), found)));
         }
         Some(Self { network, books, types })

@@ -28,7 +28,11 @@ impl Application {
     }
 
     /// Its members, with the validated definitions of this or another folder.
-    pub(crate) fn layout_with(&self, definitions: &Self, mistakes: &mut Mistakes) -> Option<network::Network> {
+    pub(crate) fn layout_with(
+        &self,
+        definitions: &Self,
+        mistakes: &mut Mistakes,
+    ) -> Option<network::Network> {
         let Some(mut layout) = self.members(mistakes) else {
             let mut without_members = Registry::new(ConsensusMode::Bft, []);
             without_members.rules = RulesVersion::LATEST;
@@ -39,8 +43,12 @@ impl Application {
         let empty = self.found_as(&layout, Timestamp::default(), mistakes)?;
         definitions.plan(&empty.chain.registry, mistakes);
         layout.policies = definitions.network.value.policies.clone();
-        layout.books.extend(definitions.books.iter().map(|(name, book)| (name.clone(), book.value.clone())));
-        layout.record_types.extend(definitions.types.iter().map(|(name, file)| (name.clone(), file.value.clone())));
+        layout.books.extend(
+            definitions.books.iter().map(|(name, book)| (name.clone(), book.value.clone())),
+        );
+        layout.record_types.extend(
+            definitions.types.iter().map(|(name, file)| (name.clone(), file.value.clone())),
+        );
         mistakes.is_empty().then_some(layout)
     }
 
@@ -50,19 +58,28 @@ impl Application {
         created: Timestamp,
         mistakes: &mut Mistakes,
     ) -> Option<Network> {
-        in_memory(layout, created).inspect_err(|error| mistakes.add(self.network.source.mistake("", error))).ok()
+        in_memory(layout, created)
+            .inspect_err(|error| mistakes.add(self.network.source.mistake("", error)))
+            .ok()
     }
 }
 
-pub(crate) fn in_memory(layout: &network::Network, created: Timestamp) -> Result<Network, Box<dyn Error>> {
+pub(crate) fn in_memory(
+    layout: &network::Network,
+    created: Timestamp,
+) -> Result<Network, Box<dyn Error>> {
     let mut keyring = Keyring::default();
-    let node_keys = layout.nodes.iter().map(|node| keyring.generate(&format!("node {}", node.name)));
+    let node_keys =
+        layout.nodes.iter().map(|node| keyring.generate(&format!("node {}", node.name)));
     let node_keys = node_keys.collect::<Result<Vec<_>, _>>()?;
-    let user_keys = layout.users.iter().map(|user| keyring.generate(&format!("user {}", user.name)));
+    let user_keys =
+        layout.users.iter().map(|user| keyring.generate(&format!("user {}", user.name)));
     let user_keys = user_keys.collect::<Result<Vec<_>, _>>()?;
     // Nothing here speaks TLS.
-    let organisations =
-        layout.organisations.iter().map(|name| Organisation::new(name.clone(), format!("the CA of {name}")));
+    let organisations = layout
+        .organisations
+        .iter()
+        .map(|name| Organisation::new(name.clone(), format!("the CA of {name}")));
     let genesis = assemble(layout, organisations.collect(), &node_keys, &user_keys, created)?;
     Ok(Network::new(genesis, keyring)?)
 }

@@ -1,4 +1,5 @@
-//! An application is a folder: `network.yaml`, the books and record types that it names, and scenarios.
+//! An application is a folder: `network.yaml`, the books and record types that it names, and
+//! scenarios.
 //!
 //! ```text
 //!                         ┌─ a network's registry ─▶ plan ─▶ one transaction

@@ -2,12 +2,15 @@
 
 use std::fmt;
 
-use serde::de::{DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::de::{
+    DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor,
+};
 
 pub fn line_of(text: &str, place: &str) -> Option<usize> {
     let steps = Vec::from_iter(place.split('.'));
     (1..=steps.len()).rev().find_map(|depth| {
-        let found = Locator(&steps[..depth]).deserialize(yaml_serde::Deserializer::from_str(text)).err()?;
+        let found =
+            Locator(&steps[..depth]).deserialize(yaml_serde::Deserializer::from_str(text)).err()?;
         Some(found.location()?.line())
     })
 }
@@ -47,7 +50,9 @@ impl<'de> Visitor<'de> for Locator<'_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
         let (step, rest) = self.0.split_first().ok_or_else(|| A::Error::custom("here"))?;
-        while let Some(is_wanted) = members.next_key_seed(Key { wanted: step, is_last: rest.is_empty() })? {
+        while let Some(is_wanted) =
+            members.next_key_seed(Key { wanted: step, is_last: rest.is_empty() })?
+        {
             if is_wanted {
                 members.next_value_seed(Locator(rest))?;
             } else {
@@ -80,6 +85,10 @@ impl Visitor<'_> for Key<'_> {
     }
 
     fn visit_str<E: serde::de::Error>(self, key: &str) -> Result<bool, E> {
-        if key == self.wanted && self.is_last { Err(E::custom("here")) } else { Ok(key == self.wanted) }
+        if key == self.wanted && self.is_last {
+            Err(E::custom("here"))
+        } else {
+            Ok(key == self.wanted)
+        }
     }
 }

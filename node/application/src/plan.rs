@@ -1,4 +1,5 @@
-//! What must be set so that a network has the definitions of a folder. What the folder does not mention stays.
+//! What must be set so that a network has the definitions of a folder. What the folder does not
+//! mention stays.
 
 use minidlt_config::TypeFile;
 use minidlt_protocol::{
@@ -11,16 +12,28 @@ use minidlt_protocol::{
 use crate::{folder::Application, mistake::Mistakes, validation};
 
 impl Application {
-    /// The definitions that differ. Only these are validated: a ledger keeps what earlier rules have accepted.
+    /// The definitions that differ. Only these are validated: a ledger keeps what earlier rules
+    /// have accepted.
     pub fn plan(&self, registry: &Registry, mistakes: &mut Mistakes) -> SetDefinitions {
         let mut plan = SetDefinitions::default();
-        plan.books.extend(self.books.iter().filter_map(|(name, book)| change_of_book(name, &book.value, registry)));
-        plan.record_types
-            .extend(self.types.iter().filter_map(|(name, file)| change_of_type(name, &file.value, registry)));
+        plan.books.extend(
+            self.books
+                .iter()
+                .filter_map(|(name, book)| change_of_book(name, &book.value, registry)),
+        );
+        plan.record_types.extend(
+            self.types
+                .iter()
+                .filter_map(|(name, file)| change_of_type(name, &file.value, registry)),
+        );
         for (name, policy) in &self.network.value.policies {
             if registry.policy(name.as_str()).as_ref() != Some(policy) {
                 let revision = registry.policies.get(name).map(|current| current.revision);
-                plan.policies.push(SetPolicy { name: name.clone(), revision, policy: policy.clone() });
+                plan.policies.push(SetPolicy {
+                    name: name.clone(),
+                    revision,
+                    policy: policy.clone(),
+                });
             }
         }
         validation::check(self, &plan, registry, mistakes);
@@ -30,7 +43,9 @@ impl Application {
 
 fn change_of_book(name: &Name, book: &Book, registry: &Registry) -> Option<SetBook> {
     let current = registry.books.get(name);
-    let setting = |book: &Book| SetBook::new(name.clone(), current.map(|current| current.revision), book.clone());
+    let setting = |book: &Book| {
+        SetBook::new(name.clone(), current.map(|current| current.revision), book.clone())
+    };
     Some(setting(book)).filter(|wanted| current.is_none_or(|current| setting(current) != *wanted))
 }
 

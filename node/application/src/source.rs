@@ -26,7 +26,8 @@ pub struct Document<T> {
 }
 
 impl<T> Document<T> {
-    /// A mistake at a place such as `checks.2`. Without its wrong items, a list has other positions.
+    /// A mistake at a place such as `checks.2`. Without its wrong items, a list has other
+    /// positions.
     pub fn mistake_in_item(&self, place: &str, cause: impl ToString) -> Mistake {
         let whole_part = place.split('.').next().filter(|_| !self.is_whole);
         self.source.mistake(whole_part.unwrap_or(place), cause)
@@ -58,8 +59,13 @@ impl Source {
 
     /// The numbered lines of the part that begins in this one, or else of the whole file.
     fn lines_from(&self, first: Option<usize>) -> Vec<(usize, &str)> {
-        let has_content = |(_, line): &(usize, &str)| !line.trim().is_empty() && !line.trim_start().starts_with('#');
-        let mut lines = (1..).zip(self.text.lines()).skip(first.map_or(0, |first| first - 1)).filter(has_content);
+        let has_content = |(_, line): &(usize, &str)| {
+            !line.trim().is_empty() && !line.trim_start().starts_with('#')
+        };
+        let mut lines = (1..)
+            .zip(self.text.lines())
+            .skip(first.map_or(0, |first| first - 1))
+            .filter(has_content);
         let Some(head) = lines.next() else { return vec![] };
         let depth = |line: &str| line.len() - line.trim_start().trim_start_matches('-').len();
         let within = lines.take_while(|(_, line)| first.is_none() || depth(line) > depth(head.1));
@@ -72,14 +78,22 @@ impl Source {
         let mistake = match error {
             ConfigError::Key { key, .. } => self.mistake(key, format_args!("{key}: {cause}")),
             ConfigError::File { path, .. } if *path == self.path => self.mistake("", cause),
-            ConfigError::File { path, .. } if line.is_some() => Mistake { file: path.clone(), line: 1, cause },
+            ConfigError::File { path, .. } if line.is_some() => {
+                Mistake { file: path.clone(), line: 1, cause }
+            }
             ConfigError::File { .. } => self.mistake("schema", error),
         };
         Mistake { line: line.unwrap_or(mistake.line), ..mistake }
     }
 
-    /// A parser stops at its first error. So each part of a wrong file is tried alone, in the `smallest` valid one.
-    pub fn parse<T>(self, parser: Parser<T>, smallest: &str, mistakes: &mut Mistakes) -> Option<Document<T>> {
+    /// A parser stops at its first error. So each part of a wrong file is tried alone, in the
+    /// `smallest` valid one.
+    pub fn parse<T>(
+        self,
+        parser: Parser<T>,
+        smallest: &str,
+        mistakes: &mut Mistakes,
+    ) -> Option<Document<T>> {
         let first = match parser(&self.path, &self.text) {
             Ok(value) => return Some(Document { source: self, value, is_whole: true }),
             Err(error) => error,
@@ -87,7 +101,8 @@ impl Source {
         mistakes.add(self.mistake_of(&first));
         let parts: Mapping = yaml_serde::from_str(&self.text).ok()?;
         let smallest: Mapping = yaml_serde::from_str(smallest).ok()?;
-        let parse = |parts: &Mapping| parser(&self.path, &yaml_serde::to_string(parts).unwrap_or_default());
+        let parse =
+            |parts: &Mapping| parser(&self.path, &yaml_serde::to_string(parts).unwrap_or_default());
         let mut unmatched = Some(ParserMessage::of(&first).cause);
         let mut valid = Mapping::new();
         for (key, part) in parts {
@@ -101,8 +116,8 @@ impl Source {
                 }
                 false
             };
-            let kept =
-                valid_part(key.as_str().unwrap_or_default(), part, &mut is_valid).or(smallest.get(&key).cloned());
+            let kept = valid_part(key.as_str().unwrap_or_default(), part, &mut is_valid)
+                .or(smallest.get(&key).cloned());
             valid.extend(kept.map(|part| (key, part)));
         }
         let value = parse(&valid).ok()?;
@@ -111,7 +126,11 @@ impl Source {
 }
 
 /// A part without its wrong items, if it is a list or has one of steps.
-fn valid_part(place: &str, part: Value, is_valid: &mut dyn FnMut(&str, Value) -> bool) -> Option<Value> {
+fn valid_part(
+    place: &str,
+    part: Value,
+    is_valid: &mut dyn FnMut(&str, Value) -> bool,
+) -> Option<Value> {
     let (list, items) = match (&part, &part["steps"]) {
         (Value::Sequence(items), _) => (place.to_owned(), items),
         (_, Value::Sequence(steps)) => (format!("{place}.steps"), steps),
@@ -136,7 +155,9 @@ fn valid_part(place: &str, part: Value, is_valid: &mut dyn FnMut(&str, Value) ->
 
 fn has_word(line: &str, word: &str) -> bool {
     let is_letter = |next: char| next.is_alphanumeric() || next == '_';
-    let stands_alone = |at: usize| !line[..at].ends_with(is_letter) && !line[at + word.len()..].starts_with(is_letter);
+    let stands_alone = |at: usize| {
+        !line[..at].ends_with(is_letter) && !line[at + word.len()..].starts_with(is_letter)
+    };
     !word.is_empty() && line.match_indices(word).any(|(at, _)| stands_alone(at))
 }
 
@@ -149,19 +170,24 @@ struct ParserMessage {
 impl ParserMessage {
     fn of(error: &ConfigError) -> Self {
         let text = match error.problem() {
-            Problem::Syntax(text) => {
-                text.split_once(": ").filter(|(path, _)| !path.contains(' ')).map_or(&**text, |(_, rest)| rest).into()
-            }
+            Problem::Syntax(text) => text
+                .split_once(": ")
+                .filter(|(path, _)| !path.contains(' '))
+                .map_or(&**text, |(_, rest)| rest)
+                .into(),
             Problem::Wrong(text) => text.clone(),
             other => other.to_string(),
         };
-        if let Some((line, cause)) = text.strip_prefix("line ").and_then(|rest| rest.split_once(": ")) {
+        if let Some((line, cause)) =
+            text.strip_prefix("line ").and_then(|rest| rest.split_once(": "))
+        {
             return Self { cause: cause.into(), line: line.parse().ok() };
         }
         match text.split_once(" at line ") {
-            Some((cause, place)) => {
-                Self { cause: cause.into(), line: place.split(' ').next().and_then(|line| line.parse().ok()) }
-            }
+            Some((cause, place)) => Self {
+                cause: cause.into(),
+                line: place.split(' ').next().and_then(|line| line.parse().ok()),
+            },
             None => Self { cause: text, line: None },
         }
     }

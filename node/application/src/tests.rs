@@ -12,7 +12,8 @@ use tempfile::TempDir;
 use super::*;
 
 const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
-const EXAMPLES: [&str; 7] = ["empty", "e-invoices", "food", "invoices", "securities", "mass-balance", "clearing"];
+const EXAMPLES: [&str; 7] =
+    ["empty", "e-invoices", "food", "invoices", "securities", "mass-balance", "clearing"];
 
 fn folder(files: &Files) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
@@ -29,10 +30,11 @@ fn edit(folder: &TempDir, file: &str, from: &str, to: &str) {
 
 fn found(folder: &Path) -> Result<Registry, String> {
     let mut mistakes = Mistakes::default();
-    let network =
-        Application::read(folder, &mut mistakes).and_then(|application| application.found(NOW, &mut mistakes));
+    let network = Application::read(folder, &mut mistakes)
+        .and_then(|application| application.found(NOW, &mut mistakes));
     let lines = String::from_iter(mistakes.iter().map(|mistake| format!("{mistake}\n")));
-    let network = mistakes.or(network).map_err(|_| lines.replace(&format!("{}/", folder.display()), ""))?;
+    let network =
+        mistakes.or(network).map_err(|_| lines.replace(&format!("{}/", folder.display()), ""))?;
     Ok((*network.chain.registry).clone())
 }
 
@@ -42,8 +44,8 @@ fn example(name: &str) -> Registry {
 
 fn plan(folder: &TempDir, registry: &Registry) -> SetDefinitions {
     let mut mistakes = Mistakes::default();
-    let plan =
-        Application::read(folder.path(), &mut mistakes).map(|application| application.plan(registry, &mut mistakes));
+    let plan = Application::read(folder.path(), &mut mistakes)
+        .map(|application| application.plan(registry, &mut mistakes));
     mistakes.or(plan).unwrap()
 }
 
@@ -64,18 +66,55 @@ fn export_compares_as_unchanged_and_founds_the_same_definitions() {
 #[test]
 fn types_that_no_file_has_made_compare_as_unchanged() {
     let mut registry = example("clearing");
-    let freeze =
-        json!({"book": "clearing", "to": "/a", "amount": "1", "control": "freeze", "when": "self.kind == 'x'"});
-    let payment = json!({"book": "clearing", "from": "/a", "asset": "1", "amount": "1.50", "when": "self.kind == 'y'"});
+    let freeze = json!({
+        "book": "clearing",
+        "to": "/a",
+        "amount": "1",
+        "control": "freeze",
+        "when": "self.kind == 'x'",
+    });
+    let payment = json!({
+        "book": "clearing",
+        "from": "/a",
+        "asset": "1",
+        "amount": "1.50",
+        "when": "self.kind == 'y'",
+    });
     for mut set in [
         json!({"schema": true, "standing": "suspended", "tally": true}),
-        json!({"schema": {"properties": {"b": {"maximum": 1e30}, "1": {"const": 0.1}}, "required": ["z", "b"]}}),
-        json!({"schema": {"properties": {"b": {}, "a": {}}, "x-order": ["a", "b"], "description": "{rule: !x}"}}),
-        json!({"schema": {"properties": {"b": {}}, "additionalProperties": false}, "indexes": ["gone"]}),
-        json!({"schema": {}, "keyed": {"key": ["id"], "private": {"holders": ["Centre"]}, "moves": [freeze, payment]}}),
+        json!({
+            "schema": {
+                "properties": {"b": {"maximum": 1e30}, "1": {"const": 0.1}},
+                "required": ["z", "b"],
+            },
+        }),
+        json!({
+            "schema": {
+                "properties": {"b": {}, "a": {}},
+                "x-order": ["a", "b"],
+                "description": "{rule: !x}",
+            },
+        }),
+        json!({
+            "schema": {"properties": {"b": {}}, "additionalProperties": false},
+            "indexes": ["gone"],
+        }),
+        json!({
+            "schema": {},
+            "keyed": {
+                "key": ["id"],
+                "private": {"holders": ["Centre"]},
+                "moves": [freeze, payment],
+            },
+        }),
     ] {
         set["name"] = json!(registry.record_types.len().to_string());
-        governance::apply(&Change::SetRecordType(serde_json::from_value(set).unwrap()), &mut registry, NOW).unwrap();
+        governance::apply(
+            &Change::SetRecordType(serde_json::from_value(set).unwrap()),
+            &mut registry,
+            NOW,
+        )
+        .unwrap();
         assert_eq!(plan(&exported(&registry), &registry), SetDefinitions::default());
     }
 }
@@ -104,7 +143,12 @@ fn plan_has_only_what_differs_and_keeps_a_suspension() {
 #[test]
 fn one_run_reports_all_mistakes_with_their_lines() {
     let own = folder(&examples::files("clearing"));
-    edit(&own, "network.yaml", "record_types: {", "record_types: {lost: lost.yaml, torn: torn.yaml, ");
+    edit(
+        &own,
+        "network.yaml",
+        "record_types: {",
+        "record_types: {lost: lost.yaml, torn: torn.yaml, ",
+    );
     fs::write(own.path().join("torn.yaml"), "schema: {}\nkey: [a\nfixed: [b]\n").unwrap();
     edit(&own, "clearing.yaml", "decimals: 2", "decimals: 40");
     edit(&own, "charge.yaml", "fixed: [creditor, debtor]", "fixed: [creditor, detor]");
@@ -137,7 +181,8 @@ fn explanation_follows_consent_and_the_sign_of_an_amount() {
     for case in &charge.cases {
         lines += &format!("# {:?}\n", case.condition);
         for explain::Action { name, signers, alone, checks, moves, .. } in &case.actions {
-            lines += &format!("{name}: {signers:?}, alone {alone:?}, {checks:?}, {moves:?}\n").replace('"', "");
+            lines += &format!("{name}: {signers:?}, alone {alone:?}, {checks:?}, {moves:?}\n")
+                .replace('"', "");
         }
     }
     expect![[r##"
@@ -175,9 +220,16 @@ fn explanation_reaches_every_step_of_the_examples() {
     for registry in EXAMPLES.map(example) {
         for (name, record_type) in &registry.record_types {
             for case in explain::record_type(name, &registry).unwrap().cases {
-                assert_eq!(case.actions.iter().find(|action| action.refusal.is_some()), None, "{name}");
+                assert_eq!(
+                    case.actions.iter().find(|action| action.refusal.is_some()),
+                    None,
+                    "{name}"
+                );
                 for step in record_type.keyed.iter().flat_map(|rules| rules.steps()) {
-                    assert!(case.actions.iter().any(|action| action.name.starts_with(&step.name())), "{name}");
+                    assert!(
+                        case.actions.iter().any(|action| action.name.starts_with(&step.name())),
+                        "{name}"
+                    );
                 }
             }
         }
@@ -186,11 +238,18 @@ fn explanation_reaches_every_step_of_the_examples() {
 
 #[test]
 fn issuer_that_creates_a_record_can_raise_it_alone() {
-    let deposit = explain::record_type(&"deposit".parse().unwrap(), &example("securities")).unwrap();
+    let deposit =
+        explain::record_type(&"deposit".parse().unwrap(), &example("securities")).unwrap();
     let alone = Vec::from_iter(
-        deposit.cases[0].actions.iter().map(|action| format!("{}: {}", action.name, action.alone.concat())),
+        deposit.cases[0]
+            .actions
+            .iter()
+            .map(|action| format!("{}: {}", action.name, action.alone.concat())),
     );
-    assert_eq!(alone, ["create: Northwind", "amend: Northwind", "raise the amount: Northwind", "cancel: "]);
+    assert_eq!(
+        alone,
+        ["create: Northwind", "amend: Northwind", "raise the amount: Northwind", "cancel: "]
+    );
 }
 
 #[test]
@@ -218,7 +277,8 @@ fn explanation_finds_the_powers_of_other_creators_and_of_empty_fields() {
             - {from: held, to: paid, fields: [b], policy: {organisation: Operator, role: admin}}";
     fs::write(own.path().join("deal.yaml"), deal).unwrap();
     let deal = explain::record_type(&"deal".parse().unwrap(), &found(own.path()).unwrap()).unwrap();
-    let lines = deal.cases[0].actions.iter().map(|action| format!("{}: {:?}\n", action.name, action.alone));
+    let lines =
+        deal.cases[0].actions.iter().map(|action| format!("{}: {:?}\n", action.name, action.alone));
     expect![[r#"
         create as draft: ["anybody"]
         amend while draft: ["the record's creator"]

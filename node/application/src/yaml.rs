@@ -1,4 +1,5 @@
-//! Writes YAML as people do: a short list or mapping takes one line. The library would give each item a line.
+//! Writes YAML as people do: a short list or mapping takes one line. The library would give each
+//! item a line.
 
 use yaml_serde::{Mapping, Value};
 
@@ -28,7 +29,9 @@ fn block(value: &Value, room: usize, width: usize) -> Option<Vec<String>> {
     let lines = match value {
         _ if flow(value).len() <= room => return None,
         Value::Mapping(mapping) => members(mapping, width),
-        Value::Sequence(items) => items.iter().flat_map(|value| item(value, width.saturating_sub(2))).collect(),
+        Value::Sequence(items) => {
+            items.iter().flat_map(|value| item(value, width.saturating_sub(2))).collect()
+        }
         _ => return None,
     };
     (!lines.is_empty()).then_some(lines)
@@ -36,16 +39,23 @@ fn block(value: &Value, room: usize, width: usize) -> Option<Vec<String>> {
 
 fn item(value: &Value, width: usize) -> Vec<String> {
     let lines = block(value, width, width).unwrap_or_else(|| vec![flow(value)]);
-    lines.iter().enumerate().map(|(at, line)| format!("{} {line}", if at == 0 { '-' } else { ' ' })).collect()
+    lines
+        .iter()
+        .enumerate()
+        .map(|(at, line)| format!("{} {line}", if at == 0 { '-' } else { ' ' }))
+        .collect()
 }
 
 fn flow(value: &Value) -> String {
     match value {
         Value::Mapping(mapping) => {
-            let members = mapping.iter().map(|(key, value)| format!("{}: {}", flow(key), flow(value)));
+            let members =
+                mapping.iter().map(|(key, value)| format!("{}: {}", flow(key), flow(value)));
             format!("{{{}}}", Vec::from_iter(members).join(", "))
         }
-        Value::Sequence(items) => format!("[{}]", Vec::from_iter(items.iter().map(flow)).join(", ")),
+        Value::Sequence(items) => {
+            format!("[{}]", Vec::from_iter(items.iter().map(flow)).join(", "))
+        }
         Value::String(text) if is_plain(text) => text.clone(),
         Value::String(text) => quoted(text),
         other => yaml_serde::to_string(other).unwrap_or_default().trim_end().into(),
@@ -93,7 +103,8 @@ mod tests {
         ];
         for copies in [1, 60] {
             let lists = texts.map(|text| (text.into(), vec![vec![text; copies]; 2].into()));
-            let document = Mapping::from_iter([("nested".into(), vec![Mapping::from_iter(lists)].into())]);
+            let document =
+                Mapping::from_iter([("nested".into(), vec![Mapping::from_iter(lists)].into())]);
             assert_eq!(yaml_serde::from_str::<Mapping>(&write(&document)).unwrap(), document);
         }
     }

@@ -22,7 +22,8 @@ users:
 books: {cash: cash.yaml}
 record_types: {tariff: tariff.yaml, job: job.yaml}
 ";
-const TARIFF: &str = "{schema: {properties: {id: {type: string}, rate: {type: number}}}, key: [id], common: true}";
+const TARIFF: &str =
+    "{schema: {properties: {id: {type: string}, rate: {type: number}}}, key: [id], common: true}";
 const JOB: &str = "schema:
   properties:
     id: {type: string}
@@ -51,16 +52,27 @@ states:
 
 fn files(tariff: &str, job: &str) -> Files {
     let cash = "{decimals: 2, issue: {organisation: A, role: admin}}";
-    let all = [("network.yaml", NETWORK), ("cash.yaml", cash), ("tariff.yaml", tariff), ("job.yaml", job)];
+    let all = [
+        ("network.yaml", NETWORK),
+        ("cash.yaml", cash),
+        ("tariff.yaml", tariff),
+        ("job.yaml", job),
+    ];
     Files(all.into_iter().map(|(name, text)| (name.into(), text.into())).collect())
 }
 
-fn read<T>(files: &Files, then: impl FnOnce(Application, &mut Mistakes) -> Option<T>) -> Result<T, String> {
+fn read<T>(
+    files: &Files,
+    then: impl FnOnce(Application, &mut Mistakes) -> Option<T>,
+) -> Result<T, String> {
     let folder = tempfile::tempdir().unwrap();
     files.write_missing(folder.path()).unwrap();
     let mut mistakes = Mistakes::default();
-    let result = Application::read(folder.path(), &mut mistakes).and_then(|read| then(read, &mut mistakes));
-    let lines = String::from_iter(mistakes.iter().map(|mistake| format!("{}: {}\n", mistake.line, mistake.cause)));
+    let result =
+        Application::read(folder.path(), &mut mistakes).and_then(|read| then(read, &mut mistakes));
+    let lines = String::from_iter(
+        mistakes.iter().map(|mistake| format!("{}: {}\n", mistake.line, mistake.cause)),
+    );
     mistakes.or(result).map_err(|_| lines)
 }
 
@@ -73,7 +85,8 @@ struct Workshop(Network);
 impl Workshop {
     fn found(tariff: &str, job: &str) -> Result<Self, String> {
         let created = Timestamp::from_millis(1_800_000_000_000);
-        let mut workshop = Self(read(&files(tariff, job), |folder, mistakes| folder.found(created, mistakes))?);
+        let mut workshop =
+            Self(read(&files(tariff, job), |folder, mistakes| folder.found(created, mistakes))?);
         workshop.set_rate(10);
         Ok(workshop)
     }
@@ -86,9 +99,12 @@ impl Workshop {
 
     /// The row is from a table.
     fn run(&mut self, name: &str, task: &Value, row: &Value) -> Result<Value, String> {
-        let columns = row.as_object().into_iter().flatten().map(|(field, _)| json!({"path": [field]}));
+        let columns =
+            row.as_object().into_iter().flatten().map(|(field, _)| json!({"path": [field]}));
         let sheet = json!({"type": "job", "amend": "all", "columns": Value::from_iter(columns)});
-        Client::new(&mut self.0, user(name)).run(task, sheet, &json!([row])).map_err(|error| error.to_string())
+        Client::new(&mut self.0, user(name))
+            .run(task, sheet, &json!([row]))
+            .map_err(|error| error.to_string())
     }
 
     fn load(&mut self, name: &str, row: &Value) -> Result<Value, String> {
@@ -96,7 +112,8 @@ impl Workshop {
     }
 
     fn stored(&mut self, field: &str) -> Value {
-        let verdicts = self.run("a", &json!({"compare": {}}), &json!({"id": "J", "note": "?"})).unwrap();
+        let verdicts =
+            self.run("a", &json!({"compare": {}}), &json!({"id": "J", "note": "?"})).unwrap();
         assert_eq!(verdicts[0]["status"], "changed", "{verdicts}");
         verdicts[0]["current"]["content"][field].clone()
     }
@@ -122,11 +139,17 @@ fn values_follow_only_the_inputs_of_their_own_row() {
         assert_eq!([workshop.stored("net"), workshop.stored("gross")], [json!("30.00"), json!(33)]);
         workshop.set_rate(21);
         assert_eq!(workshop.load("a", &job(3)).unwrap()["unchanged"], 1);
-        workshop.load("a", &json!({"id": "J", "note": "urgent", "net": "", "gross": null})).unwrap();
+        workshop
+            .load("a", &json!({"id": "J", "note": "urgent", "net": "", "gross": null}))
+            .unwrap();
         assert_eq!(workshop.stored("net"), "30.00");
 
-        let wrong = workshop.load("a", &json!({"id": "J", "hours": 4, "net": "30.00"})).unwrap_err();
-        assert!(wrong.contains("net is 30; round(self.hours * refs.tariff.rate, 2) is 84"), "{wrong}");
+        let wrong =
+            workshop.load("a", &json!({"id": "J", "hours": 4, "net": "30.00"})).unwrap_err();
+        assert!(
+            wrong.contains("net is 30; round(self.hours * refs.tariff.rate, 2) is 84"),
+            "{wrong}"
+        );
         workshop.load("a", &job(4)).unwrap();
         assert_eq!(workshop.stored("gross"), 92.4);
         let old_file = workshop.load("a", &job(3)).unwrap_err();
@@ -152,10 +175,17 @@ fn private_tariff_looks_like_a_missing_one_to_others() {
 fn result_is_never_rounded_to_fit() {
     for (from, to, expected) in [
         ("self.net * 1.1", "self.net / 7", "4.285714285714285714 has too many digits"),
-        ("addMonths(self.done, 1)", "timestamp('2028-01-01') + duration('1h')", "01:00:00Z is not a date"),
+        (
+            "addMonths(self.done, 1)",
+            "timestamp('2028-01-01') + duration('1h')",
+            "01:00:00Z is not a date",
+        ),
         ("self.net * 1.1", "size(self.note)", "gross cannot be computed: note is missing"),
     ] {
-        let error = Workshop::found(TARIFF, &JOB.replace(from, to)).unwrap().load("a", &job(3)).unwrap_err();
+        let error = Workshop::found(TARIFF, &JOB.replace(from, to))
+            .unwrap()
+            .load("a", &job(3))
+            .unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -186,7 +216,10 @@ moves: [{{book: cash, asset: EUR, to: A, amount: /gross}}, {{book: cash, asset: 
 
     workshop.set_rate(21);
     let unseen = workshop.load("b", &json!({"id": "J", "tariff": "T"})).unwrap_err();
-    assert!(unseen.contains("net is computed from hours, which the row does not state"), "{unseen}");
+    assert!(
+        unseen.contains("net is computed from hours, which the row does not state"),
+        "{unseen}"
+    );
     let report = workshop.run("b", &json!({"preview": {}}), &job(2)).unwrap();
     assert_eq!(report["errors"], json!([]));
     assert_eq!(report["rows"][0]["matching"], "match");
@@ -201,7 +234,11 @@ fn export_has_the_formulas_and_compares_as_unchanged() {
         let files = export::files(&"copy".parse().unwrap(), &workshop.0.chain.registry).unwrap();
         assert_eq!(workshop.plan(&files), SetDefinitions::default());
         let text = &files.0[Path::new("types/job.yaml")];
-        assert_eq!([text.contains("computed:"), !text.contains("checks:")], [has_formulas; 2], "{text}");
+        assert_eq!(
+            [text.contains("computed:"), !text.contains("checks:")],
+            [has_formulas; 2],
+            "{text}"
+        );
     }
 }
 
@@ -218,7 +255,8 @@ fn each_wrong_formula_is_reported_at_its_line() {
   warranty ends: addMonths(self.done,
 ";
     let (start, _) = JOB.split_once("computed:").unwrap();
-    let mistakes = |formulas: &str| Workshop::found(TARIFF, &format!("{start}{formulas}")).err().unwrap();
+    let mistakes =
+        |formulas: &str| Workshop::found(TARIFF, &format!("{start}{formulas}")).err().unwrap();
     expect![[r#"
         17: computed.id: a key cannot be computed, because it finds the record; put the inputs into the key
         18: computed.nett: the schema has no field "nett"; it has done, gross, hours, id, net, note, status, tariff, warranty ends

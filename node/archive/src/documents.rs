@@ -40,8 +40,11 @@ impl Archive {
         self.directory.join(DOCUMENTS).is_dir()
     }
 
-    /// For each block, the transactions that took effect and have documents, with what a vault keeps for them.
-    pub fn documents(&self) -> impl Iterator<Item = Result<Vec<(Hash, PrivateContent)>, ArchiveError>> {
+    /// For each block, the transactions that took effect and have documents, with what a vault
+    /// keeps for them.
+    pub fn documents(
+        &self,
+    ) -> impl Iterator<Item = Result<Vec<(Hash, PrivateContent)>, ArchiveError>> {
         let of_transaction = |bytes: &[u8]| {
             let (signed, body) = open(bytes).ok()?;
             let id = || id_of(&body.network, &signed.body);
@@ -50,14 +53,15 @@ impl Archive {
         let of_block = move |(certified, results): Entry| {
             let block = &certified.block;
             let done = block.transactions.iter().zip(&results);
-            let done = done.filter(|(_, result)| block.header.rules >= DOCUMENTS_SINCE && result.is_ok());
+            let done =
+                done.filter(|(_, result)| block.header.rules >= DOCUMENTS_SINCE && result.is_ok());
             done.filter_map(|(bytes, _)| of_transaction(bytes.as_slice())).collect()
         };
         self.blocks(Default::default()).map(move |entry| entry.map(of_block))
     }
 
-    /// Gives a document to `take`, in pieces, and then checks it. Returns whether the archive has it: a run may have left it
-    /// out as lost.
+    /// Gives a document to `take`, in pieces, and then checks it. Returns whether the archive has
+    /// it: a run may have left it out as lost.
     pub fn document<E: From<ArchiveError>>(
         &self,
         document: &Attachment,
@@ -66,7 +70,11 @@ impl Archive {
         let path = path_of(&self.directory, document);
         if !path.exists() {
             let is_lost = path.with_extension(LOST).exists();
-            return if is_lost { Ok(false) } else { Err(ArchiveError::MissingDocument(path).into()) };
+            return if is_lost {
+                Ok(false)
+            } else {
+                Err(ArchiveError::MissingDocument(path).into())
+            };
         }
         let mut file = File::open(&path).map_err(ArchiveError::io(&path))?.take(document.bytes);
         let (mut chunk, mut hasher) = (vec![0; CHUNK], Sha256::new());
@@ -77,7 +85,9 @@ impl Archive {
         let is_at_end = file.into_inner().read(&mut chunk).map_err(ArchiveError::io(&path))? == 0;
         match is_at_end && hasher.finish() == *document.sha256.as_bytes() {
             true => Ok(true),
-            false => Err(ArchiveError::damaged(&path, "it is not the document that was signed").into()),
+            false => {
+                Err(ArchiveError::damaged(&path, "it is not the document that was signed").into())
+            }
         }
     }
 }
@@ -97,7 +107,8 @@ impl DocumentWriter {
     pub fn open(archive: &Path, session: Session) -> Result<Self, ArchiveError> {
         let folder = archive.join(DOCUMENTS);
         file::tidy(&folder, |_| false);
-        let mut writer = Self { archive: archive.into(), session, wanted: BTreeMap::new(), without_lost: false };
+        let mut writer =
+            Self { archive: archive.into(), session, wanted: BTreeMap::new(), without_lost: false };
         for name in file::names(&folder)? {
             let Some(id) = name.strip_suffix(LIST).and_then(|id| id.parse().ok()) else { continue };
             let path = folder.join(name);
@@ -115,7 +126,8 @@ impl DocumentWriter {
         }
     }
 
-    /// Lists the documents of a block. This comes before the block is written, so no run has to search the blocks.
+    /// Lists the documents of a block. This comes before the block is written, so no run has to
+    /// search the blocks.
     pub fn list(&mut self, block: &CheckedBlock) -> Result<(), ArchiveError> {
         for ((id, body), result) in block.transactions.iter().zip(&block.results) {
             let documents = body.operation.documents();
@@ -123,7 +135,10 @@ impl DocumentWriter {
                 let path = self.archive.join(DOCUMENTS).join(format!("{id}{LIST}"));
                 file::write_once(&path, serde_json::json!(documents).to_string().as_bytes())?;
                 // One that was lost is there again.
-                for lost in documents.iter().map(|document| path_of(&self.archive, document).with_extension(LOST)) {
+                for lost in documents
+                    .iter()
+                    .map(|document| path_of(&self.archive, document).with_extension(LOST))
+                {
                     if lost.exists() {
                         fs::remove_file(&lost).map_err(ArchiveError::io(&lost))?;
                     }
@@ -140,9 +155,11 @@ impl DocumentWriter {
         for ((id, document), done) in wanted.iter().zip(1..) {
             let path = path_of(&self.archive, document);
             let download = async |node: &NodeClient| {
-                let failed = |reason| ClientError::File { path: path.clone(), action: "be written", reason };
+                let failed =
+                    |reason| ClientError::File { path: path.clone(), action: "be written", reason };
                 let mut file = NewFile::create(&path).map_err(failed)?;
-                node.within(NodeClient::TRANSFER, node.write_attachment(id, document, &mut file)).await?;
+                node.within(NodeClient::TRANSFER, node.write_attachment(id, document, &mut file))
+                    .await?;
                 file.finish().map_err(failed)
             };
             if path.with_extension(LOST).exists() {
@@ -164,10 +181,15 @@ impl DocumentWriter {
                 Err(error) if !error.is(ProblemKind::NotReady) => return Err(error.into()),
                 Err(_) if self.without_lost => {
                     file::write_once(&path.with_extension(LOST), &[])?;
-                    self.session.notices.warn(format_args!("document {:?} of {id} is skipped", document.name));
+                    self.session
+                        .notices
+                        .warn(format_args!("document {:?} of {id} is skipped", document.name));
                 }
                 Err(_) => {
-                    saved = Err(ArchiveError::NoDocument { name: document.name.clone(), transaction: *id });
+                    saved = Err(ArchiveError::NoDocument {
+                        name: document.name.clone(),
+                        transaction: *id,
+                    });
                     continue;
                 }
             }

@@ -16,34 +16,48 @@ pub enum ArchiveError {
     Io { path: PathBuf, reason: io::Error },
     #[error("{}: {what}; restore an intact copy of this file", path.display())]
     Damaged { path: PathBuf, what: String },
-    #[error("{}: the file with blocks {first} to {last} is missing; restore a copy of it", directory.display())]
+    #[error(
+        "{}: the file with blocks {first} to {last} is missing; restore a copy of it",
+        directory.display()
+    )]
     Missing { directory: PathBuf, first: Height, last: Height },
-    #[error("{} and {} overlap, so one belongs to another chain; remove the one that other archives lack", .0.display(), .1.display())]
+    #[error("{} and {} overlap, so one belongs to another chain; remove the one that other \
+             archives lack", .0.display(), .1.display())]
     Overlap(PathBuf, PathBuf),
     #[error(
-        "{}: block {height} is not certified in the archive's network. If the network was recovered before that \
-         block, restore {}; otherwise restore an intact copy of this file",
+        "{}: block {height} is not certified in the archive's network. If the network was \
+         recovered before that block, restore {}; otherwise restore an intact copy of this file",
         path.display(), genesis.display()
     )]
     OtherId { path: PathBuf, height: Height, genesis: PathBuf },
-    #[error("{}: it is missing; restore a copy, or run minidlt archive --private to fetch it again", .0.display())]
+    #[error(
+        "{}: it is missing; restore a copy, or run minidlt archive --private to fetch it again",
+        .0.display()
+    )]
     MissingPrivate(PathBuf),
-    #[error("{}: this document is missing; restore a copy, or run minidlt archive to fetch it again", .0.display())]
+    #[error(
+        "{}: this document is missing; restore a copy, or run minidlt archive to fetch it again",
+        .0.display()
+    )]
     MissingDocument(PathBuf),
     #[error(
-        "the nodes lack document {name:?} of transaction {transaction}; try others with --node or, if it is \
-         permanently lost, run this once with --skip-missing"
+        "the nodes lack document {name:?} of transaction {transaction}; try others with --node or, \
+         if it is permanently lost, run this once with --skip-missing"
     )]
     NoDocument { name: String, transaction: Hash },
-    #[error("{}: it certifies blocks that are not on the chain, perhaps discarded by a recovery; remove it", .0.display())]
+    #[error("{}: it certifies blocks that are not on the chain, perhaps discarded by a recovery; \
+             remove it", .0.display())]
     OtherCertificates(PathBuf),
-    #[error("{}: it has version {version} of the format; use a later release of minidlt", path.display())]
+    #[error(
+        "{}: it has version {version} of the format; use a later release of minidlt",
+        path.display()
+    )]
     Version { path: PathBuf, version: u32 },
     #[error("{} is not an archive, and not empty; use another directory", .0.display())]
     Occupied(PathBuf),
     #[error(
-        "{} belongs to network {network}, which this genesis does not continue; use the archive's newest genesis \
-         file, or another directory",
+        "{} belongs to network {network}, which this genesis does not continue; use the archive's \
+         newest genesis file, or another directory",
         directory.display()
     )]
     OtherNetwork { directory: PathBuf, network: Hash },
@@ -64,7 +78,8 @@ impl ArchiveError {
 
     /// Whether it is a matter of the nodes, which may be over soon.
     pub fn may_pass(&self) -> bool {
-        matches!(self, Self::Follow(error) if error.may_pass()) || matches!(self, Self::NoDocument { .. })
+        matches!(self, Self::Follow(error) if error.may_pass())
+            || matches!(self, Self::NoDocument { .. })
     }
 }
 

@@ -18,7 +18,8 @@ use super::ArchiveError;
 pub const UNFINISHED: &str = ".unfinished-";
 /// An unfinished file of this age was left by a run that was killed.
 const ABANDONED: Duration = Duration::from_secs(3_600);
-/// Limit: the size of a file of an archive. The certificates of a segment with the most validators take half of it.
+/// Limit: the size of a file of an archive. The certificates of a segment with the most validators
+/// take half of it.
 const MAX_FILE_BYTES: usize = 512 << 20;
 
 /// A file that gets its name with [`Self::finish`], and is removed if it is dropped before.
@@ -33,7 +34,10 @@ impl NewFile {
         let directory = path.parent().ok_or(ErrorKind::InvalidFilename)?;
         make_directory(directory)?;
         let mut builder = tempfile::Builder::new();
-        let file = builder.prefix(UNFINISHED).permissions(Permissions::from_mode(0o444)).tempfile_in(directory)?;
+        let file = builder
+            .prefix(UNFINISHED)
+            .permissions(Permissions::from_mode(0o444))
+            .tempfile_in(directory)?;
         Ok(Self { file, path: path.into() })
     }
 
@@ -62,7 +66,8 @@ impl io::Write for NewFile {
 }
 
 pub fn write_once(path: &Path, bytes: &[u8]) -> Result<(), ArchiveError> {
-    let written = NewFile::create(path).and_then(|mut file| file.append(bytes).and_then(|()| file.finish()));
+    let written =
+        NewFile::create(path).and_then(|mut file| file.append(bytes).and_then(|()| file.finish()));
     written.map_err(ArchiveError::io(path))
 }
 
@@ -84,17 +89,21 @@ pub fn read(path: &Path) -> Result<Vec<u8>, ArchiveError> {
 
 /// The names in a directory, which need not exist.
 pub fn names(directory: &Path) -> Result<Vec<String>, ArchiveError> {
-    let name = |entry: io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
+    let name =
+        |entry: io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
     match fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        entries => entries.and_then(|entries| entries.map(name).collect()).map_err(ArchiveError::io(directory)),
+        entries => entries
+            .and_then(|entries| entries.map(name).collect())
+            .map_err(ArchiveError::io(directory)),
     }
 }
 
-/// Removes what killed runs have left, and the files that `is_spare` names. Write-once storage refuses this, and they do no
-/// harm.
+/// Removes what killed runs have left, and the files that `is_spare` names. Write-once storage
+/// refuses this, and they do no harm.
 pub fn tidy(directory: &Path, is_spare: impl Fn(&str) -> bool) {
-    let is_old = |path: &Path| Some(path.metadata().ok()?.modified().ok()?.elapsed().ok()? > ABANDONED);
+    let is_old =
+        |path: &Path| Some(path.metadata().ok()?.modified().ok()?.elapsed().ok()? > ABANDONED);
     for name in names(directory).unwrap_or_default() {
         let path = directory.join(&name);
         if is_spare(&name) || (name.starts_with(UNFINISHED) && is_old(&path) == Some(true)) {

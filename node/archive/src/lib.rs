@@ -1,7 +1,8 @@
-//! Archives: a chain in a directory of files that never change. `actors/docs/archive.md` has the format.
+//! Archives: a chain in a directory of files that never change. `actors/docs/archive.md` has the
+//! format.
 //!
-//! Nothing is locked. Each file gets its name when it is whole and on disk, and replaces none. Runs at the same time
-//! write the same segments, and recent blocks may be there twice.
+//! Nothing is locked. Each file gets its name when it is whole and on disk, and replaces none. Runs
+//! at the same time write the same segments, and recent blocks may be there twice.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]

@@ -24,7 +24,8 @@ pub const RECENT: &str = "recent";
 const BLOCKS: &str = "blocks";
 const CERTIFICATES: &str = "certificates";
 
-/// The blocks from `first` to `last`: a segment and its certificates, or one file of recent blocks that has both.
+/// The blocks from `first` to `last`: a segment and its certificates, or one file of recent blocks
+/// that has both.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Part {
     pub first: Height,
@@ -74,7 +75,11 @@ impl Part {
     /// The part whose blocks are in a file of this name.
     pub fn named(name: &str, is_segment: bool) -> Option<Self> {
         let (first, last) = name.strip_suffix(BLOCKS)?.strip_suffix('.')?.split_once('-')?;
-        let part = Self { first: Height::new(first.parse().ok()?), last: Height::new(last.parse().ok()?), is_segment };
+        let part = Self {
+            first: Height::new(first.parse().ok()?),
+            last: Height::new(last.parse().ok()?),
+            is_segment,
+        };
         (part.first <= part.last && part.name(BLOCKS) == name).then_some(part)
     }
 
@@ -90,13 +95,20 @@ impl Part {
         Heading { minidlt_archive: VERSION, network, first: self.first, last: self.last }
     }
 
-    pub fn write(&self, archive: &Path, network: Hash, entries: &[EncodedEntry]) -> Result<(), ArchiveError> {
+    pub fn write(
+        &self,
+        archive: &Path,
+        network: Hash,
+        entries: &[EncodedEntry],
+    ) -> Result<(), ArchiveError> {
         let (path, heading) = (self.path(archive), self.heading(network));
-        let (blocks, certificates) = (entries.iter().map(|one| &one.block), entries.iter().map(|one| &one.certificate));
+        let (blocks, certificates) =
+            (entries.iter().map(|one| &one.block), entries.iter().map(|one| &one.certificate));
         if !self.is_segment {
             return file::write_once(&path, &encode(&heading, blocks.chain(certificates)));
         }
-        // A segment counts once its blocks are there. So a killed run may have left certificates, which stay.
+        // A segment counts once its blocks are there. So a killed run may have left certificates,
+        // which stay.
         let beside = path.with_extension(CERTIFICATES);
         if beside.exists() {
             let found: Vec<Certificate> = Items::read(beside.clone(), &heading)?.take(&heading)?;
@@ -119,7 +131,8 @@ impl Part {
         }
         let certificates = items.take(&heading)?;
         items.end()?;
-        let entry = |((block, results), certificate)| (CertifiedBlock { block, certificate }, results);
+        let entry =
+            |((block, results), certificate)| (CertifiedBlock { block, certificate }, results);
         Ok(blocks.into_iter().zip(certificates).map(entry).collect())
     }
 }
@@ -160,13 +173,16 @@ impl Items {
             Heading { network, .. } if network != expected.network => {
                 format!("it belongs to another network, {network}")
             }
-            Heading { first, last, .. } => format!("it has blocks {first} to {last}, which does not match its name"),
+            Heading { first, last, .. } => {
+                format!("it has blocks {first} to {last}, which does not match its name")
+            }
         };
         Err(ArchiveError::damaged(&items.path, what))
     }
 
     fn next<T: DeserializeOwned>(&mut self) -> Result<T, ArchiveError> {
-        let (rest, damaged) = (&self.bytes[self.at..], |error| ArchiveError::damaged(&self.path, error));
+        let (rest, damaged) =
+            (&self.bytes[self.at..], |error| ArchiveError::damaged(&self.path, error));
         let length = codec::first_item(rest).map_err(damaged)?;
         self.at += length;
         codec::decode(&rest[..length], length).map_err(damaged)

@@ -1,5 +1,5 @@
-//! Reads an archive, also while it is written. It finds files that are damaged, missing or out of place. Certificates and
-//! roots are checked by whoever takes the blocks.
+//! Reads an archive, also while it is written. It finds files that are damaged, missing or out of
+//! place. Certificates and roots are checked by whoever takes the blocks.
 
 use std::{
     io::ErrorKind,
@@ -34,13 +34,16 @@ pub(super) fn genesis_file(directory: &Path, recoveries: usize) -> PathBuf {
 
 impl Archive {
     pub fn is_at(directory: &Path) -> bool {
-        genesis_file(directory, 0).exists() || directory.join(SEGMENTS).is_dir() || directory.join(RECENT).is_dir()
+        genesis_file(directory, 0).exists()
+            || directory.join(SEGMENTS).is_dir()
+            || directory.join(RECENT).is_dir()
     }
 
     pub fn open(directory: &Path) -> Result<Self, ArchiveError> {
         let recoveries = (1..).take_while(|count| genesis_file(directory, *count).exists()).count();
         let genesis = load_genesis(&genesis_file(directory, recoveries))?;
-        let mut archive = Self { directory: directory.into(), lineage: Lineage::of(&genesis), parts: vec![] };
+        let mut archive =
+            Self { directory: directory.into(), lineage: Lineage::of(&genesis), parts: vec![] };
         archive.list()?;
         Ok(archive)
     }
@@ -80,10 +83,12 @@ impl Archive {
 
     /// The file with this block. The directory, if there is none.
     pub fn file_of(&self, height: Height) -> PathBuf {
-        self.part_with(height).map_or_else(|| self.directory.clone(), |part| part.path(&self.directory))
+        self.part_with(height)
+            .map_or_else(|| self.directory.clone(), |part| part.path(&self.directory))
     }
 
-    /// The blocks from this height on, each with its certificate and results. One file at a time is in memory.
+    /// The blocks from this height on, each with its certificate and results. One file at a time is
+    /// in memory.
     pub fn blocks(&self, from: Height) -> Blocks {
         let (next, loaded) = (from.max(Height::GENESIS.next()), Vec::new().into_iter());
         let previous = (next == Height::GENESIS.next()).then(|| self.founding());
@@ -100,7 +105,8 @@ impl Archive {
     fn listed(&self) -> Result<Vec<Part>, ArchiveError> {
         let named = |folder: &str| {
             let names = file::names(&self.directory.join(folder))?;
-            let mut parts: Vec<Part> = names.iter().filter_map(|name| Part::named(name, folder == SEGMENTS)).collect();
+            let mut parts: Vec<Part> =
+                names.iter().filter_map(|name| Part::named(name, folder == SEGMENTS)).collect();
             parts.sort_unstable();
             Ok::<_, ArchiveError>(parts)
         };
@@ -109,10 +115,17 @@ impl Archive {
         let (mut parts, mut end) = (Vec::<Part>::new(), Height::GENESIS);
         for part in segments.into_iter().chain(recent) {
             if let Some(last) = part.first.previous().filter(|last| *last > end) {
-                return Err(ArchiveError::Missing { directory: self.directory.clone(), first: end.next(), last });
+                return Err(ArchiveError::Missing {
+                    directory: self.directory.clone(),
+                    first: end.next(),
+                    last,
+                });
             }
             if let Some(before) = parts.last().filter(|_| part.is_segment && part.first <= end) {
-                return Err(ArchiveError::Overlap(before.path(&self.directory), part.path(&self.directory)));
+                return Err(ArchiveError::Overlap(
+                    before.path(&self.directory),
+                    part.path(&self.directory),
+                ));
             }
             if part.last > end {
                 end = part.last;
@@ -147,7 +160,11 @@ impl Blocks {
 
     fn load(&self) -> Result<vec::IntoIter<Entry>, ArchiveError> {
         let directory = &self.archive.directory;
-        let missing = || ArchiveError::Missing { directory: directory.clone(), first: self.next, last: self.last };
+        let missing = || ArchiveError::Missing {
+            directory: directory.clone(),
+            first: self.next,
+            last: self.last,
+        };
         let part = self.archive.part_with(self.next).ok_or_else(missing)?;
         let mut entries = part.read(directory, self.archive.founding())?;
         entries.drain(..(self.next.get() - part.first.get()) as usize);
@@ -164,7 +181,9 @@ impl Blocks {
                 Err(ArchiveError::Io { reason, .. }) if reason.kind() == ErrorKind::NotFound => {
                     self.archive.list()?;
                     self.load().map_err(|error| match error {
-                        ArchiveError::Io { path, reason } if reason.kind() == ErrorKind::NotFound => {
+                        ArchiveError::Io { path, reason }
+                            if reason.kind() == ErrorKind::NotFound =>
+                        {
                             ArchiveError::damaged(&path, "it is missing")
                         }
                         error => error,
@@ -174,7 +193,9 @@ impl Blocks {
             };
         };
         let (header, height) = (&entry.0.block.header, self.next);
-        if header.height != height || self.previous.is_some_and(|previous| previous != header.previous) {
+        if header.height != height
+            || self.previous.is_some_and(|previous| previous != header.previous)
+        {
             let what = format!("its block {height} does not follow the one before");
             return Err(ArchiveError::damaged(&self.archive.file_of(height), what));
         }
@@ -182,7 +203,11 @@ impl Blocks {
         let hash = header.hash(&lineage.network_at(height));
         if hash != entry.0.certificate.block {
             let genesis = genesis_file(directory, lineage.recoveries().len() + 1);
-            return Err(ArchiveError::OtherId { path: self.archive.file_of(height), height, genesis });
+            return Err(ArchiveError::OtherId {
+                path: self.archive.file_of(height),
+                height,
+                genesis,
+            });
         }
         self.previous = Some(hash);
         Ok(entry)

@@ -58,15 +58,17 @@ impl Run {
         })
     }
 
-    /// Also saves the private records of the user's organisation and its hosted members, and the logins.
-    /// `without_lost` accepts the loss of what all its nodes lack; later runs still ask for it.
+    /// Also saves the private records of the user's organisation and its hosted members, and the
+    /// logins. `without_lost` accepts the loss of what all its nodes lack; later runs still ask for
+    /// it.
     pub fn with_private(
         self,
         session: Session,
         recipient: Recipient,
         without_lost: bool,
     ) -> Result<Self, ArchiveError> {
-        let private = PrivateWriter::open(&self.writer.archive.directory, session, recipient, without_lost)?;
+        let private =
+            PrivateWriter::open(&self.writer.archive.directory, session, recipient, without_lost)?;
         Ok(Self { private: Some(private), ..self })
     }
 
@@ -75,7 +77,8 @@ impl Run {
         self.documents.without_lost = true;
     }
 
-    /// How many private contents and attachments are not saved. `None` until all blocks were searched for them.
+    /// How many private contents and attachments are not saved. `None` until all blocks were
+    /// searched for them.
     pub fn private_missing(&self) -> Option<usize> {
         self.private.as_ref()?.missing()
     }
@@ -84,8 +87,8 @@ impl Run {
         Coverage { height: self.writer.saved(), complete_at: self.complete_at }
     }
 
-    /// Goes on until [`Self::saved`] may have changed. Nothing is lost if the future is dropped. It can be called again
-    /// after an error that [may pass](ArchiveError::may_pass).
+    /// Goes on until [`Self::saved`] may have changed. Nothing is lost if the future is dropped. It
+    /// can be called again after an error that [may pass](ArchiveError::may_pass).
     pub async fn advance(&mut self, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
         loop {
             let step = tokio::select! {
@@ -100,11 +103,17 @@ impl Run {
                     self.due.get_or_insert_with(|| Instant::now() + self.every);
                     if self.current_at.is_none() {
                         let since = |height: Height| height.get() - self.began.get();
-                        progress.update(since(block.position.height), since(self.follower.head()), "saved");
+                        progress.update(
+                            since(block.position.height),
+                            since(self.follower.head()),
+                            "saved",
+                        );
                     }
                 }
                 Step::Recovery(Recovery { height, after, .. }) => {
-                    progress.note(&format!("the network was recovered after block {height}, as {after}"));
+                    progress.note(&format!(
+                        "the network was recovered after block {height}, as {after}"
+                    ));
                 }
                 // What it has caught up with does not wait.
                 Step::Current(at) if self.current_at.is_none() || self.due.is_none() => {
@@ -117,7 +126,8 @@ impl Run {
         self.save()?;
         if self.current_at.is_some() {
             let unseen = &mut ();
-            let progress: &mut dyn Progress = if self.complete_at.is_none() { progress } else { unseen };
+            let progress: &mut dyn Progress =
+                if self.complete_at.is_none() { progress } else { unseen };
             let private = match &mut self.private {
                 Some(private) => private.save(&mut self.writer.archive, progress).await,
                 None => Ok(()),

@@ -36,8 +36,14 @@ fn grow(writer: &mut Writer, last: u64, round: u32) {
             rules: Default::default(),
         };
         let block = header.hash(&writer.position().network);
-        let certificate = Certificate { height, round: Round::new(round), block, signatures: vec![] };
-        writer.push(&CertifiedBlock { block: Block { header, transactions: vec![] }, certificate }, &[]).unwrap();
+        let certificate =
+            Certificate { height, round: Round::new(round), block, signatures: vec![] };
+        writer
+            .push(
+                &CertifiedBlock { block: Block { header, transactions: vec![] }, certificate },
+                &[],
+            )
+            .unwrap();
     }
     writer.save().unwrap();
 }
@@ -48,12 +54,15 @@ fn made(directory: &Path, genesis: &Genesis, last: u64) {
 
 /// Reads the blocks from a height on, and counts them.
 fn count(directory: &Path, from: u64) -> Result<u64, ArchiveError> {
-    Archive::open(directory)?.blocks(Height::new(from)).try_fold(0, |count, entry| entry.map(|_| count + 1))
+    Archive::open(directory)?
+        .blocks(Height::new(from))
+        .try_fold(0, |count, entry| entry.map(|_| count + 1))
 }
 
 #[test]
 fn archive_has_equal_segments_however_its_runs_overlap() {
-    let (genesis, alone, shared) = (World::new().user.genesis, tempdir().unwrap(), tempdir().unwrap());
+    let (genesis, alone, shared) =
+        (World::new().user.genesis, tempdir().unwrap(), tempdir().unwrap());
     made(alone.path(), &genesis, SEGMENT);
     let open = || Writer::open(shared.path(), &genesis).unwrap();
     let (mut one, mut other) = (open(), open());
@@ -72,12 +81,15 @@ fn archive_has_equal_segments_however_its_runs_overlap() {
     assert_eq!(count(shared.path(), 1).unwrap(), SEGMENT + 2);
     grow(&mut other, SEGMENT + 1, 2);
     assert_eq!(count(shared.path(), SEGMENT).unwrap(), 3);
-    assert!(fs::read(alone.path().join(FIRST)).unwrap() == fs::read(shared.path().join(FIRST)).unwrap());
+    assert!(
+        fs::read(alone.path().join(FIRST)).unwrap() == fs::read(shared.path().join(FIRST)).unwrap()
+    );
 }
 
 #[test]
 fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
-    let (genesis, directory, foreign) = (World::new().user.genesis, tempdir().unwrap(), tempdir().unwrap());
+    let (genesis, directory, foreign) =
+        (World::new().user.genesis, tempdir().unwrap(), tempdir().unwrap());
     made(directory.path(), &genesis, 2 * SEGMENT + 1);
     made(foreign.path(), &World::new().user.genesis, SEGMENT);
     let at = |name: &str| directory.path().join(name);
@@ -90,22 +102,37 @@ fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
         fs::write(&path, sound).unwrap();
     };
     let mut bytes = fs::read(at(FIRST)).unwrap();
-    refused(at(FIRST), Some(bytes[..bytes.len() / 2].to_vec()), &format!("{FIRST}: it is truncated or modified"));
+    refused(
+        at(FIRST),
+        Some(bytes[..bytes.len() / 2].to_vec()),
+        &format!("{FIRST}: it is truncated or modified"),
+    );
     refused(at(FIRST), Some(vec![]), &format!("{FIRST}: it is truncated or modified"));
     *bytes.get_mut(1_000).unwrap() ^= 1;
     refused(at(FIRST), Some(bytes), &format!("{FIRST}: it is truncated or modified"));
     refused(at(FIRST), None, "the file with blocks 1 to 10000 is missing");
     refused(at(SECOND), None, "the file with blocks 10001 to 20000 is missing");
-    refused(at(FIRST).with_extension("certificates"), None, "10000.certificates: it is missing; restore");
+    refused(
+        at(FIRST).with_extension("certificates"),
+        None,
+        "10000.certificates: it is missing; restore",
+    );
     refused(
         at(FIRST),
         fs::read(at(SECOND)).ok(),
         &format!("{FIRST}: it has blocks 10001 to 20000, which does not match"),
     );
-    refused(at(FIRST), fs::read(foreign.path().join(FIRST)).ok(), &format!("{FIRST}: it belongs to another network"));
+    refused(
+        at(FIRST),
+        fs::read(foreign.path().join(FIRST)).ok(),
+        &format!("{FIRST}: it belongs to another network"),
+    );
     fs::write(at("segments/000000000001-000000000009.blocks"), "").unwrap();
     let said = count(directory.path(), 1).unwrap_err().to_string();
-    assert!(said.contains("000000000009.blocks and ") && said.contains(&format!("{FIRST} overlap")), "{said}");
+    assert!(
+        said.contains("000000000009.blocks and ") && said.contains(&format!("{FIRST} overlap")),
+        "{said}"
+    );
 
     let other = Writer::open(foreign.path(), &genesis).err();
     assert!(matches!(other, Some(ArchiveError::OtherNetwork { .. })), "{other:?}");
@@ -117,7 +144,12 @@ fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
 fn archive_takes_no_certificates_of_other_blocks_for_a_segment() {
     let (genesis, directory) = (World::new().user.genesis, tempdir().unwrap());
     made(directory.path(), &genesis, SEGMENT);
-    let (mut last, _) = Archive::open(directory.path()).unwrap().blocks(Height::new(SEGMENT)).next().unwrap().unwrap();
+    let (mut last, _) = Archive::open(directory.path())
+        .unwrap()
+        .blocks(Height::new(SEGMENT))
+        .next()
+        .unwrap()
+        .unwrap();
     // As after a kill between the two files.
     let segment = directory.path().join(FIRST);
     fs::remove_file(&segment).unwrap();
@@ -125,7 +157,10 @@ fn archive_takes_no_certificates_of_other_blocks_for_a_segment() {
     grow(&mut writer, SEGMENT - 1, 0);
     last.certificate.block = Hash::from_bytes([1; 32]);
     let refused = writer.push(&last, &[]);
-    assert!(matches!(refused, Err(ArchiveError::OtherCertificates(_))) && !segment.exists(), "{refused:?}");
+    assert!(
+        matches!(refused, Err(ArchiveError::OtherCertificates(_))) && !segment.exists(),
+        "{refused:?}"
+    );
     made(directory.path(), &genesis, SEGMENT);
     assert_eq!(count(directory.path(), 1).unwrap(), SEGMENT);
 }

@@ -16,7 +16,8 @@ use super::{
     reader::genesis_file,
 };
 
-/// Limit: a segment ends with the block by which it has so many bytes of blocks and results. Part of the format.
+/// Limit: a segment ends with the block by which it has so many bytes of blocks and results. Part
+/// of the format.
 const SEGMENT_BYTES: usize = 16 << 20;
 /// Limit: or so many blocks.
 pub(super) const SEGMENT_BLOCKS: usize = 10_000;
@@ -33,7 +34,8 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Opens an archive of the chain of this genesis, or begins one. Reads its last segment and what follows.
+    /// Opens an archive of the chain of this genesis, or begins one. Reads its last segment and
+    /// what follows.
     pub fn open(directory: &Path, genesis: &Genesis) -> Result<Self, ArchiveError> {
         let is_foreign = |name: &String| !name.starts_with('.') && name != "lost+found";
         if file::names(directory)?.iter().any(is_foreign) && !Archive::is_at(directory) {
@@ -83,9 +85,13 @@ impl Writer {
         Position { network, height: header.height, hash: header.hash(&network) }
     }
 
-    /// Adds the next block, which the caller has checked. Writes the segment, if it ends there. After an error, open the
-    /// archive again.
-    pub fn push(&mut self, certified: &CertifiedBlock, results: &[ExecutionResult]) -> Result<(), ArchiveError> {
+    /// Adds the next block, which the caller has checked. Writes the segment, if it ends there.
+    /// After an error, open the archive again.
+    pub fn push(
+        &mut self,
+        certified: &CertifiedBlock,
+        results: &[ExecutionResult],
+    ) -> Result<(), ArchiveError> {
         if certified.block.header.previous != self.position.hash {
             return Err(FollowError::OtherChain(self.position.height).into());
         }
@@ -113,14 +119,18 @@ impl Writer {
     /// `entries` end with the last block.
     fn write(&self, entries: &[EncodedEntry], is_segment: bool) -> Result<(), ArchiveError> {
         let last = self.position.height;
-        let part = Part { first: Height::new(last.get() - entries.len() as u64).next(), last, is_segment };
+        let part =
+            Part { first: Height::new(last.get() - entries.len() as u64).next(), last, is_segment };
         part.write(&self.archive.directory, self.archive.founding(), entries)
     }
 
     /// Removes the recent blocks that are in a segment by now.
     fn tidy(&self) {
-        let (directory, end) = (&self.archive.directory, self.position.height.get() - self.entries.len() as u64);
-        file::tidy(&directory.join(RECENT), |name| Part::named(name, false).is_some_and(|part| part.last.get() <= end));
+        let (directory, end) =
+            (&self.archive.directory, self.position.height.get() - self.entries.len() as u64);
+        file::tidy(&directory.join(RECENT), |name| {
+            Part::named(name, false).is_some_and(|part| part.last.get() <= end)
+        });
         file::tidy(&directory.join(SEGMENTS), |_| false);
     }
 }
@@ -131,7 +141,9 @@ fn write_genesis_files(directory: &Path, genesis: &Genesis) -> Result<(), Archiv
     for (recoveries, genesis) in earlier.chain([genesis]).enumerate() {
         let path = genesis_file(directory, recoveries);
         if !path.exists() {
-            let text = yaml_serde::to_string(genesis).map_err(io::Error::other).map_err(ArchiveError::io(&path))?;
+            let text = yaml_serde::to_string(genesis)
+                .map_err(io::Error::other)
+                .map_err(ArchiveError::io(&path))?;
             file::write_once(&path, text.as_bytes())?;
         }
     }

@@ -4,11 +4,15 @@
 #![doc = include_str!("examples/tour.rs")]
 //! ```
 //!
-//! The modules do the rest of what the commands of `minidlt` do, and their errors name those commands' flags. Nothing is
-//! printed: warnings go to [`Notices`], and long work reports to a [`Progress`].
+//! The modules do the rest of what the commands of `minidlt` do, and their errors name those
+//! commands' flags. Nothing is printed: warnings go to [`Notices`], and long work reports to a
+//! [`Progress`].
 //!
-//! Everything runs on one thread, in [`block_on`] or another runtime of `actix-rt`. Only the records of a
-//! [`submission`] are read and signed on a thread of their own.
+//! Everything runs on one thread, in [`block_on`] or another runtime of `actix-rt`. Only the
+//! records of a [`submission`] are read and signed on a thread of their own.
 
 #[doc(inline)]
-pub use {minidlt_archive as archive, minidlt_client_base::*, minidlt_export as export, minidlt_webhooks as webhooks};
+pub use {
+    minidlt_archive as archive, minidlt_client_base::*, minidlt_export as export,
+    minidlt_webhooks as webhooks,
+};

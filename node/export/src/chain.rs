@@ -1,8 +1,8 @@
 //! Exports a chain, or some of its blocks, to a file: as JSON lines, CSV or a workbook.
 //!
-//! Blocks come in pages from one node. Each must be the next one, and must hold the hash of the one before, so none can
-//! be left out. Each has all its transactions and their records. The node makes the next page while one is
-//! written, so two are in memory.
+//! Blocks come in pages from one node. Each must be the next one, and must hold the hash of the one
+//! before, so none can be left out. Each has all its transactions and their records. The node makes
+//! the next page while one is written, so two are in memory.
 
 use std::{collections::BTreeMap, path::Path, time::Duration};
 
@@ -33,7 +33,8 @@ use super::{
 
 /// Blocks requested at once. A page has at most about 8 MiB of JSON and one more block.
 const PAGE: usize = 50;
-/// How often a request to a busy node is repeated, and the pause before, if the node does not name one.
+/// How often a request to a busy node is repeated, and the pause before, if the node does not name
+/// one.
 const TRIES: u32 = 10;
 const TRY_AFTER: Duration = Duration::from_secs(1);
 
@@ -62,7 +63,8 @@ pub struct Export<'a> {
 }
 
 impl Export<'_> {
-    /// `begun` is the last block of an export that is continued. A node had it, so the range is not checked again.
+    /// `begun` is the last block of an export that is continued. A node had it, so the range is not
+    /// checked again.
     fn asked(&self, begun: Option<Height>) -> Result<Selection, ExportError> {
         // The same time may mean a later block now.
         let same = begun.filter(|_| self.until.is_some());
@@ -71,7 +73,8 @@ impl Export<'_> {
             self.check_range(to)?;
         }
         let (what, format, fields) = (self.what, self.format, self.fields.clone());
-        let record_type = self.record_type.as_ref().map(|(name, found)| (name.clone(), found.revision));
+        let record_type =
+            self.record_type.as_ref().map(|(name, found)| (name.clone(), found.revision));
         Ok(Selection {
             network: self.network,
             what,
@@ -85,9 +88,12 @@ impl Export<'_> {
         })
     }
 
-    /// Writes the file, or continues with it. Also returns the fields that no record has. The future may be dropped at
-    /// any time, and the export run again.
-    pub async fn run(&self, progress: &mut dyn Progress) -> Result<(State, Vec<String>), ExportError> {
+    /// Writes the file, or continues with it. Also returns the fields that no record has. The
+    /// future may be dropped at any time, and the export run again.
+    pub async fn run(
+        &self,
+        progress: &mut dyn Progress,
+    ) -> Result<(State, Vec<String>), ExportError> {
         self.run_with_lines(None, progress).await
     }
 
@@ -98,7 +104,9 @@ impl Export<'_> {
         progress: &mut dyn Progress,
     ) -> Result<(State, Vec<String>), ExportError> {
         let table = self.table(lines)?;
-        let asked = |begun| self.asked(begun).map(|asked| Selection { lines: lines.map(Into::into), ..asked });
+        let asked = |begun| {
+            self.asked(begun).map(|asked| Selection { lines: lines.map(Into::into), ..asked })
+        };
         let mut part = match Part::open(self.out, asked)? {
             Start::Part(part) => part,
             Start::Whole(state) => return Ok((state, Vec::new())),
@@ -113,13 +121,18 @@ impl Export<'_> {
             };
             let after = Height::new(part.state.next.get().saturating_add(page.blocks));
             // Its failure counts only when this page is written.
-            let asking = async { Ok(if after <= to { Some(self.page(after, to).await) } else { None }) };
+            let asking =
+                async { Ok(if after <= to { Some(self.page(after, to).await) } else { None }) };
             let writing = async {
                 // Writing holds this thread, so the request must leave first.
                 tokio::task::yield_now().await;
                 let blocks = self.read(&page, &mut waited).await?;
                 self.write(&mut part, &table, &page, blocks)?;
-                progress.update(part.state.next.get() - from.get(), total, &format!("{} rows", part.state.rows));
+                progress.update(
+                    part.state.next.get() - from.get(),
+                    total,
+                    &format!("{} rows", part.state.rows),
+                );
                 Ok::<_, ExportError>(())
             };
             (ahead, ()) = tokio::try_join!(asking, writing)?;
@@ -128,7 +141,11 @@ impl Export<'_> {
     }
 
     fn table(&self, lines: Option<&str>) -> Result<Table, ClientError> {
-        let schema = self.record_type.as_ref().map(|(_, found)| fields_with_lines(found, lines)).transpose()?;
+        let schema = self
+            .record_type
+            .as_ref()
+            .map(|(_, found)| fields_with_lines(found, lines))
+            .transpose()?;
         Ok(Table::new(self.what, self.format, self.fields.clone(), schema.as_ref()))
     }
 
@@ -143,12 +160,15 @@ impl Export<'_> {
 
     async fn page(&self, next: Height, to: Height) -> Result<BlockPage, ExportError> {
         match patiently(async |_| self.node.blocks_with_results(next, PAGE).await).await? {
-            page if page.blocks == 0 => Err(ExportError::Behind { url: self.node.url().to_string(), next, to }),
+            page if page.blocks == 0 => {
+                Err(ExportError::Behind { url: self.node.url().to_string(), next, to })
+            }
             page => Ok(page),
         }
     }
 
-    /// The blocks of a page, with the user's private records. Lost ones are waited for in vain only once.
+    /// The blocks of a page, with the user's private records. Lost ones are waited for in vain only
+    /// once.
     async fn read(&self, page: &BlockPage, waited: &mut bool) -> Result<Vec<Block>, ExportError> {
         let Blocks::<Block> { mut blocks, .. } = self.node.json(&page.text)?;
         if let Some(stranger) = page.stranger.clone() {
@@ -156,7 +176,10 @@ impl Export<'_> {
             for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
                 (transaction.content, transaction.attachments) = (None, None);
                 (transaction.key, transaction.owner) = (None, None);
-                transaction.private.iter_mut().for_each(|row| *row = json!({ "private_id": row["private_id"] }));
+                transaction
+                    .private
+                    .iter_mut()
+                    .for_each(|row| *row = json!({ "private_id": row["private_id"] }));
             }
         }
         let patience = if *waited { 1 } else { TRIES };
@@ -168,44 +191,62 @@ impl Export<'_> {
         Ok(blocks)
     }
 
-    /// Only nodes of the user's organisation show its private records. At others, these would be missing without a word.
+    /// Only nodes of the user's organisation show its private records. At others, these would be
+    /// missing without a word.
     fn check_shown(&self, blocks: &[Block], stranger: ForeignNode) -> Result<(), ExportError> {
         match first_private_of(&self.own, blocks) {
             None => Ok(()),
-            Some(height) => {
-                Err(ExportError::Hidden { height, own: self.own.clone(), url: stranger.url, other: stranger.owner })
-            }
+            Some(height) => Err(ExportError::Hidden {
+                height,
+                own: self.own.clone(),
+                url: stranger.url,
+                other: stranger.owner,
+            }),
         }
     }
 
-    /// Gets the private records that the node left out: there were too many, or it is still getting them.
+    /// Gets the private records that the node left out: there were too many, or it is still getting
+    /// them.
     async fn add_private(&self, blocks: &mut [Block], gives_up: bool) -> Result<(), ClientError> {
         for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
             let omitted = transaction.omitted();
             if omitted.is_empty() && transaction.content != Some(Value::Null) {
                 continue;
             }
-            let id: Hash = transaction.id.parse().map_err(|_| self.node.unexpected("a transaction without its id"))?;
+            let id: Hash = transaction
+                .id
+                .parse()
+                .map_err(|_| self.node.unexpected("a transaction without its id"))?;
             if omitted.is_empty() {
                 let mut found = self.content(&id, gives_up).await;
                 if found.as_ref().is_err_and(|error| error.is(ProblemKind::NotReady))
-                    && let Ok(all) = self.node.private_contents_with_gaps(&id, false, |_| None).await
+                    && let Ok(all) =
+                        self.node.private_contents_with_gaps(&id, false, |_| None).await
                     && are_written_off(&all.gaps)
                 {
                     found = self.content(&id, true).await;
                 }
                 if let Some(HeldContent { content: found, key, owner, .. }) = found? {
-                    (transaction.key, transaction.owner) = (key.map(Value::from), owner.map(|owner| json!(owner)));
-                    transaction.attachments = (!found.attachments.is_empty()).then(|| json!(found.attachments));
+                    (transaction.key, transaction.owner) =
+                        (key.map(Value::from), owner.map(|owner| json!(owner)));
+                    transaction.attachments =
+                        (!found.attachments.is_empty()).then(|| json!(found.attachments));
                     transaction.content = Some(found.record.to_json().unwrap_or_default());
                 }
                 continue;
             }
-            let all =
-                self.node.private_contents_with_gaps(&id, false, |id| omitted.get(id).map(|(_, root)| *root)).await?;
+            let all = self
+                .node
+                .private_contents_with_gaps(&id, false, |id| omitted.get(id).map(|(_, root)| *root))
+                .await?;
             let gives_up = gives_up || are_written_off(&all.gaps);
-            let mut all: BTreeMap<_, _> =
-                all.answer.contents.records.into_iter().map(|held| (held.private_id, held)).collect();
+            let mut all: BTreeMap<_, _> = all
+                .answer
+                .contents
+                .records
+                .into_iter()
+                .map(|held| (held.private_id, held))
+                .collect();
             for (id, (at, _)) in omitted {
                 // A request for the record alone tells why it is missing.
                 let found = match all.remove(&id) {
@@ -213,7 +254,8 @@ impl Export<'_> {
                     found => found,
                 };
                 let Some(HeldContent { content: found, key, owner, .. }) = found else { continue };
-                (transaction.private[at]["key"], transaction.private[at]["owner"]) = (json!(key), json!(owner));
+                (transaction.private[at]["key"], transaction.private[at]["owner"]) =
+                    (json!(key), json!(owner));
                 transaction.private[at]["content"] = found.record.to_json().unwrap_or_default();
                 if !found.attachments.is_empty() {
                     transaction.private[at]["attachments"] = json!(found.attachments);
@@ -226,19 +268,33 @@ impl Export<'_> {
     async fn content(&self, id: &Hash, gives_up: bool) -> Result<Option<HeldContent>, ClientError> {
         match self.node.private(id).await {
             Ok(PrivateRecordContent { content, key, owner, .. }) => {
-                return Ok(Some(HeldContent { private_id: *id, content, key, owner, before: None }));
+                return Ok(Some(HeldContent {
+                    private_id: *id,
+                    content,
+                    key,
+                    owner,
+                    before: None,
+                }));
             }
             // It was destroyed meanwhile.
             Err(error) if error.is(ProblemKind::NotFound) => {}
             Err(error) if gives_up && error.is(ProblemKind::NotReady) => {
-                self.node.notices.warn(format_args!("the private record of transaction {id} is skipped: {error}"));
+                self.node.notices.warn(format_args!(
+                    "the private record of transaction {id} is skipped: {error}"
+                ));
             }
             Err(error) => return Err(error),
         }
         Ok(None)
     }
 
-    fn write(&self, part: &mut Part, table: &Table, page: &BlockPage, blocks: Vec<Block>) -> Result<(), ExportError> {
+    fn write(
+        &self,
+        part: &mut Part,
+        table: &Table,
+        page: &BlockPage,
+        blocks: Vec<Block>,
+    ) -> Result<(), ExportError> {
         let (mut text, mut rows, mut private) = (Vec::with_capacity(page.text.len()), 0, 0);
         let (mut next, mut last, to) = (part.state.next, part.state.last, part.state.asked.to);
         if part.state.bytes == 0 {
@@ -270,18 +326,32 @@ impl Export<'_> {
     }
 
     /// Returns the number of rows, and of the private ones among them.
-    fn put_records(&self, text: &mut Vec<u8>, table: &Table, block: &Block) -> Result<(usize, usize), ExportError> {
+    fn put_records(
+        &self,
+        text: &mut Vec<u8>,
+        table: &Table,
+        block: &Block,
+    ) -> Result<(usize, usize), ExportError> {
         let place = |position| Place { height: block.height, position, created: block.created };
-        let all = block.content.iter().enumerate().flat_map(|(position, one)| one.records(place(position)));
-        let is_wanted =
-            |record: &Record<'_>| self.record_type.as_ref().is_none_or(|(name, _)| *record.r#type == name.as_str());
+        let all = block
+            .content
+            .iter()
+            .enumerate()
+            .flat_map(|(position, one)| one.records(place(position)));
+        let is_wanted = |record: &Record<'_>| {
+            self.record_type.as_ref().is_none_or(|(name, _)| *record.r#type == name.as_str())
+        };
         let records: Vec<_> = all.filter(is_wanted).collect();
         put_rows(text, table, &records)?;
         let private = records.iter().filter(|record| record.holders.is_some());
-        Ok((records.iter().map(|one| table.count(one)).sum(), private.map(|one| table.count(one)).sum()))
+        Ok((
+            records.iter().map(|one| table.count(one)).sum(),
+            private.map(|one| table.count(one)).sum(),
+        ))
     }
 
-    /// The same for a block or its transactions. `raw` has all that the node says, and `block` the private records.
+    /// The same for a block or its transactions. `raw` has all that the node says, and `block` the
+    /// private records.
     fn put_whole(
         &self,
         text: &mut Vec<u8>,
@@ -290,10 +360,16 @@ impl Export<'_> {
         mut raw: RawBlock,
     ) -> Result<(usize, usize), ExportError> {
         let private = block.content.iter().filter(|one| one.shows_private()).count();
-        block.content.into_iter().zip(&mut raw.content).for_each(|(one, whole)| one.put_private(whole));
+        block
+            .content
+            .into_iter()
+            .zip(&mut raw.content)
+            .for_each(|(one, whole)| one.put_private(whole));
         let (rows, private) = match self.what {
             // Tables of blocks have only the number of transactions.
-            What::Blocks => (vec![whole(raw)], usize::from(private > 0 && self.format == Format::Jsonl)),
+            What::Blocks => {
+                (vec![whole(raw)], usize::from(private > 0 && self.format == Format::Jsonl))
+            }
             _ => (transactions(raw), private),
         };
         put_rows(text, table, &rows)?;
@@ -306,7 +382,9 @@ fn are_written_off(gaps: &Gaps) -> bool {
 }
 
 /// Asks a busy node again. `ask` is told how often it has failed.
-async fn patiently<T>(mut ask: impl AsyncFnMut(u32) -> Result<T, ClientError>) -> Result<T, ClientError> {
+async fn patiently<T>(
+    mut ask: impl AsyncFnMut(u32) -> Result<T, ClientError>,
+) -> Result<T, ClientError> {
     let mut tries = 0;
     loop {
         match ask(tries).await {
@@ -320,7 +398,10 @@ async fn patiently<T>(mut ask: impl AsyncFnMut(u32) -> Result<T, ClientError>) -
 }
 
 fn first_private_of(own: &Name, blocks: &[Block]) -> Option<Height> {
-    blocks.iter().find(|block| block.content.iter().any(|one| one.is_held_by(own))).map(|block| block.height)
+    blocks
+        .iter()
+        .find(|block| block.content.iter().any(|one| one.is_held_by(own)))
+        .map(|block| block.height)
 }
 
 fn check(block: &Block, next: Height, last: Option<Hash>) -> Result<(), ExportError> {

@@ -14,15 +14,18 @@ use super::paths::{part, state_path};
 pub enum FileError {
     #[error("{}: the file already exists; remove it, or use another --out", .0.display())]
     Exists(PathBuf),
-    #[error("{}: another program created this file during the export; move it away, and run the same command again", .0.display())]
+    #[error("{}: another program created this file during the export; move it away, and run the \
+             same command again", .0.display())]
     Came(PathBuf),
     #[error("{}: another export is writing to this file", .0.display())]
     Busy(PathBuf),
-    #[error("{}: an unfinished export has different blocks, fields or format; repeat its options, or remove {} and {}", .0.display(), part(.0).display(), state_path(.0).display())]
+    #[error("{}: an unfinished export has different blocks, fields or format; repeat its options, \
+             or remove {} and {}", .0.display(), part(.0).display(), state_path(.0).display())]
     Other(PathBuf),
     #[error("{}: {what}; remove it and {} to start again", path.display(), part(out).display())]
     Damaged { out: PathBuf, path: PathBuf, what: String },
-    #[error("{}: holds {found} of {expected} {unit}: another program is writing to it; remove it, and export again", path.display())]
+    #[error("{}: holds {found} of {expected} {unit}: another program is writing to it; remove it, \
+             and export again", path.display())]
     NotWhole { path: PathBuf, found: u64, expected: u64, unit: &'static str },
 }
 
@@ -30,8 +33,8 @@ pub enum FileError {
 #[derive(Debug, Error)]
 pub enum ExportError {
     #[error(
-        "block {0} does not follow the last exported block: this node has a different chain; use the original node, \
-         or start again"
+        "block {0} does not follow the last exported block: this node has a different chain; use \
+         the original node, or start again"
     )]
     NotLinked(Height),
     #[error("received block {0} instead of block {1}")]
@@ -41,18 +44,19 @@ pub enum ExportError {
     #[error("the node returned something that is not a transaction; try another node")]
     NoTransaction,
     #[error(
-        "{url} has no block {next} yet, and this export ends at block {to}: that node is behind; use another --node, \
-         or try again later"
+        "{url} has no block {next} yet, and this export ends at block {to}: that node is behind; \
+         use another --node, or try again later"
     )]
     Behind { url: String, next: Height, to: Height },
     #[error(
-        "block {height} has a private record of {own}, which {url} does not show: it is a node of {other}; resume \
-         with a --node of {own}"
+        "block {height} has a private record of {own}, which {url} does not show: it is a node of \
+         {other}; resume with a --node of {own}"
     )]
     Hidden { height: Height, own: Name, url: String, other: String },
     #[error(
-        "{url} is catching up or indexing, and has only reached block {indexed}: it cannot resolve --since and \
-         --until yet. Try again later, use another --node, or specify heights with --from and --to"
+        "{url} is catching up or indexing, and has only reached block {indexed}: it cannot resolve \
+         --since and --until yet. Try again later, use another --node, or specify heights with \
+         --from and --to"
     )]
     NotIndexed { url: String, indexed: Height },
     #[error("--to {to}: the chain ends with block {head}")]

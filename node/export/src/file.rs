@@ -7,9 +7,10 @@
 //! FILE             the complete export
 //! ```
 //!
-//! A page is appended to `FILE.part` and synced, then `FILE.part.json` is replaced. Bytes after the valid length belong
-//! to a page that was interrupted, and are cut off. So there are neither gaps nor repetitions. `FILE` never replaces
-//! another file, not even one that was created during the export.
+//! A page is appended to `FILE.part` and synced, then `FILE.part.json` is replaced. Bytes after the
+//! valid length belong to a page that was interrupted, and are cut off. So there are neither gaps
+//! nor repetitions. `FILE` never replaces another file, not even one that was created during the
+//! export.
 
 use std::{
     fs::{self, File, Permissions, TryLockError},
@@ -79,7 +80,15 @@ pub struct Selection {
 
 impl State {
     pub fn begin(asked: Selection) -> Self {
-        Self { version: VERSION, next: asked.from, asked, last: None, bytes: 0, rows: 0, private: 0 }
+        Self {
+            version: VERSION,
+            next: asked.from,
+            asked,
+            last: None,
+            bytes: 0,
+            rows: 0,
+            private: 0,
+        }
     }
 }
 
@@ -108,8 +117,8 @@ pub fn failed(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Client
 }
 
 impl Part {
-    /// Continues an export that was begun, if it is the same, or begins one. `asked` gets the last block of the export
-    /// that was begun, or `None`.
+    /// Continues an export that was begun, if it is the same, or begins one. `asked` gets the last
+    /// block of the export that was begun, or `None`.
     pub fn open(
         out: &Path,
         asked: impl Fn(Option<Height>) -> Result<Selection, ExportError>,
@@ -141,8 +150,8 @@ impl Part {
             Err(TryLockError::WouldBlock) => return Err(FileError::Busy(out.into()).into()),
             Err(TryLockError::Error(error)) => return Err(failed(&path, "be locked")(error).into()),
         }
-        // Another process may have had the lock, and continued or completed the export after the checks above. A
-        // complete file must not be cut.
+        // Another process may have had the lock, and continued or completed the export after the
+        // checks above. A complete file must not be cut.
         if out.symlink_metadata().is_ok() || begun()? != earlier {
             return Err(FileError::Busy(out.into()).into());
         }
@@ -156,13 +165,23 @@ impl Part {
         Ok(Start::Part(Box::new(Self { out: out.into(), file, state })))
     }
 
-    /// Appends the rows of more blocks. When this returns, all of them are on disk. If it fails, none of them count.
-    pub fn add(&mut self, text: &[u8], rows: u64, next: Height, last: Hash) -> Result<(), ExportError> {
+    /// Appends the rows of more blocks. When this returns, all of them are on disk. If it fails,
+    /// none of them count.
+    pub fn add(
+        &mut self,
+        text: &[u8],
+        rows: u64,
+        next: Height,
+        last: Hash,
+    ) -> Result<(), ExportError> {
         let path = part(&self.out);
         if self.state.private > 0 {
             only_for_owner(&self.file);
         }
-        self.file.write_all(text).and_then(|()| self.file.sync_data()).map_err(failed(&path, "be written"))?;
+        self.file
+            .write_all(text)
+            .and_then(|()| self.file.sync_data())
+            .map_err(failed(&path, "be written"))?;
         self.state.bytes += text.len() as u64;
         self.state.rows += rows;
         (self.state.next, self.state.last) = (next, Some(last));
@@ -170,10 +189,15 @@ impl Part {
     }
 
     fn keep(&self) -> Result<(), ExportError> {
-        Ok(write_atomic(&state_path(&self.out), &(serde_json::json!(self.state).to_string() + "\n"), in_place)?)
+        Ok(write_atomic(
+            &state_path(&self.out),
+            &(serde_json::json!(self.state).to_string() + "\n"),
+            in_place,
+        )?)
     }
 
-    /// Checks that the file is complete, and gives it its final name. Also returns the fields that no record has.
+    /// Checks that the file is complete, and gives it its final name. Also returns the fields that
+    /// no record has.
     pub fn finish(self, columns: &[Column]) -> Result<(State, Vec<String>), ExportError> {
         let path = part(&self.out);
         self.keep()?;
@@ -192,7 +216,9 @@ impl Part {
         }
         match name(&complete, &self.out).and_then(|()| sync_parent(&self.out)) {
             Ok(()) => {}
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Err(FileError::Came(self.out).into()),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                return Err(FileError::Came(self.out).into());
+            }
             Err(error) => return Err(failed(&self.out, "be made")(error).into()),
         }
         remove(&path)?;
@@ -202,7 +228,8 @@ impl Part {
     }
 }
 
-/// For files with private records, which only the holders may have. Not every file system has modes that can be set.
+/// For files with private records, which only the holders may have. Not every file system has modes
+/// that can be set.
 pub fn only_for_owner(file: &File) {
     let _is_set = file.set_permissions(Permissions::from_mode(0o600));
 }
@@ -227,7 +254,9 @@ fn is_same(one: &Path, other: &Path) -> bool {
 
 fn remove(path: &Path) -> Result<(), ExportError> {
     match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed(path, "be removed")(error).into()),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            Err(failed(path, "be removed")(error).into())
+        }
         _ => Ok(()),
     }
 }
@@ -238,12 +267,15 @@ fn read_state(out: &Path, path: &Path) -> Result<State, ExportError> {
     let state: State = serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
     match state.version {
         VERSION => Ok(state),
-        other => Err(damaged(format!("it has version {other}, which this program does not support")).into()),
+        other => {
+            Err(damaged(format!("it has version {other}, which this program does not support"))
+                .into())
+        }
     }
 }
 
-/// Checks that the file has as many bytes, and as many lines or rows, as were written. Returns the fields whose columns
-/// are empty in all rows.
+/// Checks that the file has as many bytes, and as many lines or rows, as were written. Returns the
+/// fields whose columns are empty in all rows.
 fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
     let unreadable = failed(path, "be read");
     let file = File::open(path).map_err(&unreadable)?;
@@ -273,7 +305,8 @@ fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
             let mut rows = 0;
             for line in BufReader::new(file).lines().skip(1) {
                 rows += 1;
-                let row: Vec<Value> = serde_json::from_str(&line.map_err(&unreadable)?).unwrap_or_default();
+                let row: Vec<Value> =
+                    serde_json::from_str(&line.map_err(&unreadable)?).unwrap_or_default();
                 let first = row.len().saturating_sub(fields.len());
                 empty.retain(|field| row.get(first + field).is_none_or(Value::is_null));
             }
@@ -326,10 +359,21 @@ mod tests {
         let out = directory.path().join("records.jsonl");
         open(&out, 3).unwrap().add(b"{\"a\":1}\n", 1, Height::new(2), Hash::ZERO).unwrap();
         // Killed while the second page was written.
-        File::options().append(true).open(part(&out)).unwrap().write_all(b"{\"a\":2}\n{\"a\"").unwrap();
+        File::options()
+            .append(true)
+            .open(part(&out))
+            .unwrap()
+            .write_all(b"{\"a\":2}\n{\"a\"")
+            .unwrap();
         let mut again = open(&out, 3).unwrap();
         assert_eq!((again.state.next, again.state.rows), (Height::new(2), 1));
-        assert!(open(&out, 3).err().unwrap().to_string().contains("another export is writing to this file"));
+        assert!(
+            open(&out, 3)
+                .err()
+                .unwrap()
+                .to_string()
+                .contains("another export is writing to this file")
+        );
         again.add(b"{\"a\":2}\n{\"a\":3}\n", 2, Height::new(4), Hash::ZERO).unwrap();
         assert!(!out.exists());
         drop(again);
@@ -357,7 +401,9 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let out = directory.path().join("records.jsonl");
         let opened = Part::open(&out, |_| {
-            let Start::Part(mut under_way) = Part::open(&out, |_| Ok(asked(1)))? else { panic!("it was not begun") };
+            let Start::Part(mut under_way) = Part::open(&out, |_| Ok(asked(1)))? else {
+                panic!("it was not begun")
+            };
             under_way.add(b"1\n", 1, Height::new(2), Hash::ZERO)?;
             under_way.finish(&[])?;
             Ok(asked(1))
@@ -391,7 +437,14 @@ mod tests {
         let mut under_way = open(&out, 1).unwrap();
         under_way.add(b"1\n", 1, Height::new(2), Hash::ZERO).unwrap();
         fs::write(&out, "another's").unwrap();
-        assert!(under_way.finish(&[]).err().unwrap().to_string().contains("created this file during the export"));
+        assert!(
+            under_way
+                .finish(&[])
+                .err()
+                .unwrap()
+                .to_string()
+                .contains("created this file during the export")
+        );
         assert!(open(&out, 1).err().unwrap().to_string().contains("the file already exists"));
         assert_eq!(fs::read_to_string(&out).unwrap(), "another's");
         fs::remove_file(&out).unwrap();
@@ -409,6 +462,12 @@ mod tests {
         let said = under_way.finish(&[]).err().unwrap().to_string();
         assert!(said.contains("holds 1 of 2 rows"), "{said}");
         fs::write(part(&out), "1").unwrap();
-        assert!(open(&out, 1).err().unwrap().to_string().contains("it records 4 bytes, but there are 1"));
+        assert!(
+            open(&out, 1)
+                .err()
+                .unwrap()
+                .to_string()
+                .contains("it records 4 bytes, but there are 1")
+        );
     }
 }

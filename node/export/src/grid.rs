@@ -37,7 +37,9 @@ impl Grid {
     pub fn new(format: Format, headings: &[String]) -> Self {
         let mut columns: Vec<String> = Vec::new();
         for heading in headings {
-            let mut choices = [heading.clone()].into_iter().chain((2..).map(|number| format!("{heading}_{number}")));
+            let mut choices = [heading.clone()]
+                .into_iter()
+                .chain((2..).map(|number| format!("{heading}_{number}")));
             columns.extend(choices.find(|name| !columns.contains(name)));
         }
         Self { table: Table::of_columns(format, columns.clone()), columns }

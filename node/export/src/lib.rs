@@ -1,4 +1,5 @@
-//! Exports to files, as JSON lines, CSV or a workbook: a chain, what a search has found, or records of a type.
+//! Exports to files, as JSON lines, CSV or a workbook: a chain, what a search has found, or records
+//! of a type.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]

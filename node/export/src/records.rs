@@ -1,5 +1,5 @@
-//! The records of a transaction, as rows. Only the records themselves become a `Value`: to make one of each transaction
-//! and each row would take most of the time.
+//! The records of a transaction, as rows. Only the records themselves become a `Value`: to make one
+//! of each transaction and each row would take most of the time.
 
 use std::collections::BTreeMap;
 
@@ -107,26 +107,37 @@ impl Record<'_> {
 }
 
 impl Transaction {
-    /// A private record is there if the node shows it to this user. Of records with a key, each new content is one; a
-    /// cancellation has none, and edits that failed have left none.
-    pub fn records(&self, Place { height, position, created }: Place) -> impl Iterator<Item = Record<'_>> {
-        let Self { id, author, operation: Operation { record, revise, private, batch, .. }, content, result, .. } =
-            self;
+    /// A private record is there if the node shows it to this user. Of records with a key, each new
+    /// content is one; a cancellation has none, and edits that failed have left none.
+    pub fn records(
+        &self,
+        Place { height, position, created }: Place,
+    ) -> impl Iterator<Item = Record<'_>> {
+        let Self {
+            id,
+            author,
+            operation: Operation { record, revise, private, batch, .. },
+            content,
+            result,
+            ..
+        } = self;
         let took_effect = result["status"] != "failed";
-        let plain = record.contents.iter().map(|content| (&record.r#type, Some(content), None, None));
+        let plain =
+            record.contents.iter().map(|content| (&record.r#type, Some(content), None, None));
         let edits = revise.iter().chain(&batch.edits).filter(move |_| took_effect);
         let edits = edits.map(|edit| (&edit.r#type, edit.content.as_ref(), None, None));
         let rows = batch.private.iter().zip(&self.private).filter(move |_| took_effect);
         let rows = rows.map(|(private, row)| (private, &row["content"], row.get("private_id")));
-        let shown =
-            content.iter().map(move |content| (private, content, None)).chain(rows).map(|(private, content, id)| {
+        let shown = content.iter().map(move |content| (private, content, None)).chain(rows).map(
+            |(private, content, id)| {
                 (
                     &private["type"],
                     Some(content).filter(|content| !content.is_null()),
                     private["holders"].as_array(),
                     id,
                 )
-            });
+            },
+        );
         plain.chain(edits).chain(shown).enumerate().filter_map(
             move |(index, (r#type, content, holders, private_id))| {
                 Some(Record {
@@ -147,23 +158,34 @@ impl Transaction {
     }
 
     pub fn shows_private(&self) -> bool {
-        self.content.iter().chain(self.private.iter().map(|row| &row["content"])).any(Value::is_object)
+        self.content
+            .iter()
+            .chain(self.private.iter().map(|row| &row["content"]))
+            .any(Value::is_object)
     }
 
-    /// The records of a batch whose contents the node left out: the position and the root for each private id.
+    /// The records of a batch whose contents the node left out: the position and the root for each
+    /// private id.
     pub fn omitted(&self) -> BTreeMap<Hash, (usize, Hash)> {
         let hash = |value: &Value| value.as_str()?.parse::<Hash>().ok();
         let rows = self.private.iter().zip(&self.operation.batch.private).enumerate();
         let rows = rows.filter(|(_, (row, _))| row.get("content") == Some(&Value::Null));
-        rows.filter_map(|(at, (row, private))| Some((hash(&row["private_id"])?, (at, hash(&private["root"])?))))
-            .collect()
+        rows.filter_map(|(at, (row, private))| {
+            Some((hash(&row["private_id"])?, (at, hash(&private["root"])?)))
+        })
+        .collect()
     }
 
     /// Whether it has a private record that this organisation holds, or gives it an earlier one.
     pub fn is_held_by(&self, own: &Name) -> bool {
         let Operation { private, batch, custody, .. } = &self.operation;
-        let lists = batch.private.iter().chain([private]).flat_map(|one| [&one["holders"], &one["readers"]]);
-        let mut holders = lists.filter_map(Value::as_array).flatten().chain([&custody["share"]["with"]]);
+        let lists = batch
+            .private
+            .iter()
+            .chain([private])
+            .flat_map(|one| [&one["holders"], &one["readers"]]);
+        let mut holders =
+            lists.filter_map(Value::as_array).flatten().chain([&custody["share"]["with"]]);
         holders.any(|holder| *holder == own.as_str())
     }
 
@@ -172,9 +194,13 @@ impl Transaction {
         let Some(members) = whole.as_object_mut() else { return };
         let Self { content, attachments, key, owner, .. } = self;
         let rows = Some(self.private).filter(|rows| !rows.is_empty()).map(Value::from);
-        for (name, value) in
-            [("private", rows), ("content", content), ("attachments", attachments), ("key", key), ("owner", owner)]
-        {
+        for (name, value) in [
+            ("private", rows),
+            ("content", content),
+            ("attachments", attachments),
+            ("key", key),
+            ("owner", owner),
+        ] {
             match value {
                 Some(value) => members.insert(name.into(), value),
                 None => members.remove(name),
@@ -196,11 +222,22 @@ mod tests {
     /// The records of a transaction with this operation, and with these members besides.
     fn written(format: Format, fields: &[&str], operation: Value, more: Value) -> String {
         let author = json!({"name": "x", "organisation": "O"});
-        let mut told = json!({"id": "aa", "author": author, "operation": operation, "result": {"status": "ok"}});
+        let mut told = json!({
+            "id": "aa",
+            "author": author,
+            "operation": operation,
+            "result": {"status": "ok"},
+        });
         told.as_object_mut().unwrap().extend(more.as_object().cloned().unwrap());
         let transaction: Transaction = serde_json::from_value(told).unwrap();
-        let place = Place { height: Height::new(7), position: 3, created: Timestamp::from_millis(5) };
-        let table = Table::new(What::Records, format, fields.iter().map(|field| (*field).into()).collect(), None);
+        let place =
+            Place { height: Height::new(7), position: 3, created: Timestamp::from_millis(5) };
+        let table = Table::new(
+            What::Records,
+            format,
+            fields.iter().map(|field| (*field).into()).collect(),
+            None,
+        );
         let mut text = Vec::new();
         put_rows(&mut text, &table, &transaction.records(place).collect::<Vec<_>>()).unwrap();
         String::from_utf8(text).unwrap()
@@ -208,22 +245,51 @@ mod tests {
 
     #[test]
     fn exported_records_have_the_requested_fields() {
-        let contents = json!([{"ISIN": "A,1", "price": 1.5, "by": {"name": "n"}}, {"ISIN": null, "price": [1]}]);
+        let contents = json!([
+            {"ISIN": "A,1", "price": 1.5, "by": {"name": "n"}},
+            {"ISIN": null, "price": [1]},
+        ]);
         let csv = |fields| {
-            written(Format::Csv, fields, json!({"record": {"type": "trade", "contents": contents}}), json!({}))
+            written(
+                Format::Csv,
+                fields,
+                json!({"record": {"type": "trade", "contents": contents}}),
+                json!({}),
+            )
         };
         let rows = "7,3,0,5,aa,x@O,trade,ok,\"A,1\",1.5,n\n7,3,1,5,aa,x@O,trade,ok,,[1],\n";
         assert_eq!(csv(&["ISIN", "price", "by.name"]), rows);
-        assert!(csv(&[]).ends_with("ok,\"{\"\"ISIN\"\":null,\"\"price\"\":[1]}\"\n"), "{}", csv(&[]));
-        assert_eq!(written(Format::Csv, &[], json!({"change": {}}), json!({})), "", "a change is no record");
+        assert!(
+            csv(&[]).ends_with("ok,\"{\"\"ISIN\"\":null,\"\"price\"\":[1]}\"\n"),
+            "{}",
+            csv(&[])
+        );
+        assert_eq!(
+            written(Format::Csv, &[], json!({"change": {}}), json!({})),
+            "",
+            "a change is no record"
+        );
     }
 
     #[test]
     fn exported_private_record_is_there_if_the_node_shows_it() {
-        let line = |more| written(Format::Jsonl, &[], json!({"private": {"type": "secret", "holders": ["O"]}}), more);
+        let line = |more| {
+            written(
+                Format::Jsonl,
+                &[],
+                json!({"private": {"type": "secret", "holders": ["O"]}}),
+                more,
+            )
+        };
         let expected = json!({
-            "height": 7, "position": 3, "index": 0, "created": 5, "id": "aa", "author": {"name": "x", "organisation": "O"},
-            "type": "secret", "holders": ["O"], "result": {"status": "ok"}, "content": {"ISIN": "B"},
+            "height": 7, "position": 3, "index": 0, "created": 5, "id": "aa", "author": {
+                "name": "x",
+                "organisation": "O",
+            },
+            "type": "secret",
+            "holders": ["O"],
+            "result": {"status": "ok"},
+            "content": {"ISIN": "B"},
         });
         assert_eq!(line(json!({"content": {"ISIN": "B"}})), format!("{expected}\n"));
         assert_eq!([line(json!({})), line(json!({"content": null}))], ["", ""]);
@@ -232,16 +298,31 @@ mod tests {
     #[test]
     fn exported_rows_of_a_batch_keep_their_numbers() {
         let private = json!({"type": "deal", "holders": ["O"]});
-        let batch = json!({"batch": {"edits": [{"type": "lot", "content": {"kg": 1}}], "private": [private, private]}});
-        let csv = written(Format::Csv, &["kg"], batch, json!({"private": [{}, {"content": {"kg": 3}}]}));
+        let batch = json!({
+            "batch": {
+                "edits": [{"type": "lot", "content": {"kg": 1}}],
+                "private": [private, private],
+            },
+        });
+        let csv =
+            written(Format::Csv, &["kg"], batch, json!({"private": [{}, {"content": {"kg": 3}}]}));
         assert_eq!(csv, "7,3,0,5,aa,x@O,lot,ok,1\n7,3,2,5,aa,x@O,deal,ok,3\n");
     }
 
     #[test]
     fn exported_records_with_a_key_are_the_new_contents() {
-        let edits = json!([{"type": "lot", "before": {"kg": 1}}, {"type": "box", "before": {}, "content": {"kg": 2}}]);
-        let csv =
-            |status| written(Format::Csv, &["kg"], json!({"revise": edits}), json!({"result": {"status": status}}));
+        let edits = json!([
+            {"type": "lot", "before": {"kg": 1}},
+            {"type": "box", "before": {}, "content": {"kg": 2}},
+        ]);
+        let csv = |status| {
+            written(
+                Format::Csv,
+                &["kg"],
+                json!({"revise": edits}),
+                json!({"result": {"status": status}}),
+            )
+        };
         assert_eq!([csv("ok"), csv("failed")], ["7,3,1,5,aa,x@O,box,ok,2\n", ""]);
     }
 }

@@ -36,23 +36,29 @@ pub enum Format {
     Jsonl,
     /// CSV for programs, with every text as it is
     Csv,
-    /// CSV for spreadsheets, which would run some texts as formulas: these get an apostrophe before them
+    /// CSV for spreadsheets, which would run some texts as formulas: these get an apostrophe before
+    /// them
     Spreadsheet,
     /// A workbook for spreadsheets, in which text stays text, and numbers and times are such
     Xlsx,
 }
 
 impl Format {
-    /// A warning if the file's ending promises something else. The ending does not decide: scripts rely on the default.
+    /// A warning if the file's ending promises something else. The ending does not decide: scripts
+    /// rely on the default.
     pub fn misfit(self, out: &Path) -> Option<String> {
         let ending = out.extension()?.to_str()?.to_ascii_lowercase();
         let fits = match ending.as_str() {
             "xlsx" => self == Self::Xlsx,
-            "xls" | "ods" => return Some(format!("{} will not match its extension; use .xlsx", out.display())),
+            "xls" | "ods" => {
+                return Some(format!("{} will not match its extension; use .xlsx", out.display()));
+            }
             "csv" => matches!(self, Self::Csv | Self::Spreadsheet),
             _ => true,
         };
-        (!fits).then(|| format!("{} will not match its extension; use --format {ending}", out.display()))
+        (!fits).then(|| {
+            format!("{} will not match its extension; use --format {ending}", out.display())
+        })
     }
 }
 
@@ -79,8 +85,8 @@ fn fixed(what: What) -> &'static [&'static str] {
     }
 }
 
-/// The columns of CSV. For records, they end with the given fields or, if there are none, with one column for the whole
-/// record as JSON.
+/// The columns of CSV. For records, they end with the given fields or, if there are none, with one
+/// column for the whole record as JSON.
 pub fn columns(what: What, fields: &[String]) -> Vec<String> {
     let fields = match what {
         What::Records if fields.is_empty() => vec![CONTENT.to_owned()],
@@ -110,7 +116,10 @@ pub fn whole(RawBlock { height, hash, previous, created, content, more }: RawBlo
 pub fn transactions(RawBlock { height, created, content, .. }: RawBlock) -> Vec<Value> {
     let row = |(position, mut transaction): (usize, Value)| {
         let mut row = json!({ "height": height, "position": position, "created": created });
-        row["result"] = transaction.as_object_mut().and_then(|members| members.remove("result")).unwrap_or_default();
+        row["result"] = transaction
+            .as_object_mut()
+            .and_then(|members| members.remove("result"))
+            .unwrap_or_default();
         row["transaction"] = transaction;
         row
     };
@@ -124,8 +133,10 @@ pub fn values(what: What, thing: &Value) -> Vec<Value> {
 
 /// The cells of a record: its place, and these fields or, if there are none, all of it.
 pub fn record_values(record: &Record<'_>, fields: &[String]) -> Vec<Value> {
-    let whole = fields.is_empty().then(|| serde_json::to_string(record.content).unwrap_or_default().into());
-    let fields = fields.iter().map(|field| value_of(record.content, field).cloned().unwrap_or_default());
+    let whole =
+        fields.is_empty().then(|| serde_json::to_string(record.content).unwrap_or_default().into());
+    let fields =
+        fields.iter().map(|field| value_of(record.content, field).cloned().unwrap_or_default());
     record.place().into_iter().chain(whole).chain(fields).collect()
 }
 
@@ -140,16 +151,21 @@ fn fixed_value(what: What, thing: &Value, name: &str) -> Value {
         (_, "result") => thing["result"]["status"].clone(),
         (What::Blocks, "transactions") => thing["content"].as_array().map_or(0, Vec::len).into(),
         (What::Transactions, "id") => of["id"].clone(),
-        (What::Transactions, "operation") => {
-            of["operation"].as_object().and_then(|members| members.keys().next()).cloned().unwrap_or_default().into()
-        }
+        (What::Transactions, "operation") => of["operation"]
+            .as_object()
+            .and_then(|members| members.keys().next())
+            .cloned()
+            .unwrap_or_default()
+            .into(),
         _ => thing[name].clone(),
     }
 }
 
 /// The value with this name. If there is none, `field` is a path of names with dots, as in queries.
 fn value_of<'a>(content: &'a Value, field: &str) -> Option<&'a Value> {
-    content.get(field).or_else(|| field.split('.').try_fold(content, |within, name| within.as_object()?.get(name)))
+    content.get(field).or_else(|| {
+        field.split('.').try_fold(content, |within, name| within.as_object()?.get(name))
+    })
 }
 
 /// The text of a cell: text as it is, nothing for null, everything else as JSON.
@@ -173,11 +189,17 @@ mod tests {
         };
         serde_json::from_value(json!({
             "height": 7, "hash": hash, "previous": hash, "created": 5, "round": 0,
-            "proposer": {"name": "node0", "organisation": "O"}, "transactions_root": hash, "results_root": hash,
+            "proposer": {
+                "name": "node0",
+                "organisation": "O",
+            }, "transactions_root": hash, "results_root": hash,
             "state_root": hash,
             "content": [
                 transaction("aa", json!({"record": {"contents": [1]}}), json!({"status": "ok"})),
-                transaction("bb", json!({"change": {}}), json!({"status": "failed", "reason": "r"})),
+                transaction("bb", json!({"change": {}}), json!({
+                    "status": "failed",
+                    "reason": "r",
+                })),
             ],
         }))
         .unwrap()
@@ -195,7 +217,10 @@ mod tests {
     fn exported_transactions_and_blocks_have_all_columns() {
         let cells = |what, thing| values(what, thing).into_iter().map(text_of).collect::<Vec<_>>();
         let (whole, told) = (whole(block()), transactions(block()));
-        assert_eq!(cells(What::Transactions, &told[1])[..7], ["7", "1", "5", "bb", "x@O", "change", "failed"]);
+        assert_eq!(
+            cells(What::Transactions, &told[1])[..7],
+            ["7", "1", "5", "bb", "x@O", "change", "failed"]
+        );
         let row = cells(What::Blocks, &whole);
         assert_eq!([&row[0], &row[5], &row[9]], ["7", "node0@O", "2"]);
         let within = &whole["content"][1];

@@ -43,8 +43,8 @@ impl SearchExport {
         TableFile::of(out, Table::new(What::Records, format, fields, schema)).map(Self)
     }
 
-    /// Adds the records of a transaction, as `GET /v1/transactions` has it: those that were searched for or, without a
-    /// search, all.
+    /// Adds the records of a transaction, as `GET /v1/transactions` has it: those that were
+    /// searched for or, without a search, all.
     pub fn add(&mut self, transaction: Value) -> Result<(), ExportError> {
         let Found { id, height, position, created, matches, result, mut transaction } =
             serde_json::from_value(transaction).map_err(|_| ExportError::NoTransaction)?;
@@ -53,7 +53,9 @@ impl SearchExport {
             self.0.only_for_owner();
         }
         let records = transaction.records(Place { height, position, created });
-        let found: Vec<_> = records.filter(|record| matches.is_empty() || matches.contains(&record.index)).collect();
+        let found: Vec<_> = records
+            .filter(|record| matches.is_empty() || matches.contains(&record.index))
+            .collect();
         self.0.add_all(&found)
     }
 
@@ -78,10 +80,17 @@ mod tests {
         let mut records = SearchExport::begin(&out, Format::Csv, fields(), None).unwrap();
         let transaction = |matches: Value| {
             json!({
-                "id": "aa", "height": 7, "position": 1, "created": 5, "matches": matches, "result": {"status": "ok"},
+                "id": "aa",
+                "height": 7,
+                "position": 1,
+                "created": 5,
+                "matches": matches,
+                "result": {"status": "ok"},
                 "transaction": {
                     "author": {"name": "x", "organisation": "O"},
-                    "operation": {"record": {"type": "trade", "contents": [{"price": 1}, {"price": 2}]}},
+                    "operation": {
+                        "record": {"type": "trade", "contents": [{"price": 1}, {"price": 2}]},
+                    },
                 }
             })
         };
@@ -90,10 +99,12 @@ mod tests {
         assert!(!out.exists(), "it is not complete");
         assert_eq!(records.finish().unwrap(), 3);
         let text = fs::read_to_string(&out).unwrap();
-        let expected = "height,position,index,created,id,author,type,result,price\n7,1,1,5,aa,x@O,trade,ok,2\n\
+        let expected = "height,position,index,created,id,author,type,result,price\n\
+                        7,1,1,5,aa,x@O,trade,ok,2\n\
                         7,1,0,5,aa,x@O,trade,ok,1\n7,1,1,5,aa,x@O,trade,ok,2\n";
         assert_eq!(text, expected);
-        let said = SearchExport::begin(&out, Format::Csv, fields(), None).err().unwrap().to_string();
+        let said =
+            SearchExport::begin(&out, Format::Csv, fields(), None).err().unwrap().to_string();
         assert!(said.contains("the file already exists"), "{said}");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }

@@ -33,15 +33,30 @@ pub struct Table {
 }
 
 impl Table {
-    /// Blocks, transactions or records. If `fields` names none, records have those of their `schema`.
+    /// Blocks, transactions or records. If `fields` names none, records have those of their
+    /// `schema`.
     pub fn new(what: What, format: Format, fields: Vec<String>, schema: Option<&Fields>) -> Self {
-        let typed = schema.filter(|_| fields.is_empty()).map(|schema| RowWriter::new(schema, &schema.names()));
-        Self { what: Some(what), format, columns: columns(what, &fields), fields, typed: typed.unwrap_or_default() }
+        let typed = schema
+            .filter(|_| fields.is_empty())
+            .map(|schema| RowWriter::new(schema, &schema.names()));
+        Self {
+            what: Some(what),
+            format,
+            columns: columns(what, &fields),
+            fields,
+            typed: typed.unwrap_or_default(),
+        }
     }
 
     /// Objects, with a column for each of these members.
     pub fn of_members(format: Format, schema: &Fields, names: Vec<String>) -> Self {
-        Self { what: None, format, fields: Vec::new(), columns: Vec::new(), typed: RowWriter::new(schema, &names) }
+        Self {
+            what: None,
+            format,
+            fields: Vec::new(),
+            columns: Vec::new(),
+            typed: RowWriter::new(schema, &names),
+        }
     }
 
     /// Any rows under these headings.
@@ -51,7 +66,9 @@ impl Table {
 
     /// How a workbook shows the columns.
     pub fn sheet_columns(&self) -> Vec<Column> {
-        let style = |name: &String| if name == TIME && self.what.is_some() { Style::Time } else { Style::General };
+        let style = |name: &String| {
+            if name == TIME && self.what.is_some() { Style::Time } else { Style::General }
+        };
         let own = self.columns.iter().map(|name| Column {
             style: style(name),
             choices: Vec::new(),
@@ -61,11 +78,12 @@ impl Table {
     }
 
     fn heading(&self) -> Vec<Value> {
-        let typed = self.typed.columns.iter().map(CellWriter::heading).map(|name| match self.what {
-            Some(_) if name == CONTENT => format!("{CONTENT}.{name}"),
-            Some(what) => named(what, name),
-            None => name.into(),
-        });
+        let typed =
+            self.typed.columns.iter().map(CellWriter::heading).map(|name| match self.what {
+                Some(_) if name == CONTENT => format!("{CONTENT}.{name}"),
+                Some(what) => named(what, name),
+                None => name.into(),
+            });
         self.columns.iter().cloned().chain(typed).map(Value::from).collect()
     }
 
@@ -76,7 +94,8 @@ impl Table {
 
     fn rows(&self, row: &impl ExportRow) -> Vec<Vec<Value>> {
         let is_safe = |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
-        let (mut rows, own) = (self.typed.rows(row.content(), self.format == Format::Xlsx, is_safe), row.cells(self));
+        let (mut rows, own) =
+            (self.typed.rows(row.content(), self.format == Format::Xlsx, is_safe), row.cells(self));
         for later in &mut rows[1..] {
             // The last of these cells has the whole record, which is not repeated.
             let place = own.split_last().map(|(_, place)| [place, &[Value::Null][..]].concat());
@@ -135,7 +154,11 @@ pub fn put_heading(text: &mut Vec<u8>, table: &Table) -> Result<(), TooLarge> {
     }
 }
 
-pub fn put_rows(text: &mut Vec<u8>, table: &Table, rows: &[impl ExportRow]) -> Result<(), TooLarge> {
+pub fn put_rows(
+    text: &mut Vec<u8>,
+    table: &Table,
+    rows: &[impl ExportRow],
+) -> Result<(), TooLarge> {
     if table.format == Format::Jsonl {
         for row in rows {
             let _infallible = serde_json::to_writer(&mut *text, row);
@@ -147,7 +170,11 @@ pub fn put_rows(text: &mut Vec<u8>, table: &Table, rows: &[impl ExportRow]) -> R
 }
 
 /// Adds rows of cells. Writing to memory cannot fail, but a workbook does not take every text.
-fn put(text: &mut Vec<u8>, format: Format, rows: impl IntoIterator<Item = Vec<Value>>) -> Result<(), TooLarge> {
+fn put(
+    text: &mut Vec<u8>,
+    format: Format,
+    rows: impl IntoIterator<Item = Vec<Value>>,
+) -> Result<(), TooLarge> {
     if format == Format::Xlsx {
         return rows.into_iter().try_for_each(|row| workbook::put_row(text, row));
     }

@@ -34,7 +34,12 @@ pub struct TableFile {
 
 impl TableFile {
     /// A table of records of a type. The `columns` name members of the rows.
-    pub fn begin(out: &Path, format: Format, schema: Fields, columns: Vec<String>) -> Result<Self, ExportError> {
+    pub fn begin(
+        out: &Path,
+        format: Format,
+        schema: Fields,
+        columns: Vec<String>,
+    ) -> Result<Self, ExportError> {
         Self::of(out, Table::of_members(format, &schema, columns))
     }
 
@@ -73,7 +78,8 @@ impl TableFile {
         if self.table.format == Format::Xlsx {
             let workbook = part(&self.out)?;
             let rows = self.part.as_file().metadata();
-            let _is_set = rows.and_then(|rows| workbook.as_file().set_permissions(rows.permissions()));
+            let _is_set =
+                rows.and_then(|rows| workbook.as_file().set_permissions(rows.permissions()));
             let written = self.part.rewind().and_then(|()| {
                 workbook::write(
                     BufReader::new(self.part.as_file()),
@@ -103,7 +109,8 @@ impl TableFile {
 
 /// A file without its name, in the same directory. It goes if the program ends early.
 fn part(out: &Path) -> Result<NamedTempFile, ClientError> {
-    let directory = out.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let directory =
+        out.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // Others may read it as they may any new file.
     let part = Builder::new().permissions(Permissions::from_mode(0o666)).tempfile_in(directory);
     part.map_err(failed(out, WRITTEN))

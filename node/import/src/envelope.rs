@@ -5,7 +5,8 @@ use serde_json::Value;
 use crate::{CONTENT, Note, OWNER, PLACE, REVISION, Record, RecordError};
 
 /// The members of what `record list --json` and `record show --json` print, besides the content.
-const OF_REVISION: [&str; 8] = ["type", "key", "name", "owner", "revision", "cancelled", "links", "transaction"];
+const OF_REVISION: [&str; 8] =
+    ["type", "key", "name", "owner", "revision", "cancelled", "links", "transaction"];
 const OF_TRANSACTION: [&str; 5] = ["height", "position", "created", "result", "transaction"];
 const OF_BLOCK: [&str; 5] = ["height", "hash", "previous", "results_root", "state_root"];
 
@@ -16,7 +17,10 @@ pub fn opened(mut line: Value) -> Value {
     }
     let mut record = line[CONTENT].take();
     if let Some(members) = record.as_object_mut().filter(|_| has_all(&line, &OF_REVISION)) {
-        members.extend([(REVISION.into(), line["revision"].take()), (OWNER.into(), line["owner"].take())]);
+        members.extend([
+            (REVISION.into(), line["revision"].take()),
+            (OWNER.into(), line["owner"].take()),
+        ]);
     }
     record
 }
@@ -26,7 +30,8 @@ pub fn check_live(Record { place, value }: &Record, file: &str) -> Result<(), Re
     if value["cancelled"] != true || !has_record(value) {
         return Ok(());
     }
-    let what = "it is an export of a cancelled record, and would be loaded as an active one; remove it from the file";
+    let what = "it is an export of a cancelled record, and would be loaded as an active one; \
+                remove it from the file";
     Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
 }
 
@@ -35,8 +40,8 @@ pub fn check_public(Record { place, value }: &Record, file: &str) -> Result<(), 
     if !is_private(value) {
         return Ok(());
     }
-    let what = "it is an export of a private record, and would become permanently visible to all members; specify its \
-         holders with --private-to, or remove it from the file";
+    let what = "it is an export of a private record, and would become permanently visible to all \
+                members; specify its holders with --private-to, or remove it from the file";
     Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
 }
 
@@ -46,7 +51,9 @@ fn is_private(line: &Value) -> bool {
         || (!line["_holders"].is_null() && line["_holders"] != "")
         || (line["operation"]["private"]["holders"].is_array() && !line[CONTENT].is_null())
         || (line["operation"]["batch"].is_object()
-            && line["private"].as_array().is_some_and(|all| all.iter().any(|one| !one[CONTENT].is_null())))
+            && line["private"]
+                .as_array()
+                .is_some_and(|all| all.iter().any(|one| !one[CONTENT].is_null())))
         || line.get("transaction").is_some_and(is_private)
         || line[CONTENT].as_array().is_some_and(|all| all.iter().any(is_private))
 }
@@ -78,7 +85,8 @@ mod tests {
 
     #[test]
     fn private_export_is_read_only_if_that_is_allowed() {
-        let mut record = json!({"author": {"organisation": "O"}, "content": {"kg": 4}, "holders": ["O"]});
+        let mut record =
+            json!({"author": {"organisation": "O"}, "content": {"kg": 4}, "holders": ["O"]});
         PLACE.into_iter().filter(|name| *name != "author").for_each(|name| record[name] = json!(1));
         let transaction = json!({"operation": {"private": {"holders": ["O"]}}, "content": 4});
         let lines = [
@@ -88,15 +96,24 @@ mod tests {
             json!({"operation": {"batch": {}}, "private": [{"content": 4}]}),
             json!({"_holders": ["O"]}),
         ];
-        let files = lines.map(|line| (Format::JsonLines, format!("{}\n{line}", json!({"holders": ["Ann"]}))));
-        for (format, text) in files.into_iter().chain([(Format::Table, "kg,_holders\n3,\n4,O\n".into())]) {
+        let files = lines
+            .map(|line| (Format::JsonLines, format!("{}\n{line}", json!({"holders": ["Ann"]}))));
+        for (format, text) in
+            files.into_iter().chain([(Format::Table, "kg,_holders\n3,\n4,O\n".into())])
+        {
             for allows_private in [false, true] {
-                let (mut file, options) = (Cursor::new(text.clone()), Options { allows_private, ..Options::default() });
+                let (mut file, options) =
+                    (Cursor::new(text.clone()), Options { allows_private, ..Options::default() });
                 let (layout, _) = look(&mut file, "f", format, &options).unwrap();
                 file.set_position(0);
-                let piped = (format == Format::JsonLines).then(|| stream(file.clone(), "f", format, allows_private));
+                let piped = (format == Format::JsonLines)
+                    .then(|| stream(file.clone(), "f", format, allows_private));
                 for records in piped.into_iter().chain([layout.records(file)]) {
-                    assert_eq!(Vec::from_iter(records.map(|record| record.is_ok())), [true, allows_private], "{text}");
+                    assert_eq!(
+                        Vec::from_iter(records.map(|record| record.is_ok())),
+                        [true, allows_private],
+                        "{text}"
+                    );
                 }
             }
         }
@@ -104,8 +121,12 @@ mod tests {
 
     #[test]
     fn export_of_a_cancelled_record_is_refused() {
-        let is_read =
-            |line: &Value| stream(Cursor::new(line.to_string()), "f", Format::JsonLines, false).next().unwrap().is_ok();
+        let is_read = |line: &Value| {
+            stream(Cursor::new(line.to_string()), "f", Format::JsonLines, false)
+                .next()
+                .unwrap()
+                .is_ok()
+        };
         let mut line = json!({"author": {"organisation": "O"}, "content": {"cancelled": true}});
         OF_REVISION.into_iter().for_each(|name| line[name] = json!(false));
         assert!(is_read(&line) && is_read(&line[CONTENT]));
@@ -126,9 +147,12 @@ mod tests {
             (&PLACE[1..], line(&PLACE[1..]), None),
         ] {
             let mut file = Cursor::new(line(names).to_string());
-            let (layout, notes) = look(&mut file, "f", Format::JsonLines, &Options::default()).unwrap();
+            let (layout, notes) =
+                look(&mut file, "f", Format::JsonLines, &Options::default()).unwrap();
             assert_eq!(notes, Vec::from_iter(note));
-            for mut records in [layout.records(file.clone()), stream(file, "f", Format::JsonLines, false)] {
+            for mut records in
+                [layout.records(file.clone()), stream(file, "f", Format::JsonLines, false)]
+            {
                 assert_eq!(records.next().unwrap().unwrap().value, record);
             }
         }

@@ -1,6 +1,7 @@
 //! Cells of CSV that no spreadsheet runs as a formula. The console's exports follow the same rules.
 
-/// How formulas begin. Spreadsheets run some of them without asking, with whatever the record's author wrote.
+/// How formulas begin. Spreadsheets run some of them without asking, with whatever the record's
+/// author wrote.
 const SIGNS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 /// Spreadsheets pass over these before a formula.
 const BLANKS: [char; 2] = ['\t', '\r'];
@@ -13,8 +14,8 @@ pub fn defuse(text: &str) -> String {
     }
     let mut before = None;
     for letter in text.chars() {
-        // Where one of these separates cells, a formula could also begin behind it, and behind a line break, which ends the
-        // row there. Quotation marks may come first.
+        // Where one of these separates cells, a formula could also begin behind it, and behind a
+        // line break, which ends the row there. Quotation marks may come first.
         if matches!(before, Some(';' | '\t' | '\n' | '\r')) && SIGNS.contains(&letter) {
             safe.push('\'');
         }
@@ -28,8 +29,10 @@ pub fn defuse(text: &str) -> String {
 
 fn is_number(text: &str) -> bool {
     let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
-    let is_of_digits = || digits.chars().all(|letter| letter.is_ascii_digit() || matches!(letter, '.' | ','));
-    digits.starts_with(|first: char| first.is_ascii_digit()) && (is_of_digits() || digits.parse::<f64>().is_ok())
+    let is_of_digits =
+        || digits.chars().all(|letter| letter.is_ascii_digit() || matches!(letter, '.' | ','));
+    digits.starts_with(|first: char| first.is_ascii_digit())
+        && (is_of_digits() || digits.parse::<f64>().is_ok())
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
-//! Reads JSON files of any length. The file is split into the texts of its records, each with a limited length, before
-//! any is parsed. Whatever its name says, a file may have one value on each line, one array, or several values one
-//! after another.
+//! Reads JSON files of any length. The file is split into the texts of its records, each with a
+//! limited length, before any is parsed. Whatever its name says, a file may have one value on each
+//! line, one array, or several values one after another.
 
 use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
 
@@ -11,7 +11,12 @@ use crate::{
     exact::{self, ExactError},
 };
 
-pub fn records(text: impl Read + Send + 'static, file: &str, format: Format, allows_private: bool) -> Records {
+pub fn records(
+    text: impl Read + Send + 'static,
+    file: &str,
+    format: Format,
+    allows_private: bool,
+) -> Records {
     let name = file.to_owned();
     let open = move |record: Result<Record, RecordError>| {
         let record = record?;
@@ -32,8 +37,8 @@ pub fn first(text: impl Read) -> Option<Value> {
     Some(Values::new(text, String::new()).next()?.ok()?.value)
 }
 
-/// Reads one value from each line, and ignores empty lines. If the first line is only a part of a value, or an array of
-/// records and the only line, the file is read as other JSON.
+/// Reads one value from each line, and ignores empty lines. If the first line is only a part of a
+/// value, or an array of records and the only line, the file is read as other JSON.
 enum Lines<R: Read> {
     Start(Line<R>),
     Further(Line<R>),
@@ -77,9 +82,13 @@ impl<R: Read> Line<R> {
     /// Whether the text is only the beginning of a value.
     fn is_part(&self) -> bool {
         match exact::parse(&self.text) {
-            _ if self.text.len() > MAX_VALUE_BYTES => self.text.trim_ascii_start().starts_with(b"["),
+            _ if self.text.len() > MAX_VALUE_BYTES => {
+                self.text.trim_ascii_start().starts_with(b"[")
+            }
             // If the file ends lines with carriage returns alone, it is read as a single line.
-            Err(ExactError::Syntax(error)) => error.is_eof() || self.text.trim_ascii().contains(&b'\r'),
+            Err(ExactError::Syntax(error)) => {
+                error.is_eof() || self.text.trim_ascii().contains(&b'\r')
+            }
             _ => false,
         }
     }
@@ -87,7 +96,13 @@ impl<R: Read> Line<R> {
 
 impl<R: Read> Lines<R> {
     fn new(source: R, file: String) -> Self {
-        Self::Start(Line { file, reader: BufReader::new(source), number: 0, text: Vec::new(), held: false })
+        Self::Start(Line {
+            file,
+            reader: BufReader::new(source),
+            number: 0,
+            text: Vec::new(),
+            held: false,
+        })
     }
 
     fn read(&mut self) -> Result<Option<Record>, RecordError> {
@@ -174,7 +189,11 @@ impl<R: Read> Values<R> {
     }
 
     fn invalid(&self, what: &str) -> RecordError {
-        RecordError::Invalid { file: self.file.clone(), place: Place::Element(self.count), what: what.into() }
+        RecordError::Invalid {
+            file: self.file.clone(),
+            place: Place::Element(self.count),
+            what: what.into(),
+        }
     }
 
     fn read(&mut self) -> Result<Option<Record>, RecordError> {
@@ -187,9 +206,13 @@ impl<R: Read> Values<R> {
                 (self.position, self.count) = (Position::InArray, 0);
                 self.read()
             }
-            (Position::Start, None) => Err(self.invalid("the file is empty; expected a JSON object or an array")),
+            (Position::Start, None) => {
+                Err(self.invalid("the file is empty; expected a JSON object or an array"))
+            }
             (Position::InArray, Some(b']')) if self.count == 1 => self.close(),
-            (Position::InArray, None) => Err(self.invalid("the file ends before the array is closed")),
+            (Position::InArray, None) => {
+                Err(self.invalid("the file ends before the array is closed"))
+            }
             (Position::InArray, Some(first)) => self.element(first).map(Some),
             (_, Some(first)) => self.value(first).map(Some),
             (_, None) => Ok(None),
@@ -218,7 +241,8 @@ impl<R: Read> Values<R> {
     fn element(&mut self, first: u8) -> Result<Record, RecordError> {
         let (mut text, mut nesting, mut next) = (Vec::new(), Nesting::default(), Some(first));
         loop {
-            let byte = next.ok_or_else(|| self.invalid("the file ends before the array is closed"))?;
+            let byte =
+                next.ok_or_else(|| self.invalid("the file ends before the array is closed"))?;
             match byte {
                 b',' if nesting.is_outside() => break,
                 b']' if nesting.is_outside() => {
@@ -236,7 +260,9 @@ impl<R: Read> Values<R> {
     fn push(&self, text: &mut Vec<u8>, byte: u8) -> Result<(), RecordError> {
         text.push(byte);
         match text.len() {
-            length if length > MAX_VALUE_BYTES => Err(too_long(&self.file, Place::Element(self.count))),
+            length if length > MAX_VALUE_BYTES => {
+                Err(too_long(&self.file, Place::Element(self.count)))
+            }
             _ => Ok(()),
         }
     }
@@ -246,9 +272,9 @@ impl<R: Read> Values<R> {
         self.position = Position::End;
         match self.visible_byte()? {
             None => Ok(None),
-            Some(_) => {
-                Err(self.invalid("unexpected data after the end of the array; for JSON lines, use --format jsonl"))
-            }
+            Some(_) => Err(self.invalid(
+                "unexpected data after the end of the array; for JSON lines, use --format jsonl",
+            )),
         }
     }
 }
@@ -296,7 +322,11 @@ fn value(file: &str, place: Place, text: &[u8]) -> Result<Record, RecordError> {
         return Err(too_long(file, place));
     }
     let invalid = |error: ExactError| {
-        let remedy = if matches!(error, ExactError::Syntax(_)) { "" } else { ", in a field with `format: decimal`" };
+        let remedy = if matches!(error, ExactError::Syntax(_)) {
+            ""
+        } else {
+            ", in a field with `format: decimal`"
+        };
         RecordError::Invalid { file: file.into(), place, what: format!("{error}{remedy}") }
     };
     exact::parse(text).map(|value| Record { place, value }).map_err(invalid)
@@ -314,7 +344,9 @@ mod tests {
     use super::*;
 
     fn array(text: &str) -> Result<Vec<Value>, String> {
-        Values::new(text.as_bytes(), "f.json".into()).map(|r| r.map(|r| r.value).map_err(|e| e.to_string())).collect()
+        Values::new(text.as_bytes(), "f.json".into())
+            .map(|r| r.map(|r| r.value).map_err(|e| e.to_string()))
+            .collect()
     }
 
     fn lines(text: &str) -> Result<Vec<(Place, Value)>, String> {
@@ -336,7 +368,20 @@ mod tests {
 
     #[test]
     fn json_errors_name_the_record() {
-        for bad in ["", "[1,", "[1", "[1,]", "[,1]", "[1 2]", "[1] 2", "[}]", "{\"a\":1} x", "[\"a]", "{", "}"] {
+        for bad in [
+            "",
+            "[1,",
+            "[1",
+            "[1,]",
+            "[,1]",
+            "[1 2]",
+            "[1] 2",
+            "[}]",
+            "{\"a\":1} x",
+            "[\"a]",
+            "{",
+            "}",
+        ] {
             assert!(array(bad).is_err(), "{bad}");
         }
         assert!(array("[1, {\"a\": 1, \"a\": 2}]").unwrap_err().starts_with("f.json: record 2: "));
@@ -349,7 +394,11 @@ mod tests {
         let read = lines("{\"a\": 1}\r\n\n[2]\n\"x\"").unwrap();
         assert_eq!(
             read,
-            [(Place::Line(1), json!({"a": 1})), (Place::Line(3), json!([2])), (Place::Line(4), json!("x"))]
+            [
+                (Place::Line(1), json!({"a": 1})),
+                (Place::Line(3), json!([2])),
+                (Place::Line(4), json!("x"))
+            ]
         );
         assert!(lines("{}\n{\n").unwrap_err().starts_with("f.jsonl: line 2: not JSON"));
         assert!(lines(&"1".repeat(MAX_VALUE_BYTES + 2)).unwrap_err().contains("longer than"));
@@ -358,7 +407,8 @@ mod tests {
 
     #[test]
     fn json_lines_format_accepts_arrays_and_multi_line_values() {
-        let records = vec![(Place::Element(1), json!({"a": 1})), (Place::Element(2), json!({"a": 2}))];
+        let records =
+            vec![(Place::Element(1), json!({"a": 1})), (Place::Element(2), json!({"a": 2}))];
         for text in [
             "{\"a\":1}\r{\"a\":2}\r",
             "[{\"a\":1},{\"a\":2}]\n\n",

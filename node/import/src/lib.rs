@@ -1,8 +1,8 @@
 //! Reads files as records: JSON, JSON lines, tables and workbooks.
 //!
-//! What is on the ledger stays there, so nothing is guessed silently. A file is either read as it is plainly meant,
-//! with notes about each decision, or refused with the line and what to do. The crate does no I/O of its own, and
-//! builds for WebAssembly.
+//! What is on the ledger stays there, so nothing is guessed silently. A file is either read as it
+//! is plainly meant, with notes about each decision, or refused with the line and what to do. The
+//! crate does no I/O of its own, and builds for WebAssembly.
 
 mod envelope;
 pub mod formulas;
@@ -28,12 +28,13 @@ use self::{names::typed, text::Utf8Reader};
 pub use self::{
     schema::{Field, Fields, Moment, Type, with_order},
     table::{
-        Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset, Options, PLACE,
-        REVISION, ReadColumn, RowWriter,
+        Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset,
+        Options, PLACE, REVISION, ReadColumn, RowWriter,
     },
 };
 
-/// Longest text of one record, in bytes. An encoded record is much smaller, but escapes can make its text long.
+/// Longest text of one record, in bytes. An encoded record is much smaller, but escapes can make
+/// its text long.
 pub const MAX_VALUE_BYTES: usize = 1 << 20;
 
 /// The format of a file.
@@ -43,7 +44,8 @@ pub enum Format {
     Json,
     /// One value on each line.
     JsonLines,
-    /// A heading with names, then one record in each row. Cells are separated by commas or similar characters.
+    /// A heading with names, then one record in each row. Cells are separated by commas or similar
+    /// characters.
     Table,
     /// The same, separated by tabs.
     Tabs,
@@ -175,87 +177,125 @@ pub enum Note {
 
 impl Note {
     /// Opening and saving is not enough: LibreOffice keeps the results that it finds.
-    const RECALCULATE: &str = "open the file in a spreadsheet program, have it recalculate all (Excel: Ctrl+Alt+F9, \
-                               LibreOffice: Ctrl+Shift+F9), and save it";
+    const RECALCULATE: &str = "open the file in a spreadsheet program, have it recalculate all \
+                               (Excel: Ctrl+Alt+F9, LibreOffice: Ctrl+Shift+F9), and save it";
 }
 
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Encoding { line, encoding } => {
-                write!(f, "line {line} is not UTF-8, so the file is read as {encoding}; use --encoding to override this")
+                write!(
+                    f,
+                    "line {line} is not UTF-8, so the file is read as {encoding}; use --encoding \
+                     to override this"
+                )
             }
             Self::Title { line, cell } => write!(f, "line {line} is skipped as a title: {cell:?}"),
             Self::Heading { line, cell } => {
                 write!(
                     f,
-                    "line {line} is taken as the heading, with {cell:?} as a name; if the heading is missing, use \
-                     --names NAME,…"
+                    "line {line} is taken as the heading, with {cell:?} as a name; if the heading \
+                     is missing, use --names NAME,…"
                 )
             }
             Self::FirstRecord { line } => {
-                write!(f, "line {line} is taken as a record; if it is a heading, use --rows {}-", line + 1)
+                write!(
+                    f,
+                    "line {line} is taken as a record; if it is a heading, use --rows {}-",
+                    line + 1
+                )
             }
             Self::Total { line, cell } => {
                 write!(
                     f,
-                    "line {line} is taken as a record; if {cell:?} is a total or a note, remove it, or use --rows"
+                    "line {line} is taken as a record; if {cell:?} is a total or a note, remove \
+                     it, or use --rows"
                 )
             }
             Self::Text { column, line, cell, why } => {
                 write!(
                     f,
-                    "column {column:?} is text, as line {line} has {cell:?}{why}; use --number {} to override this",
+                    "column {column:?} is text, as line {line} has {cell:?}{why}; use --number {} \
+                     to override this",
                     typed(&[column])
                 )
             }
             Self::Fraction { column, line, cell, decider } => {
                 write!(
                     f,
-                    "line {line} has a fraction in column {column:?}, {cell:?}, as another column has {decider:?}; \
-                     --decimal comma reads it as a whole number"
+                    "line {line} has a fraction in column {column:?}, {cell:?}, as another column \
+                     has {decider:?}; --decimal comma reads it as a whole number"
                 )
             }
             Self::Matched { columns } => {
-                let matched = columns.iter().map(|(heading, field)| format!("{heading:?} is {field:?}"));
-                write!(f, "column {}; use --map HEADING=FIELD to override this", matched.collect::<Vec<_>>().join(", "))
-            }
-            Self::Unknown { columns } => {
-                let headings: Vec<_> = columns.iter().map(|heading| format!("{heading:?}")).collect();
+                let matched =
+                    columns.iter().map(|(heading, field)| format!("{heading:?} is {field:?}"));
                 write!(
                     f,
-                    "the type has no field for column {}; use --map HEADING=FIELD to choose one, or --map HEADING= to \
-                     skip a column",
+                    "column {}; use --map HEADING=FIELD to override this",
+                    matched.collect::<Vec<_>>().join(", ")
+                )
+            }
+            Self::Unknown { columns } => {
+                let headings: Vec<_> =
+                    columns.iter().map(|heading| format!("{heading:?}")).collect();
+                write!(
+                    f,
+                    "the type has no field for column {}; use --map HEADING=FIELD to choose one, \
+                     or --map HEADING= to skip a column",
                     headings.join(", ")
                 )
             }
-            Self::Lines { list } => write!(f, "rows with the same key are one record, with a line of {list:?} in each"),
+            Self::Lines { list } => {
+                write!(f, "rows with the same key are one record, with a line of {list:?} in each")
+            }
             Self::PossibleLines { column, field } => {
                 let flag = typed(&[format!("{column}={field}")]);
-                write!(f, "no key repeats, so each row is a record without lines; to read lines, use --map {flag}")
+                write!(
+                    f,
+                    "no key repeats, so each row is a record without lines; to read lines, use \
+                     --map {flag}"
+                )
             }
-            Self::Export => write!(f, "it is an export, so the columns from {} to {CONTENT} are left out", PLACE[0]),
-            Self::Envelope => write!(f, "it is an export, so the records are taken from {CONTENT:?}"),
+            Self::Export => write!(
+                f,
+                "it is an export, so the columns from {} to {CONTENT} are left out",
+                PLACE[0]
+            ),
+            Self::Envelope => {
+                write!(f, "it is an export, so the records are taken from {CONTENT:?}")
+            }
             Self::WholeExport => f.write_str(
-                "it is an export, but each row is read whole, with its place on the ledger; to load the records themselves, \
-                 use a file from: minidlt export records --format jsonl",
+                "it is an export, but each row is read whole, with its place on the ledger; to \
+                 load the records themselves, use a file from: minidlt export records --format \
+                 jsonl",
             ),
             Self::HiddenRows { line, more: 0 } => {
-                write!(f, "line {line} is hidden, but is read like all others; delete it if it is not to be submitted")
+                write!(
+                    f,
+                    "line {line} is hidden, but is read like all others; delete it if it is not to \
+                     be submitted"
+                )
             }
             Self::HiddenRows { line, more } => write!(
                 f,
-                "line {line} and {more} more are hidden, but are read like all others; delete them if they are not to be \
-                 submitted"
+                "line {line} and {more} more are hidden, but are read like all others; delete them \
+                 if they are not to be submitted"
             ),
             Self::HiddenColumn { column } => {
                 write!(
                     f,
-                    "column {column:?} is hidden, but is read like all others; delete it if it is not to be submitted"
+                    "column {column:?} is hidden, but is read like all others; delete it if it is \
+                     not to be submitted"
                 )
             }
             Self::Formula { line } => {
-                write!(f, "formulas, as in line {line}, may not have been computed; to be sure, {}", Self::RECALCULATE)
+                write!(
+                    f,
+                    "formulas, as in line {line}, may not have been computed; to be sure, {}",
+                    Self::RECALCULATE
+                )
             }
         }
     }
@@ -274,7 +314,11 @@ pub struct Faults {
 
 impl Faults {
     pub fn add(&mut self, place: Place, what: String) {
-        if self.listed.len() < MAX_FAULTS { self.listed.push((place, what)) } else { self.more += 1 }
+        if self.listed.len() < MAX_FAULTS {
+            self.listed.push((place, what))
+        } else {
+            self.more += 1
+        }
     }
 
     /// An error that lists them, if there are any.
@@ -297,7 +341,10 @@ pub enum RecordError {
     Io { file: String, reason: io::Error },
     #[error("{file}: {place}: {what}")]
     Invalid { file: String, place: Place, what: String },
-    #[error("{file}: {} of its records are refused; nothing was signed", faults.listed.len() as u64 + faults.more)]
+    #[error(
+        "{file}: {} of its records are refused; nothing was signed",
+        faults.listed.len() as u64 + faults.more
+    )]
     Several { file: String, faults: Faults },
     #[error("{file}: {what}")]
     Unclear { file: String, what: String },
@@ -310,7 +357,10 @@ impl RecordError {
 
     /// Turns an I/O error into one about the text, if the text caused it.
     fn io(file: &str, reason: io::Error) -> Self {
-        let text = reason.get_ref().and_then(|inner| inner.downcast_ref::<text::TextError>()).map(ToString::to_string);
+        let text = reason
+            .get_ref()
+            .and_then(|inner| inner.downcast_ref::<text::TextError>())
+            .map(ToString::to_string);
         match (table::line_of(&reason), text) {
             (Some((line, what)), _) => Self::at_line(file, line, what),
             (None, Some(what)) => Self::Unclear { file: file.into(), what },
@@ -368,7 +418,8 @@ enum Plan {
     Table(table::Plan),
 }
 
-/// Reads a whole file to find out how to read its records. `file` is its name in errors. Show the notes to people.
+/// Reads a whole file to find out how to read its records. `file` is its name in errors. Show the
+/// notes to people.
 pub fn look(
     source: &mut (impl Read + Seek),
     file: &str,
@@ -380,10 +431,16 @@ pub fn look(
         Format::Tabs => table::look(source, file, options, options.separator.or(Some(b'\t')))?,
         Format::Workbook(book) => table::look_at_sheet(source, book, file, options)?,
         Format::Json | Format::JsonLines => {
-            let found = text::look_through(source, options.encoding).map_err(|reason| RecordError::io(file, reason))?;
-            let export = json::first(Utf8Reader::new(&mut *source, found.encoding)).as_ref().and_then(envelope::note);
+            let found = text::look_through(source, options.encoding)
+                .map_err(|reason| RecordError::io(file, reason))?;
+            let export = json::first(Utf8Reader::new(&mut *source, found.encoding))
+                .as_ref()
+                .and_then(envelope::note);
             source.rewind().map_err(|reason| RecordError::io(file, reason))?;
-            (Plan::Json { format, encoding: found.encoding }, found.note().into_iter().chain(export).collect())
+            (
+                Plan::Json { format, encoding: found.encoding },
+                found.note().into_iter().chain(export).collect(),
+            )
         }
     };
     if let Plan::Table(table) = &plan
@@ -402,9 +459,12 @@ impl Layout {
     /// Reads the records. `source` is the same file, at its start.
     pub fn records(&self, source: impl Read + Send + 'static) -> Records {
         match &self.plan {
-            Plan::Json { format, encoding } => {
-                json::records(Utf8Reader::new(source, encoding), &self.file, *format, self.allows_private)
-            }
+            Plan::Json { format, encoding } => json::records(
+                Utf8Reader::new(source, encoding),
+                &self.file,
+                *format,
+                self.allows_private,
+            ),
             Plan::Table(_) => {
                 let file = self.file.clone();
                 Box::new(self.sifted(source).map(move |sifted| sifted?.into_record(&file)))
@@ -412,26 +472,30 @@ impl Layout {
         }
     }
 
-    /// Reads the records for somebody who can correct them: a refused cell does not hide the rest of its row.
+    /// Reads the records for somebody who can correct them: a refused cell does not hide the rest
+    /// of its row.
     pub fn sifted(&self, source: impl Read + Send + 'static) -> SiftedRecords {
         match &self.plan {
             Plan::Json { .. } => {
-                let whole = |record| PartialRecord { record, refused: Vec::new(), item_lines: Vec::new() };
+                let whole =
+                    |record| PartialRecord { record, refused: Vec::new(), item_lines: Vec::new() };
                 Box::new(self.records(source).map(move |record| record.map(whole)))
             }
             Plan::Table(plan) if self.allows_private => plan.sifted(source, &self.file),
             Plan::Table(plan) => {
                 let (rows, file) = (plan.sifted(source, &self.file), self.file.clone());
-                Box::new(
-                    rows.map(move |row| row.and_then(|row| envelope::check_public(&row.record, &file).map(|()| row))),
-                )
+                Box::new(rows.map(move |row| {
+                    row.and_then(|row| envelope::check_public(&row.record, &file).map(|()| row))
+                }))
             }
         }
     }
 
-    /// The place of an error at this JSON pointer of a record: the line of its item, or else the record's own place.
+    /// The place of an error at this JSON pointer of a record: the line of its item, or else the
+    /// record's own place.
     pub fn place_of(&self, record: Place, pointer: Option<&str>) -> Place {
-        let (Plan::Table(plan), Place::Line(first), Some(pointer)) = (&self.plan, record, pointer) else {
+        let (Plan::Table(plan), Place::Line(first), Some(pointer)) = (&self.plan, record, pointer)
+        else {
             return record;
         };
         plan.item_line(first, pointer).map_or(record, Place::Line)
@@ -445,7 +509,8 @@ impl Layout {
         }
     }
 
-    /// The fields that a table has columns for, without [`REVISION`] and [`OWNER`]. `None` for JSON, which has whole records.
+    /// The fields that a table has columns for, without [`REVISION`] and [`OWNER`]. `None` for
+    /// JSON, which has whole records.
     pub fn fields(&self) -> Option<Vec<String>> {
         let mut fields: Vec<String> = Vec::new();
         for name in self.columns().into_iter().filter_map(|column| column.path.into_iter().next()) {
@@ -456,9 +521,15 @@ impl Layout {
         matches!(self.plan, Plan::Table(_)).then_some(fields)
     }
 
-    /// A row, with what the `current` record has and the table has no column for, and with its empty texts.
+    /// A row, with what the `current` record has and the table has no column for, and with its
+    /// empty texts.
     pub fn merge(&self, current: &Value, row: Value) -> Value {
-        merge::merge(current, row, &self.merged_columns(), self.fields().map(FromIterator::from_iter).as_ref())
+        merge::merge(
+            current,
+            row,
+            &self.merged_columns(),
+            self.fields().map(FromIterator::from_iter).as_ref(),
+        )
     }
 
     /// The columns, as the client core takes them.
@@ -471,6 +542,11 @@ impl Layout {
 }
 
 /// Reads JSON or JSON lines from a stream, without looking at the whole first.
-pub fn stream(source: impl Read + Send + 'static, file: &str, format: Format, allows_private: bool) -> Records {
+pub fn stream(
+    source: impl Read + Send + 'static,
+    file: &str,
+    format: Format,
+    allows_private: bool,
+) -> Records {
     json::records(Utf8Reader::by_its_beginning(source), file, format, allows_private)
 }

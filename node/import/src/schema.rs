@@ -6,7 +6,8 @@ use minidlt_parse::schema;
 pub use minidlt_parse::schema::{Field, Moment, Shape, Type, with_order};
 use serde_json::Value;
 
-/// The fields of a record type. Adds [`Self::assign`], which needs the reader of cells, to [`schema::Fields`].
+/// The fields of a record type. Adds [`Self::assign`], which needs the reader of cells, to
+/// [`schema::Fields`].
 #[derive(Debug, Clone, Default)]
 pub struct Fields {
     fields: schema::Fields,
@@ -24,13 +25,18 @@ impl Fields {
         Self { key, ..self }
     }
 
-    /// Tables are written with a row for each item of this list. The empty name means the only list of objects.
+    /// Tables are written with a row for each item of this list. The empty name means the only list
+    /// of objects.
     pub fn with_lines(self, list: &str) -> Result<Self, String> {
         let all = Vec::from_iter(self.lists().map(|(field, _)| field.name));
         match Vec::from_iter(all.iter().filter(|name| list.is_empty() || *name == list))[..] {
             [only] => Ok(Self { lines: Some(only.clone()), ..self }),
-            _ if all.is_empty() => Err("--lines: the type has no list of objects; omit the flag".into()),
-            _ => Err(format!("--lines: name one of the type's lists of objects: {}", all.join(", "))),
+            _ if all.is_empty() => {
+                Err("--lines: the type has no list of objects; omit the flag".into())
+            }
+            _ => {
+                Err(format!("--lines: name one of the type's lists of objects: {}", all.join(", ")))
+            }
         }
     }
 
@@ -40,10 +46,13 @@ impl Fields {
 
     /// The top-level lists of objects, each with the fields of its items.
     pub(crate) fn lists(&self) -> impl Iterator<Item = (Field, schema::Fields)> {
-        self.within(&[]).into_iter().filter(|field| field.shape.types.contains(&Type::List)).filter_map(|field| {
-            let items = self.items(&field.name);
-            (!items.names().is_empty()).then_some((field, items))
-        })
+        self.within(&[])
+            .into_iter()
+            .filter(|field| field.shape.types.contains(&Type::List))
+            .filter_map(|field| {
+                let items = self.items(&field.name);
+                (!items.names().is_empty()).then_some((field, items))
+            })
     }
 }
 

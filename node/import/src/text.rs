@@ -1,5 +1,5 @@
-//! Decodes text to UTF-8. The encoding comes from a byte order mark, from the user, or from the bytes themselves.
-//! Invalid text is refused, and never replaced.
+//! Decodes text to UTF-8. The encoding comes from a byte order mark, from the user, or from the
+//! bytes themselves. Invalid text is refused, and never replaced.
 
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -20,13 +20,21 @@ const TEXT_CHUNK: usize = 3 * CHUNK + 16;
 pub enum TextError {
     #[error("line {line} is not {encoding} text; save the file as UTF-8, or use --encoding NAME")]
     Malformed { encoding: &'static str, line: u64 },
-    #[error("line {line} is not UTF-8 text; save the file as UTF-8, or use --encoding (perhaps {likely})")]
+    #[error(
+        "line {line} is not UTF-8 text; save the file as UTF-8, or use --encoding (perhaps \
+         {likely})"
+    )]
     Unmarked { likely: &'static str, line: u64 },
     #[error("line {line} is not UTF-8 text, though other lines are; fix it, or use --encoding")]
     Mixed { line: u64 },
-    #[error("line {line} is not UTF-8 text, and its encoding cannot be detected; save the file as UTF-8")]
+    #[error(
+        "line {line} is not UTF-8 text, and its encoding cannot be detected; save the file as UTF-8"
+    )]
     Unknown { line: u64 },
-    #[error("line {line} has a NUL character, so this is not a text file; check its format and extension")]
+    #[error(
+        "line {line} has a NUL character, so this is not a text file; check its format and \
+         extension"
+    )]
     Binary { line: u64 },
 }
 
@@ -38,7 +46,8 @@ impl From<TextError> for io::Error {
 
 pub use encoding_rs::Encoding;
 
-/// The encoding with this name, as browsers know it: `windows-1252`, `latin1`, `utf-16le`, `shift_jis`…
+/// The encoding with this name, as browsers know it: `windows-1252`, `latin1`, `utf-16le`,
+/// `shift_jis`…
 pub fn encoding(name: &str) -> Option<&'static Encoding> {
     Encoding::for_label(name.as_bytes())
 }
@@ -58,7 +67,10 @@ impl Detection {
 }
 
 /// Reads a whole text to find its encoding, unless one is given. Leaves the source at its start.
-pub fn look_through(source: &mut (impl Read + Seek), named: Option<&'static Encoding>) -> io::Result<Detection> {
+pub fn look_through(
+    source: &mut (impl Read + Seek),
+    named: Option<&'static Encoding>,
+) -> io::Result<Detection> {
     let found = match named {
         Some(encoding) => Detection { encoding, guessed: None },
         None => search(source)?,
@@ -74,14 +86,22 @@ fn search(source: &mut (impl Read + Seek)) -> io::Result<Detection> {
         return Ok(Detection { encoding, guessed: None });
     }
     source.seek(SeekFrom::Start(0))?;
-    let Some(line) = first_line_not_utf8(source)? else { return Ok(Detection { encoding: UTF_8, guessed: None }) };
+    let Some(line) = first_line_not_utf8(source)? else {
+        return Ok(Detection { encoding: UTF_8, guessed: None });
+    };
     source.seek(SeekFrom::Start(0))?;
     match guess(source)? {
         Guess { has_utf_8: true, .. } => Err(TextError::Mixed { line }.into()),
         // Such a file may have a code page of DOS, in which spreadsheets save "CSV (MS-DOS)".
-        Guess { encoding, has_unused: true, .. } if encoding == WINDOWS_1252 => Err(TextError::Unknown { line }.into()),
-        Guess { encoding, .. } if encoding == WINDOWS_1252 => Ok(Detection { encoding, guessed: Some(line) }),
-        Guess { encoding: other, .. } => Err(TextError::Unmarked { likely: other.name(), line }.into()),
+        Guess { encoding, has_unused: true, .. } if encoding == WINDOWS_1252 => {
+            Err(TextError::Unknown { line }.into())
+        }
+        Guess { encoding, .. } if encoding == WINDOWS_1252 => {
+            Ok(Detection { encoding, guessed: Some(line) })
+        }
+        Guess { encoding: other, .. } => {
+            Err(TextError::Unmarked { likely: other.name(), line }.into())
+        }
     }
 }
 
@@ -121,12 +141,17 @@ fn guess(source: &mut impl Read) -> io::Result<Guess> {
         has_utf_8 |= read.utf8_chunks().any(|part| !part.valid().is_ascii());
         has_unused |= read.iter().any(|byte| matches!(byte, 0x81 | 0x8d | 0x8f | 0x90 | 0x9d));
         if length == 0 {
-            return Ok(Guess { encoding: detector.guess(None, Utf8Detection::Deny), has_utf_8, has_unused });
+            return Ok(Guess {
+                encoding: detector.guess(None, Utf8Detection::Deny),
+                has_utf_8,
+                has_unused,
+            });
         }
     }
 }
 
-/// Reads text of any encoding as UTF-8 without a byte order mark. Invalid text is an error, and so is a NUL character.
+/// Reads text of any encoding as UTF-8 without a byte order mark. Invalid text is an error, and so
+/// is a NUL character.
 pub struct Utf8Reader<R> {
     source: R,
     encoding: Option<&'static Encoding>,
@@ -156,7 +181,8 @@ impl<R: Read> Utf8Reader<R> {
         }
     }
 
-    /// For a source that can be read only once: the encoding comes from the first bytes, and is UTF-8 otherwise.
+    /// For a source that can be read only once: the encoding comes from the first bytes, and is
+    /// UTF-8 otherwise.
     pub fn by_its_beginning(source: R) -> Self {
         Self { encoding: None, ..Self::new(source, UTF_8) }
     }
@@ -184,7 +210,8 @@ impl<R: Read> Utf8Reader<R> {
                 }
             }
             let encoding = encoding_of(&self.raw[..length]).unwrap_or(UTF_8);
-            (self.encoding, self.decoder) = (Some(encoding), encoding.new_decoder_with_bom_removal());
+            (self.encoding, self.decoder) =
+                (Some(encoding), encoding.new_decoder_with_bom_removal());
         }
         Ok(length)
     }
@@ -193,7 +220,8 @@ impl<R: Read> Utf8Reader<R> {
         let last = self.left.is_empty();
         self.text.resize(TEXT_CHUNK, 0);
         let raw = &self.raw[self.left.clone()];
-        let (result, read, written) = self.decoder.decode_to_utf8_without_replacement(raw, &mut self.text, last);
+        let (result, read, written) =
+            self.decoder.decode_to_utf8_without_replacement(raw, &mut self.text, last);
         self.text.truncate(written);
         self.left.start += read;
         if let Some(at) = self.text.iter().position(|byte| *byte == 0) {
@@ -252,20 +280,33 @@ mod tests {
         let text = "day,name\n2026-03-02,Müller\n".repeat(2000);
         let mut marked = b"\xef\xbb\xbf".to_vec();
         marked.extend(text.as_bytes());
-        assert_eq!(read(text.as_bytes()).unwrap(), (text.clone(), Detection { encoding: UTF_8, guessed: None }));
+        assert_eq!(
+            read(text.as_bytes()).unwrap(),
+            (text.clone(), Detection { encoding: UTF_8, guessed: None })
+        );
         assert_eq!(read(&marked).unwrap().0, text);
         for (mark, little) in [(true, true), (true, false), (false, true), (false, false)] {
-            assert_eq!(read(&utf16(&text, mark, little)).unwrap().0, text, "mark {mark}, little {little}");
+            assert_eq!(
+                read(&utf16(&text, mark, little)).unwrap().0,
+                text,
+                "mark {mark}, little {little}"
+            );
         }
         let latin = WINDOWS_1252.encode(&text).0;
-        assert_eq!(read(&latin).unwrap(), (text, Detection { encoding: WINDOWS_1252, guessed: Some(2) }));
+        assert_eq!(
+            read(&latin).unwrap(),
+            (text, Detection { encoding: WINDOWS_1252, guessed: Some(2) })
+        );
     }
 
     #[test]
     fn encoding_errors_name_the_line_and_a_likely_encoding() {
         let russian = encoding_rs::WINDOWS_1251.encode("имя\nМосковская биржа\n").0.into_owned();
         let said = read(&russian).unwrap_err();
-        assert!(said.starts_with("line 1 is not UTF-8 text") && said.contains("(perhaps windows-1251)"), "{said}");
+        assert!(
+            said.starts_with("line 1 is not UTF-8 text") && said.contains("(perhaps windows-1251)"),
+            "{said}"
+        );
         assert_eq!(read(b"a,b\n1,\0\n").unwrap_err(), TextError::Binary { line: 2 }.to_string());
         assert_eq!(read("Müller\nM\u{fc}ller\n".as_bytes()).unwrap().0.lines().count(), 2);
         let mixed = [b"name\n".as_slice(), "Müller\n".as_bytes(), b"M\xfcller\n"].concat();
@@ -287,8 +328,17 @@ mod tests {
                 Ok(length)
             }
         }
-        for bytes in [b"{}".to_vec(), b"\xef\xbb\xbf{}".to_vec(), utf16("{}", true, false), utf16("{}", false, true)] {
-            assert_eq!(io::read_to_string(Utf8Reader::by_its_beginning(Slow(&bytes))).unwrap(), "{}", "{bytes:?}");
+        for bytes in [
+            b"{}".to_vec(),
+            b"\xef\xbb\xbf{}".to_vec(),
+            utf16("{}", true, false),
+            utf16("{}", false, true),
+        ] {
+            assert_eq!(
+                io::read_to_string(Utf8Reader::by_its_beginning(Slow(&bytes))).unwrap(),
+                "{}",
+                "{bytes:?}"
+            );
         }
         assert_eq!(io::read_to_string(Utf8Reader::by_its_beginning(Slow(b""))).unwrap(), "");
     }

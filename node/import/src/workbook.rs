@@ -1,8 +1,8 @@
-//! A workbook (.xlsx) with one sheet. Text stays text, whatever it looks like, so no spreadsheet runs it, and none takes
-//! zeros from an identifier.
+//! A workbook (.xlsx) with one sheet. Text stays text, whatever it looks like, so no spreadsheet
+//! runs it, and none takes zeros from an identifier.
 //!
-//! Until an export is complete, its rows are kept as JSON, a line each: a workbook cannot be continued. Office Open XML is
-//! ISO/IEC 29500.
+//! Until an export is complete, its rows are kept as JSON, a line each: a workbook cannot be
+//! continued. Office Open XML is ISO/IEC 29500.
 
 use std::io::{self, BufRead, BufWriter, Seek, Write};
 
@@ -11,7 +11,8 @@ use thiserror::Error;
 use zip::{ZIP64_BYTES_THR, ZipWriter, write::SimpleFileOptions};
 
 use crate::{
-    CellWriter, Day, FLOAT_FORMAT, Kind, Moment, exact, formulas::defuse, schema::Shape, table::fits_spreadsheet,
+    CellWriter, Day, FLOAT_FORMAT, Kind, Moment, exact, formulas::defuse, schema::Shape,
+    table::fits_spreadsheet,
 };
 
 /// Most rows of a sheet, the heading included.
@@ -37,10 +38,13 @@ const OFFICE: &str = "http://schemas.openxmlformats.org/officeDocument/2006/rela
 #[derive(Debug, Error)]
 pub enum TooLarge {
     #[error(
-        "a sheet of a workbook has at most {MAX_ROWS} rows; export fewer blocks with --from and --to, or --format csv"
+        "a sheet of a workbook has at most {MAX_ROWS} rows; export fewer blocks with --from and \
+         --to, or --format csv"
     )]
     Rows,
-    #[error("a text exceeds the limit of {MAX_TEXT} characters for a workbook cell; use --format csv")]
+    #[error(
+        "a text exceeds the limit of {MAX_TEXT} characters for a workbook cell; use --format csv"
+    )]
     Text,
 }
 
@@ -57,14 +61,17 @@ pub enum Style {
     /// For numbers such as `27.0`.
     Float,
     Heading,
-    /// For texts such as `2.50`, which become numbers with these decimals. What people type gets at least so many.
+    /// For texts such as `2.50`, which become numbers with these decimals. What people type gets at
+    /// least so many.
     Amount(usize),
 }
 
 impl Style {
-    const PLAIN: [Self; 6] = [Self::General, Self::Time, Self::Text, Self::Date, Self::Float, Self::Heading];
+    const PLAIN: [Self; 6] =
+        [Self::General, Self::Time, Self::Text, Self::Date, Self::Float, Self::Heading];
 
-    /// Its position in `styles`. A column without decimals is general, so that it hides no fraction that people type.
+    /// Its position in `styles`. A column without decimals is general, so that it hides no fraction
+    /// that people type.
     fn index(self) -> usize {
         match self {
             Self::Amount(places @ 1..) => Self::PLAIN.len() + places.min(MAX_PLACES),
@@ -77,7 +84,8 @@ pub struct Column {
     pub style: Style,
     /// What a drop-down offers.
     pub choices: Vec<String>,
-    /// With this, each text that is a date or a time becomes one. It returns milliseconds since 1970.
+    /// With this, each text that is a date or a time becomes one. It returns milliseconds
+    /// since 1970.
     pub find_time: Option<fn(&str) -> Option<u64>>,
 }
 
@@ -93,7 +101,11 @@ impl Column {
             }
         };
         let text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), String::from);
-        Self { style, choices: choices.iter().filter(|one| !one.is_null()).map(text).collect(), find_time: None }
+        Self {
+            style,
+            choices: choices.iter().filter(|one| !one.is_null()).map(text).collect(),
+            find_time: None,
+        }
     }
 }
 
@@ -104,7 +116,8 @@ pub fn check_rows(rows: u64) -> Result<(), TooLarge> {
 /// Adds a row in the form from which [`write()`] reads it.
 pub fn put_row(text: &mut Vec<u8>, row: Vec<Value>) -> Result<(), TooLarge> {
     let row: Vec<Value> = row.into_iter().map(plain).collect();
-    let is_long = |value: &Value| value.as_str().is_some_and(|text| text.encode_utf16().count() > MAX_TEXT);
+    let is_long =
+        |value: &Value| value.as_str().is_some_and(|text| text.encode_utf16().count() > MAX_TEXT);
     if row.iter().any(is_long) {
         return Err(TooLarge::Text);
     }
@@ -116,7 +129,8 @@ pub fn put_row(text: &mut Vec<u8>, row: Vec<Value>) -> Result<(), TooLarge> {
 /// The value as a cell can hold it.
 fn plain(value: Value) -> Value {
     match value {
-        // Long integers are often identifiers. A spreadsheet keeps floats as the ledger does, but shows fewer digits.
+        // Long integers are often identifiers. A spreadsheet keeps floats as the ledger does, but
+        // shows fewer digits.
         Value::Number(number) if !number.is_f64() && !fits_spreadsheet(&number.to_string()) => {
             number.to_string().into()
         }
@@ -126,8 +140,13 @@ fn plain(value: Value) -> Value {
 }
 
 /// Writes the workbook. The first row is the heading.
-pub fn write<W: Write + Seek>(mut rows: impl BufRead + Seek, to: W, columns: &[Column]) -> io::Result<W> {
-    // LibreOffice 7.4 opens no Zip64, so only a sheet that needs it gets it. This must be known before it is written.
+pub fn write<W: Write + Seek>(
+    mut rows: impl BufRead + Seek,
+    to: W,
+    columns: &[Column],
+) -> io::Result<W> {
+    // LibreOffice 7.4 opens no Zip64, so only a sheet that needs it gets it. This must be known
+    // before it is written.
     let mut size = Size(0);
     write_sheet(&mut rows, &mut size, columns)?;
     rows.rewind()?;
@@ -137,7 +156,10 @@ pub fn write<W: Write + Seek>(mut rows: impl BufRead + Seek, to: W, columns: &[C
         ("[Content_Types].xml", content_types()),
         ("_rels/.rels", relations(&[("officeDocument", "xl/workbook.xml")])),
         ("xl/workbook.xml", workbook()),
-        ("xl/_rels/workbook.xml.rels", relations(&[("worksheet", "worksheets/sheet1.xml"), ("styles", "styles.xml")])),
+        (
+            "xl/_rels/workbook.xml.rels",
+            relations(&[("worksheet", "worksheets/sheet1.xml"), ("styles", "styles.xml")]),
+        ),
         ("xl/styles.xml", styles()),
     ] {
         zip.start_file(name, options)?;
@@ -170,7 +192,10 @@ fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) ->
     )?;
     for (number, column) in (1..=MAX_COLUMNS).zip(columns) {
         let style = column.style.index();
-        write!(sheet, r#"<col min="{number}" max="{number}" width="19" customWidth="1" style="{style}"/>"#)?;
+        write!(
+            sheet,
+            r#"<col min="{number}" max="{number}" width="19" customWidth="1" style="{style}"/>"#
+        )?;
     }
     sheet.write_all(b"</cols><sheetData>")?;
     for (at, line) in rows.lines().enumerate() {
@@ -221,7 +246,11 @@ fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result
     let s = if is_whole_float { Style::Float } else { style }.index();
     if let (Style::Amount(_), Value::String(text)) = (style, value) {
         let places = text.split_once('.').map_or(0, |(_, fraction)| fraction.len());
-        if places > MAX_PLACES || !fits_spreadsheet(text) || text.contains('e') || exact::number(text).is_none() {
+        if places > MAX_PLACES
+            || !fits_spreadsheet(text)
+            || text.contains('e')
+            || exact::number(text).is_none()
+        {
             return write_cell(sheet, value, Style::Text);
         }
         return write!(sheet, r#"<c s="{}"><v>{text}</v></c>"#, Style::PLAIN.len() + places);
@@ -237,13 +266,18 @@ fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result
         Value::Number(number) => write!(sheet, r#"<c s="{s}"><v>{number}</v></c>"#),
         Value::Bool(is) => write!(sheet, r#"<c t="b"><v>{}</v></c>"#, u8::from(*is)),
         Value::String(text) => {
-            write!(sheet, r#"<c s="{s}" t="inlineStr"><is><t xml:space="preserve">{}</t></is></c>"#, escaped(text))
+            write!(
+                sheet,
+                r#"<c s="{s}" t="inlineStr"><is><t xml:space="preserve">{}</t></is></c>"#,
+                escaped(text)
+            )
         }
         _ => write!(sheet, r#"<c s="{s}"/>"#),
     }
 }
 
-/// Escapes what XML gives a meaning to, and what it cannot hold: a workbook has `_x0007_` for the character 7.
+/// Escapes what XML gives a meaning to, and what it cannot hold: a workbook has `_x0007_` for the
+/// character 7.
 fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for (at, letter) in text.char_indices() {
@@ -253,7 +287,9 @@ fn escaped(text: &str) -> String {
             '>' => escaped.push_str("&gt;"),
             '\r' => escaped.push_str("&#13;"),
             '\t' | '\n' => escaped.push(letter),
-            '\0'..' ' | '\u{fffe}' | '\u{ffff}' => escaped.push_str(&format!("_x{:04X}_", u32::from(letter))),
+            '\0'..' ' | '\u{fffe}' | '\u{ffff}' => {
+                escaped.push_str(&format!("_x{:04X}_", u32::from(letter)))
+            }
             '_' if is_escape(&text.as_bytes()[at..]) => escaped.push_str("_x005F_"),
             _ => escaped.push(letter),
         }
@@ -263,13 +299,19 @@ fn escaped(text: &str) -> String {
 
 /// Whether a text begins like an escaped character.
 fn is_escape(text: &[u8]) -> bool {
-    matches!(text, [b'_', b'x', a, b, c, d, b'_', ..] if [a, b, c, d].into_iter().all(u8::is_ascii_hexdigit))
+    matches!(
+        text,
+        [b'_', b'x', a, b, c, d, b'_', ..]
+            if [a, b, c, d].into_iter().all(u8::is_ascii_hexdigit)
+    )
 }
 
 fn content_types() -> String {
     const TYPES: &str = "application/vnd.openxmlformats-";
     let part = |name: &str, kind: &str| {
-        format!(r#"<Override PartName="/xl/{name}.xml" ContentType="{TYPES}officedocument.spreadsheetml.{kind}+xml"/>"#)
+        format!(
+            r#"<Override PartName="/xl/{name}.xml" ContentType="{TYPES}officedocument.spreadsheetml.{kind}+xml"/>"#
+        )
     };
     format!(
         r#"<Types xmlns="http://schemas.openxmlformats.org/package/2006/content-types"><Default Extension="rels" ContentType="{TYPES}package.relationships+xml"/>{}{}{}</Types>"#,
@@ -296,7 +338,11 @@ fn workbook() -> String {
 fn styles() -> String {
     let (mut formats, mut cells) = (String::new(), String::new());
     for (id, places) in (167..).zip(0..=MAX_PLACES) {
-        let fraction = if places == 0 { String::new() } else { format!(".{:#<MAX_PLACES$}", "0".repeat(places)) };
+        let fraction = if places == 0 {
+            String::new()
+        } else {
+            format!(".{:#<MAX_PLACES$}", "0".repeat(places))
+        };
         formats += &format!(r###"<numFmt numFmtId="{id}" formatCode="#,##0{fraction}"/>"###);
         cells += &format!(r#"<xf numFmtId="{id}" applyNumberFormat="1" xfId="0"/>"#);
     }
@@ -358,7 +404,8 @@ mod tests {
             null,
             [1]
         ]);
-        let names = json!(["created", "sku", "f", "price", "ean", "long", "open", "odd", "none", "list"]);
+        let names =
+            json!(["created", "sku", "f", "price", "ean", "long", "open", "odd", "none", "list"]);
         let mut rows = Vec::new();
         for row in [names, row] {
             put_row(&mut rows, row.as_array().unwrap().clone()).unwrap();
@@ -376,11 +423,16 @@ mod tests {
             assert_ne!(bytes[header + 18..][..4], [0xff; 4], "the size of a part says Zip64");
         }
         let (looked, _) =
-            look(&mut Cursor::new(&bytes), "t", Format::Workbook(Book::Xlsx), &Options::default()).unwrap();
-        let records: Vec<Value> = looked.records(Cursor::new(bytes)).map(|record| record.unwrap().value).collect();
+            look(&mut Cursor::new(&bytes), "t", Format::Workbook(Book::Xlsx), &Options::default())
+                .unwrap();
+        let records: Vec<Value> =
+            looked.records(Cursor::new(bytes)).map(|record| record.unwrap().value).collect();
         let expected = json!({
             "created": "2026-12-21T10:07:42.186", "sku": "00123", "f": "=1+1", "price": 27.18,
-            "ean": "4006381333931000001", "long": "4006381333931000001", "open": true, "odd": "a\u{7}<&>_x0007_\r b",
+            "ean": "4006381333931000001",
+            "long": "4006381333931000001",
+            "open": true,
+            "odd": "a\u{7}<&>_x0007_\r b",
             "none": "", "list": "[1]",
         });
         assert_eq!(records, [expected]);

@@ -1,5 +1,5 @@
-//! Turns a text into the value of its field. Programs write documents, so only the notations of XML Schema are read:
-//! nothing could tell what `1,234` or `01/02/2027` means.
+//! Turns a text into the value of its field. Programs write documents, so only the notations of XML
+//! Schema are read: nothing could tell what `1,234` or `01/02/2027` means.
 
 use minidlt_parse::{
     exact,
@@ -38,14 +38,19 @@ impl Conversion {
             Self::Number => {
                 // JavaScript signs 27.0 as 27, and all clients must sign the same record.
                 let text = decimal(text).ok_or(NUMBER)?;
-                let shortest =
-                    if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.') } else { &text };
+                let shortest = if text.contains('.') {
+                    text.trim_end_matches('0').trim_end_matches('.')
+                } else {
+                    &text
+                };
                 exact::number(shortest).map(Value::from).ok_or(EXACT)
             }
             Self::Boolean if matches!(text, "true" | "1") => Ok(true.into()),
             Self::Boolean if matches!(text, "false" | "0") => Ok(false.into()),
             Self::Boolean => Err("true or false"),
-            Self::Date => date(text).map(Value::from).ok_or("a date such as 2027-01-31 or 20270131"),
+            Self::Date => {
+                date(text).map(Value::from).ok_or("a date such as 2027-01-31 or 20270131")
+            }
         }
     }
 }
@@ -67,7 +72,8 @@ fn decimal(text: &str) -> Option<String> {
     Some(format!("{sign}{:0>1}{point}{fraction}", whole.trim_start_matches('0')))
 }
 
-/// The day as it is written, without a time or a zone. The type's schema checks that there is such a day.
+/// The day as it is written, without a time or a zone. The type's schema checks that there is such
+/// a day.
 fn date(text: &str) -> Option<String> {
     if text.len() == "20270131".len() && is_digits(text) {
         return Some(format!("{}-{}-{}", &text[..4], &text[4..6], &text[6..]));

@@ -91,12 +91,18 @@ impl<'a> Extraction<'a> {
             Operation::Position => Some(tree.position(first).to_string()),
             Operation::Constant(text) => Some(text.clone()),
             Operation::Text => self.single_text(found)?.map(String::from),
-            Operation::Join(separator) => Some(self.texts(nodes)?.join(separator)).filter(|text| !text.is_empty()),
+            Operation::Join(separator) => {
+                Some(self.texts(nodes)?.join(separator)).filter(|text| !text.is_empty())
+            }
             Operation::Signed(indicator) => self.signed_amount(found, indicator)?,
             Operation::Party => self.party(found)?,
             Operation::Code(table) => {
-                let unknown =
-                    |code| tree.error(first, format_args!("{field}: code {} is unknown; {ADVICE}", quoted(code)));
+                let unknown = |code| {
+                    tree.error(
+                        first,
+                        format_args!("{field}: code {} is unknown; {ADVICE}", quoted(code)),
+                    )
+                };
                 self.single_text(found)?
                     .map(|code| table.get(code).cloned().ok_or_else(|| unknown(code)))
                     .transpose()?
@@ -104,14 +110,19 @@ impl<'a> Extraction<'a> {
         };
         let Some(text) = text else { return Ok(None) };
         tree.charge(VALUE_BYTES + field.len() + text.len())?;
-        let unfit =
-            |expected| tree.error(first, format_args!("{field}: {} is not {expected}; {ADVICE}", quoted(&text)));
+        let unfit = |expected| {
+            tree.error(
+                first,
+                format_args!("{field}: {} is not {expected}; {ADVICE}", quoted(&text)),
+            )
+        };
         rule.conversion.apply(&text).map(Some).map_err(unfit)
     }
 
     /// Those that are not empty, each once.
     fn texts(&self, nodes: &[usize]) -> Result<Vec<&'a str>> {
-        let mut texts = nodes.iter().map(|node| self.tree.text(*node)).collect::<Result<Vec<_>>>()?;
+        let mut texts =
+            nodes.iter().map(|node| self.tree.text(*node)).collect::<Result<Vec<_>>>()?;
         let mut seen = BTreeSet::new();
         texts.retain(|text| !text.is_empty() && (nodes.len() == 1 || seen.insert(*text)));
         Ok(texts)
@@ -121,7 +132,11 @@ impl<'a> Extraction<'a> {
     fn single_text(&self, Match { field, nodes, .. }: Match<'a, '_>) -> Result<Option<&'a str>> {
         let texts = self.texts(nodes)?;
         if let [first, second, ..] = texts[..] {
-            let what = format!("{field} is given as {} and as {}; {ADVICE}", quoted(first), quoted(second));
+            let what = format!(
+                "{field} is given as {} and as {}; {ADVICE}",
+                quoted(first),
+                quoted(second)
+            );
             return Err(self.tree.error(nodes[1], what));
         }
         Ok(texts.first().copied())
@@ -147,9 +162,12 @@ impl<'a> Extraction<'a> {
     fn party(&mut self, Match { field, nodes, .. }: Match<'a, '_>) -> Result<Option<String>> {
         let identifiers = self.texts(nodes)?;
         let Some(first) = identifiers.first() else { return Ok(None) };
-        let members = BTreeSet::from_iter(identifiers.iter().filter_map(|identifier| self.parties.member(identifier)));
+        let members = BTreeSet::from_iter(
+            identifiers.iter().filter_map(|identifier| self.parties.member(identifier)),
+        );
         let refusal = |what: String| {
-            let named = Vec::from_iter(identifiers.iter().take(NAMED_IDENTIFIERS).map(|text| quoted(text)));
+            let named =
+                Vec::from_iter(identifiers.iter().take(NAMED_IDENTIFIERS).map(|text| quoted(text)));
             self.tree.error(nodes[0], format_args!("the {field} {} {what}", named.join(", ")))
         };
         match Vec::from_iter(members)[..] {
@@ -161,9 +179,9 @@ impl<'a> Extraction<'a> {
                 let error = refusal("is unknown; add it to the table of parties".into());
                 Err(DocumentError { unknown_party: Some((*first).into()), ..error })
             }
-            [one, other, ..] => {
-                Err(refusal(format!("is both {one} and {other}; check the file and the table of parties")))
-            }
+            [one, other, ..] => Err(refusal(format!(
+                "is both {one} and {other}; check the file and the table of parties"
+            ))),
         }
     }
 }

@@ -7,7 +7,8 @@
 //! table of parties ─────────────────────────┘
 //! ```
 //!
-//! The crate does no I/O. It is apart from the importer of sheets, whose libraries the clients' WebAssembly cannot link.
+//! The crate does no I/O. It is apart from the importer of sheets, whose libraries the clients'
+//! WebAssembly cannot link.
 
 #![forbid(unsafe_code)]
 
@@ -45,8 +46,10 @@ pub const MAX_DOCUMENT_BYTES: usize = 32 << 20;
 pub const MAX_MAPPING_BYTES: usize = 256 << 10;
 
 /// The mappings that are built in, each after its name.
-pub const SHIPPED: [(&str, &str); 2] =
-    [("en16931", include_str!("../shipped/en16931.yaml")), ("camt.053", include_str!("../shipped/camt.053.yaml"))];
+pub const SHIPPED: [(&str, &str); 2] = [
+    ("en16931", include_str!("../shipped/en16931.yaml")),
+    ("camt.053", include_str!("../shipped/camt.053.yaml")),
+];
 
 /// The text of the shipped mapping with this name.
 pub fn shipped(name: &str) -> Option<&'static str> {
@@ -75,10 +78,11 @@ struct Format {
 #[non_exhaustive]
 pub struct MappedDocument {
     pub records: Vec<MappedRecord>,
-    /// The fields that the mapping gives. A record on the ledger keeps its others, such as its state.
+    /// The fields that the mapping gives. A record on the ledger keeps its others, such as its
+    /// state.
     pub fields: Vec<String>,
-    /// The name under which the file is attached to its first record, if it may be. It is not the file's own, so that
-    /// two copies make the same transaction.
+    /// The name under which the file is attached to its first record, if it may be. It is not the
+    /// file's own, so that two copies make the same transaction.
     pub original: Option<&'static str>,
     /// What people should know.
     pub notes: Vec<String>,
@@ -95,7 +99,8 @@ pub struct MappedRecord {
 impl Mapper {
     /// Without the text of a `mapping`, each document is read by the shipped one that fits it.
     pub fn new(mapping: Option<&str>, schema: &Value, parties: Parties) -> Result<Self, String> {
-        let texts = mapping.map_or_else(|| SHIPPED.map(|(_, text)| text).to_vec(), |text| vec![text]);
+        let texts =
+            mapping.map_or_else(|| SHIPPED.map(|(_, text)| text).to_vec(), |text| vec![text]);
         let fields = Fields::of(schema);
         let known = fields.names();
         let mut formats = Vec::new();
@@ -107,7 +112,8 @@ impl Mapper {
                 let locate = |what| format!("{}: {what}", document.title);
                 formats.push(Format {
                     root: Path::parse(&document.root, &namespaces).map_err(locate)?,
-                    records: Path::parse(document.records.as_deref().unwrap_or("."), &namespaces).map_err(locate)?,
+                    records: Path::parse(document.records.as_deref().unwrap_or("."), &namespaces)
+                        .map_err(locate)?,
                     members: compiler.record(&document.fields, &fields).map_err(locate)?,
                     foreign: document.fields.keys().filter(is_foreign).cloned().collect(),
                     original: document.original,
@@ -130,9 +136,11 @@ impl Mapper {
                 return format.read(file, tree, &roots, &self.parties);
             }
         }
-        let expected = Vec::from_iter(self.formats.iter().map(|format| format.title.as_str())).join("; ");
+        let expected =
+            Vec::from_iter(self.formats.iter().map(|format| format.title.as_str())).join("; ");
         Err(DocumentError::new(format!(
-            "it is {}, and the mapping reads only: {expected}; leave the file out, or use another mapping",
+            "it is {}, and the mapping reads only: {expected}; leave the file out, or use another \
+             mapping",
             tree.kind()
         )))
     }
@@ -149,13 +157,16 @@ impl Format {
         // No field is dropped: without its kind, a credit note would look like an invoice.
         if !self.foreign.is_empty() {
             return Err(DocumentError::new(format!(
-                "it is read as {}, but the record type has no field {}; choose a type that fits, such as one of the \
-                 example e-invoices, or use another mapping",
+                "it is read as {}, but the record type has no field {}; choose a type that fits, \
+                 such as one of the example e-invoices, or use another mapping",
                 self.title,
                 self.foreign.join(", ")
             )));
         }
-        let parts = roots.chunks(1).map(|root| self.records.select(tree, root)).collect::<Result<Vec<_>, _>>()?;
+        let parts = roots
+            .chunks(1)
+            .map(|root| self.records.select(tree, root))
+            .collect::<Result<Vec<_>, _>>()?;
         let nodes = parts.concat();
         let mut records = Vec::new();
         let mut audiences = BTreeSet::new();
@@ -163,7 +174,11 @@ impl Format {
             let mut extraction = Extraction::new(tree, parties);
             let value = extraction.object(&self.members, *node)?.into();
             audiences.insert(extraction.into_members());
-            let place = if nodes.len() == 1 { file.into() } else { format!("{file}: {}", tree.place(*node)) };
+            let place = if nodes.len() == 1 {
+                file.into()
+            } else {
+                format!("{file}: {}", tree.place(*node))
+            };
             records.push(MappedRecord { place, value });
         }
         // The holders of one record must not learn those of others.
@@ -172,8 +187,12 @@ impl Format {
             _ if parts.iter().any(Vec::is_empty) => {
                 Some("a part without records may be another party's, so it is not attached")
             }
-            Original::Single if records.len() > 1 => Some("it has several records, so it is not attached"),
-            Original::First if audiences.len() > 1 => Some("its records have different parties, so it is not attached"),
+            Original::Single if records.len() > 1 => {
+                Some("it has several records, so it is not attached")
+            }
+            Original::First if audiences.len() > 1 => {
+                Some("its records have different parties, so it is not attached")
+            }
             _ => None,
         };
         let name = if tree.is_xml() { "original.xml" } else { "original.json" };
@@ -188,7 +207,10 @@ impl Format {
 
 fn parse(bytes: &[u8]) -> Result<Tree, DocumentError> {
     if bytes.len() > MAX_DOCUMENT_BYTES {
-        let what = format!("it is larger than {} MiB; ask its sender for smaller files", MAX_DOCUMENT_BYTES >> 20);
+        let what = format!(
+            "it is larger than {} MiB; ask its sender for smaller files",
+            MAX_DOCUMENT_BYTES >> 20
+        );
         return Err(DocumentError::new(what));
     }
     // This also skips byte order marks, and the zeros of UTF-16.
@@ -197,7 +219,8 @@ fn parse(bytes: &[u8]) -> Result<Tree, DocumentError> {
         Some(b'{' | b'[') => return json::parse(bytes),
         None => "it is empty; get the file again",
         _ if bytes.starts_with(b"%PDF") => {
-            "it is a PDF; ask its sender for XML, or save the XML that a ZUGFeRD or Factur-X invoice has attached"
+            "it is a PDF; ask its sender for XML, or save the XML that a ZUGFeRD or Factur-X \
+             invoice has attached"
         }
         _ if bytes.starts_with(b"PK") => "it is an archive or a workbook; unpack an archive first",
         _ => "it is neither XML nor JSON; load a sheet by itself, without a mapping",

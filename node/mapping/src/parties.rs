@@ -1,4 +1,5 @@
-//! Which member a VAT number, an IBAN or another identifier stands for. Only the user says so: it proves no consent.
+//! Which member a VAT number, an IBAN or another identifier stands for. Only the user says so: it
+//! proves no consent.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,8 @@ impl Parties {
         let known = self.0.entry(normalised(identifier)).or_insert_with(|| member.into());
         if known != member {
             return Err(format!(
-                "{} stands for both {known} and {member}; remove one, or the column if it has no identifiers",
+                "{} stands for both {known} and {member}; remove one, or the column if it has no \
+                 identifiers",
                 quoted(identifier)
             ));
         }
@@ -30,17 +32,28 @@ impl Parties {
     pub fn add_table(&mut self, text: &str) -> Result<(), String> {
         let text = text.trim_end_matches([' ', '\r', '\n']);
         let heading = text.lines().find(|line| !line.is_empty()).unwrap_or_default();
-        let separator = [b'\t', b';'].into_iter().find(|sign| heading.as_bytes().contains(sign)).unwrap_or(b',');
-        let mut table =
-            csv::ReaderBuilder::new().delimiter(separator).trim(csv::Trim::All).from_reader(text.as_bytes());
+        let separator = [b'\t', b';']
+            .into_iter()
+            .find(|sign| heading.as_bytes().contains(sign))
+            .unwrap_or(b',');
+        let mut table = csv::ReaderBuilder::new()
+            .delimiter(separator)
+            .trim(csv::Trim::All)
+            .from_reader(text.as_bytes());
         let headings = table.headers().map_err(|error| error.to_string())?;
-        let column = headings.iter().position(|heading| HEADINGS.contains(&heading.to_lowercase().as_str()));
         let column =
-            column.ok_or("it has no column \"organisation\"; begin with a line such as: organisation,vat,iban")?;
+            headings.iter().position(|heading| HEADINGS.contains(&heading.to_lowercase().as_str()));
+        let column = column.ok_or(
+            "it has no column \"organisation\"; begin with a line such as: organisation,vat,iban",
+        )?;
         for (row, number) in table.records().zip(2..) {
-            let row = row.map_err(|_| format!("row {number} needs as many cells as the heading"))?;
-            for (_, identifier) in row.iter().enumerate().filter(|(at, cell)| *at != column && !cell.is_empty()) {
-                self.add(identifier, &row[column]).map_err(|what| format!("row {number}: {what}"))?;
+            let row =
+                row.map_err(|_| format!("row {number} needs as many cells as the heading"))?;
+            for (_, identifier) in
+                row.iter().enumerate().filter(|(at, cell)| *at != column && !cell.is_empty())
+            {
+                self.add(identifier, &row[column])
+                    .map_err(|what| format!("row {number}: {what}"))?;
             }
         }
         Ok(())

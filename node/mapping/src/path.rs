@@ -59,7 +59,9 @@ impl Path {
     pub fn select(&self, tree: &Tree, from: &[usize]) -> Result<Vec<usize>, DocumentError> {
         let mut found = Vec::new();
         for route in &self.0 {
-            found.extend(route.iter().try_fold(from.to_vec(), |nodes, step| step.take(tree, &nodes))?);
+            found.extend(
+                route.iter().try_fold(from.to_vec(), |nodes, step| step.take(tree, &nodes))?,
+            );
         }
         found.sort_unstable();
         found.dedup();
@@ -77,7 +79,11 @@ impl Step {
         tree.charge(1 + from.len() * (1 + self.predicates.len()))?;
         for node in from {
             let candidates = self.axis.nodes(tree, *node)?;
-            found.extend(self.predicates.iter().try_fold(candidates, |nodes, test| test.filter(tree, nodes))?);
+            found.extend(
+                self.predicates
+                    .iter()
+                    .try_fold(candidates, |nodes, test| test.filter(tree, nodes))?,
+            );
         }
         found.dedup();
         Ok(found)
@@ -98,7 +104,9 @@ impl Axis {
             Self::Same => Ok(vec![from]),
             Self::Parent => Ok(vec![tree[from].parent]),
             Self::Elements => children(None, &|child| !child.name.starts_with('@')),
-            Self::Child { name, namespace } => children(Some(name.as_str()), &|child| is_in(child, namespace)),
+            Self::Child { name, namespace } => {
+                children(Some(name.as_str()), &|child| is_in(child, namespace))
+            }
         }
     }
 }
@@ -116,7 +124,9 @@ impl Predicate {
                 Self::Position(wanted) => position == *wanted,
                 Self::Exists(path) => !path.select(tree, &[node])?.is_empty(),
                 Self::HasText(path, text) => path.texts(tree, node)?.contains(text.as_str()),
-                Self::Equal(left, right) => !left.texts(tree, node)?.is_disjoint(&right.texts(tree, node)?),
+                Self::Equal(left, right) => {
+                    !left.texts(tree, node)?.is_disjoint(&right.texts(tree, node)?)
+                }
             };
             kept.extend(holds.then_some(node));
         }
@@ -173,30 +183,43 @@ impl<'a> Parser<'a> {
         let mark = if self.skip("@") { "@" } else { "" };
         let first = self.name()?;
         if !self.skip(":") {
-            let namespace = self.namespaces.get(DEFAULT).filter(|_| mark.is_empty()).cloned().unwrap_or_default();
+            let namespace = self
+                .namespaces
+                .get(DEFAULT)
+                .filter(|_| mark.is_empty())
+                .cloned()
+                .unwrap_or_default();
             return Ok(Axis::Child { name: format!("{mark}{first}"), namespace });
         }
-        let namespace = self.namespaces.get(first).ok_or_else(|| format!("add the prefix {first} to `namespaces`"))?;
+        let namespace = self
+            .namespaces
+            .get(first)
+            .ok_or_else(|| format!("add the prefix {first} to `namespaces`"))?;
         Ok(Axis::Child { name: format!("{mark}{}", self.name()?), namespace: namespace.clone() })
     }
 
     fn predicate(&mut self, nesting: usize) -> Result<Predicate, String> {
         if self.rest.starts_with(|first: char| first.is_ascii_digit()) {
             let position = self.name()?.parse().ok().filter(|position| *position > 0);
-            return position.map(Predicate::Position).ok_or_else(|| "positions are numbers from 1".into());
+            return position
+                .map(Predicate::Position)
+                .ok_or_else(|| "positions are numbers from 1".into());
         }
         let left = self.path(nesting)?;
         if !self.skip("=") {
             return Ok(Predicate::Exists(left));
         }
         if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.skip(quote)) {
-            let (text, rest) = self.rest.split_once(quote).ok_or("a quotation mark is not closed")?;
+            let (text, rest) =
+                self.rest.split_once(quote).ok_or("a quotation mark is not closed")?;
             self.rest = rest;
             return Ok(Predicate::HasText(left, text.into()));
         }
         // Otherwise a text without its quotation marks would be a path that silently finds nothing.
         if !self.rest.starts_with(['/', '.']) {
-            return Err(self.expected("a text in quotation marks, or a path that begins with / or ."));
+            return Err(
+                self.expected("a text in quotation marks, or a path that begins with / or .")
+            );
         }
         Ok(Predicate::Equal(left, self.path(nesting)?))
     }

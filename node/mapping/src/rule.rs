@@ -72,7 +72,10 @@ impl Scope {
 
 impl Compiler<'_> {
     pub fn record(&self, sources: &FieldSources, fields: &Fields) -> Result<Members, String> {
-        self.members(sources, &Scope { fields: fields.clone(), within: Vec::new(), is_record: true })
+        self.members(
+            sources,
+            &Scope { fields: fields.clone(), within: Vec::new(), is_record: true },
+        )
     }
 
     fn members(&self, sources: &FieldSources, scope: &Scope) -> Result<Members, String> {
@@ -81,8 +84,12 @@ impl Compiler<'_> {
         for (name, alternatives) in sources {
             let field = known.iter().find(|field| field.name == *name).cloned();
             let field = field.unwrap_or_else(|| Field { name: name.clone(), ..Field::default() });
-            let rules: Result<_, _> = alternatives.0.iter().map(|source| self.rule(source, &field, scope)).collect();
-            members.push(Member { name: name.clone(), alternatives: rules.map_err(|what| format!("{name}: {what}"))? });
+            let rules: Result<_, _> =
+                alternatives.0.iter().map(|source| self.rule(source, &field, scope)).collect();
+            members.push(Member {
+                name: name.clone(),
+                alternatives: rules.map_err(|what| format!("{name}: {what}"))?,
+            });
         }
         Ok(members)
     }
@@ -106,15 +113,22 @@ impl Compiler<'_> {
         let mut operations = operations.into_iter().flatten();
         let operation = operations.next().unwrap_or(Operation::Text);
         if operations.next().is_some() {
-            return Err("give only one of value, codes, join, sign, party, position and fields".into());
+            return Err(
+                "give only one of value, codes, join, sign, party, position and fields".into()
+            );
         }
-        let path = Path::parse(path.as_deref().or(each.as_deref()).unwrap_or("."), self.namespaces)?;
+        let path =
+            Path::parse(path.as_deref().or(each.as_deref()).unwrap_or("."), self.namespaces)?;
         let conversion = Conversion::of(if is_list { &field.item } else { &field.shape });
         Ok(Rule { path, is_list, operation, conversion })
     }
 
     fn indicator(&self, Sign { path, plus, minus }: &Sign) -> Result<Indicator, String> {
-        Ok(Indicator { path: Path::parse(path, self.namespaces)?, plus: plus.clone(), minus: minus.clone() })
+        Ok(Indicator {
+            path: Path::parse(path, self.namespaces)?,
+            plus: plus.clone(),
+            minus: minus.clone(),
+        })
     }
 }
 

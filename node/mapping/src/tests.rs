@@ -10,16 +10,19 @@ const STATEMENT: &str = include_str!("../../samples/e-invoices/statement.xml");
 fn mapper(type_file: &str) -> Mapper {
     let mut parties = Parties::default();
     parties.add_table(include_str!("../../samples/e-invoices/members.csv")).unwrap();
-    Mapper::new(None, &yaml_serde::from_str::<Value>(type_file).unwrap()["schema"], parties).unwrap()
+    Mapper::new(None, &yaml_serde::from_str::<Value>(type_file).unwrap()["schema"], parties)
+        .unwrap()
 }
 
 fn invoice(bytes: impl AsRef<[u8]>) -> Result<Value, String> {
-    let read = mapper(include_str!("../../samples/e-invoices/invoice.yaml")).read("a.xml", bytes.as_ref());
+    let read =
+        mapper(include_str!("../../samples/e-invoices/invoice.yaml")).read("a.xml", bytes.as_ref());
     read.map(|mut read| read.records.remove(0).value).map_err(|error| error.message)
 }
 
 fn statement(text: &str) -> Result<MappedDocument, String> {
-    let read = mapper(include_str!("../../samples/e-invoices/bank-entry.yaml")).read("a.xml", text.as_bytes());
+    let read = mapper(include_str!("../../samples/e-invoices/bank-entry.yaml"))
+        .read("a.xml", text.as_bytes());
     read.map_err(|error| error.message)
 }
 
@@ -32,12 +35,32 @@ fn assert_refused<T>(result: Result<T, String>, expected: &str) {
 #[test]
 fn invoice_has_its_parties_lines_and_totals() {
     let expected = json!({
-        "seller": "Supplier", "kind": "invoice", "number": "R-1001", "buyer": "Buyer", "type_code": "380",
-        "seller_name": "Supplier Köln GmbH", "buyer_name": "Buyer B.V.", "pay_to": "DE00000000000000000001",
+        "seller": "Supplier",
+        "kind": "invoice",
+        "number": "R-1001",
+        "buyer": "Buyer",
+        "type_code": "380",
+        "seller_name": "Supplier Köln GmbH",
+        "buyer_name": "Buyer B.V.",
+        "pay_to": "DE00000000000000000001",
         "issued": "2026-03-02", "due": "2026-04-01", "currency": "EUR",
         "lines": [
-            {"item": "Pallet", "quantity": 80, "unit": "C62", "price": 12.5, "vat_rate": 19, "amount": 1000},
-            {"item": "Nuts & bolts", "quantity": 200, "unit": "C62", "price": 0.25, "vat_rate": 19, "amount": 50},
+            {
+                "item": "Pallet",
+                "quantity": 80,
+                "unit": "C62",
+                "price": 12.5,
+                "vat_rate": 19,
+                "amount": 1000,
+            },
+            {
+                "item": "Nuts & bolts",
+                "quantity": 200,
+                "unit": "C62",
+                "price": 0.25,
+                "vat_rate": 19,
+                "amount": 50,
+            },
         ],
         "line_total": 1050, "net": 1050, "vat_total": 199.5, "gross": 1249.5, "payable": 1249.5,
     });
@@ -66,22 +89,34 @@ fn ordinary_forms_of_a_file_give_the_same_record() {
 #[test]
 fn credit_note_never_becomes_an_invoice() {
     let by_root = INVOICE.replace("<Invoice ", "<CreditNote ").replace("/Invoice>", "/CreditNote>");
-    for text in [CREDIT_NOTE.into(), INVOICE.replace(">380<", ">381<"), by_root.replace("Invoice-2", "CreditNote-2")] {
+    for text in [
+        CREDIT_NOTE.into(),
+        INVOICE.replace(">380<", ">381<"),
+        by_root.replace("Invoice-2", "CreditNote-2"),
+    ] {
         assert_eq!(invoice(text).unwrap()["kind"], "credit-note");
     }
     assert_refused(invoice(CREDIT_NOTE.replace(">381<", ">999<")), "kind: code \"999\" is unknown");
     let without_kind = mapper(include_str!("../../samples/invoices/invoice.yaml"));
-    assert_refused(without_kind.read("a", CREDIT_NOTE.as_bytes()).map_err(|error| error.message), " kind, ");
+    assert_refused(
+        without_kind.read("a", CREDIT_NOTE.as_bytes()).map_err(|error| error.message),
+        " kind, ",
+    );
 }
 
 #[test]
 fn debit_never_becomes_a_credit() {
     let records = statement(STATEMENT).unwrap().records;
-    let entries = Vec::from_iter(records.iter().map(|entry| [&entry.value["position"], &entry.value["amount"]]));
+    let entries = Vec::from_iter(
+        records.iter().map(|entry| [&entry.value["position"], &entry.value["amount"]]),
+    );
     assert_eq!(json!(entries), json!([[1, "-1130.50"], [2, "4.20"]]));
     assert_eq!(records[0].value["payments"][0]["remittance"], "R-1001 less G-17");
     for indicator in ["", "D"] {
-        assert_refused(statement(&STATEMENT.replace("DBIT", indicator)), "Ntry[1]/Amt: amount is marked neither");
+        assert_refused(
+            statement(&STATEMENT.replace("DBIT", indicator)),
+            "Ntry[1]/Amt: amount is marked neither",
+        );
     }
     assert_refused(statement(&STATEMENT.replace(">1130", ">-1130")), "has a minus sign");
 }
@@ -94,7 +129,8 @@ fn file_for_several_parties_is_attached_for_none() {
     let read = statement(&STATEMENT.replace(first, &format!("{first}{second}"))).unwrap();
     assert_eq!(read.records.len(), 4);
     assert_eq!(read.original, None);
-    let only_balances = STATEMENT.replace(first, &format!("{first}{}", second.replace("Ntry>", "Bal>")));
+    let only_balances =
+        STATEMENT.replace(first, &format!("{first}{}", second.replace("Ntry>", "Bal>")));
     assert_eq!(statement(&only_balances).unwrap().original, None);
 }
 
@@ -103,7 +139,10 @@ fn bad_documents_are_refused_with_their_place() {
     let changed = |from: &str, to: &str| INVOICE.replacen(from, to, 1);
     let known_endpoint = "<cac:Party><cbc:EndpointID>DE000000001</cbc:EndpointID>";
     let cases = [
-        (changed("<Invoice", "<!DOCTYPE a [<!ENTITY b SYSTEM 'b.txt'>]><Invoice"), "a.xml: line 2: it has a DTD"),
+        (
+            changed("<Invoice", "<!DOCTYPE a [<!ENTITY b SYSTEM 'b.txt'>]><Invoice"),
+            "a.xml: line 2: it has a DTD",
+        ),
         (changed("</cbc:ID>", "</cbc:Id>"), "line 6: it is not well-formed XML"),
         (changed("</Invoice>", ""), "it ends too early"),
         (changed("&amp;", "&nbsp;"), "&nbsp; is no entity"),
@@ -111,7 +150,10 @@ fn bad_documents_are_refused_with_their_place() {
         (changed("R-1001", "R\u{1b}"), "line 6 has a control character"),
         (INVOICE.repeat(2), "a second root element"),
         (changed("Invoice-2", "Order-2"), "and the mapping reads only"),
-        (changed("DE000000001", "DE9").replacen("<cac:Party>", known_endpoint, 1), "the seller \"DE9\" is unknown"),
+        (
+            changed("DE000000001", "DE9").replacen("<cac:Party>", known_endpoint, 1),
+            "the seller \"DE9\" is unknown",
+        ),
         (
             changed("DE000000001", "DE000000001</cbc:CompanyID><cbc:CompanyID>NL000000002B01"),
             "is both Buyer and Supplier",
@@ -134,7 +176,10 @@ fn bad_documents_are_refused_with_their_place() {
 #[test]
 fn value_that_every_record_repeats_cannot_fill_the_memory() {
     let large = format!("<Id>{}</Id>{}", "x".repeat(1 << 20), "<Ntry/>".repeat(1000));
-    assert_refused(statement(&STATEMENT.replace("<Id>2026-03</Id>", &large)), "too many or too large");
+    assert_refused(
+        statement(&STATEMENT.replace("<Id>2026-03</Id>", &large)),
+        "too many or too large",
+    );
 }
 
 fn own(fields: &str, schema: Value) -> Result<Mapper, String> {
@@ -147,13 +192,21 @@ fn own_mapping_reads_json_and_xml_alike() {
     let fields = r#"id: [code, id], shop: ../shop, kg: "size[unit='kg']/n", tags: {each: tag}, first: "tag[1]""#;
     let mapper = own(fields, json!({"properties": {"kg": {"type": "number"}}})).unwrap();
     let sizes = json!([{"unit": "m", "n": 2}, {"unit": "kg", "n": 1e-7}]);
-    let orders =
-        json!({"shop": "A", "orders": [{"id": 7, "size": sizes, "tag": ["b", "a"]}, {"code": "x", "id": null}]});
+    let orders = json!({
+        "shop": "A",
+        "orders": [{"id": 7, "size": sizes, "tag": ["b", "a"]}, {"code": "x", "id": null}],
+    });
     let read = mapper.read("a", orders.to_string().as_bytes()).unwrap();
-    assert_eq!(read.records[0].value, json!({"id": "7", "shop": "A", "kg": 1e-7, "tags": ["b", "a"], "first": "b"}));
+    assert_eq!(
+        read.records[0].value,
+        json!({"id": "7", "shop": "A", "kg": 1e-7, "tags": ["b", "a"], "first": "b"})
+    );
     assert_eq!(read.records[1].place, "a: /orders[2]");
     assert_eq!(read.original, None);
-    assert_eq!(mapper.read("a", b"<orders><id>7</id></orders>").unwrap().records[0].value, json!({"id": "7"}));
+    assert_eq!(
+        mapper.read("a", b"<orders><id>7</id></orders>").unwrap().records[0].value,
+        json!({"id": "7"})
+    );
 }
 
 #[test]
@@ -170,6 +223,9 @@ fn mistakes_in_mappings_and_parties_are_named() {
         assert_refused(own(fields, json!({})), expected);
     }
     let table = |text| Parties::default().add_table(text);
-    assert_refused(table("\u{feff}Member;VAT\r\nA;de 1\r\nB;DE1\r\n"), "row 3: \"DE1\" stands for both A and B");
+    assert_refused(
+        table("\u{feff}Member;VAT\r\nA;de 1\r\nB;DE1\r\n"),
+        "row 3: \"DE1\" stands for both A and B",
+    );
     assert_refused(table("A,DE1\n"), "no column \"organisation\"");
 }

@@ -1,4 +1,5 @@
-//! A document as named nodes, whether it was XML or JSON. An attribute is a child whose name begins with `@`.
+//! A document as named nodes, whether it was XML or JSON. An attribute is a child whose name begins
+//! with `@`.
 
 use std::{cell::Cell, fmt::Display, ops::Index, rc::Rc};
 
@@ -101,7 +102,9 @@ impl Tree {
     pub fn charge(&self, work: usize) -> Result<(), DocumentError> {
         self.work.set(self.work.get().saturating_add(work));
         if self.work.get() > MAX_WORK {
-            return Err(DocumentError::new("its records are too many or too large; ask its sender for smaller files"));
+            return Err(DocumentError::new(
+                "its records are too many or too large; ask its sender for smaller files",
+            ));
         }
         Ok(())
     }
@@ -132,7 +135,9 @@ impl Tree {
     /// What the document calls itself.
     pub fn kind(&self) -> String {
         match self.nodes.get(ROOT + 1).filter(|_| self.is_xml()) {
-            Some(Node { name, namespace: Some(uri), .. }) => format!("{} in {}", quoted(name), quoted(uri)),
+            Some(Node { name, namespace: Some(uri), .. }) => {
+                format!("{} in {}", quoted(name), quoted(uri))
+            }
             Some(Node { name, .. }) => format!("{} without a namespace", quoted(name)),
             None => "some other JSON".into(),
         }

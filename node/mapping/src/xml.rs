@@ -24,7 +24,8 @@ const DECLARATION_BYTES: usize = 200;
 pub fn parse(bytes: &[u8]) -> Result<Tree, DocumentError> {
     let refusal = |what| DocumentError::new(format!("{what}; ask its sender for a corrected file"));
     let text = decode(bytes).map_err(refusal)?;
-    let mut parser = Parser { tree: TreeBuilder::new(), namespaces: BTreeSet::new(), open: ROOT, line: 1 };
+    let mut parser =
+        Parser { tree: TreeBuilder::new(), namespaces: BTreeSet::new(), open: ROOT, line: 1 };
     parser.read(&text).map_err(|what| refusal(format!("line {}: {what}", parser.line)))?;
     Ok(parser.tree.finish())
 }
@@ -36,7 +37,10 @@ fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     let line_at = |offset: usize| 1 + count_lines(&text.as_bytes()[..offset]);
     if has_errors {
         let line = line_at(text.find(char::REPLACEMENT_CHARACTER).unwrap_or_default());
-        return Err(format!("line {line} is not {} text, and the file declares no other encoding", encoding.name()));
+        return Err(format!(
+            "line {line} is not {} text, and the file declares no other encoding",
+            encoding.name()
+        ));
     }
     if let Some(offset) = text.as_bytes().iter().position(is_forbidden) {
         return Err(format!("line {} has a control character, which XML forbids", line_at(offset)));
@@ -46,10 +50,13 @@ fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
 
 fn declared_encoding(bytes: &[u8]) -> Result<&'static Encoding, String> {
     let beginning = String::from_utf8_lossy(&bytes[..bytes.len().min(DECLARATION_BYTES)]);
-    let Ok(Event::Decl(declaration)) = Reader::from_str(beginning.trim_start()).read_event() else { return Ok(UTF_8) };
+    let Ok(Event::Decl(declaration)) = Reader::from_str(beginning.trim_start()).read_event() else {
+        return Ok(UTF_8);
+    };
     let Some(Ok(label)) = declaration.encoding() else { return Ok(UTF_8) };
     // A declaration that could be read is not UTF-16, whatever it says.
-    let encoding = Encoding::for_label_no_replacement(label.as_bytes()).map(Encoding::output_encoding);
+    let encoding =
+        Encoding::for_label_no_replacement(label.as_bytes()).map(Encoding::output_encoding);
     encoding.ok_or_else(|| format!("its encoding {} is unknown", quoted(&label)))
 }
 
@@ -81,8 +88,12 @@ impl Parser {
                 Event::Text(text) => self.add_text(&text.xml10_content())?,
                 Event::CData(text) => self.add_text(&text.xml10_content())?,
                 Event::GeneralRef(reference) => self.add_text(&resolve(&reference)?)?,
-                Event::DocType(_) => return Err("it has a DTD, which is not read for safety".into()),
-                Event::Eof if self.open != ROOT || self.tree.is_empty() => return Err(malformed("it ends too early")),
+                Event::DocType(_) => {
+                    return Err("it has a DTD, which is not read for safety".into());
+                }
+                Event::Eof if self.open != ROOT || self.tree.is_empty() => {
+                    return Err(malformed("it ends too early"));
+                }
                 Event::Eof => return Ok(()),
                 Event::Empty(_) | Event::Comment(_) | Event::Decl(_) | Event::PI(_) => {}
             }
@@ -92,7 +103,11 @@ impl Parser {
         }
     }
 
-    fn begin(&mut self, element: &BytesStart<'_>, resolver: &NamespaceResolver) -> Result<(), String> {
+    fn begin(
+        &mut self,
+        element: &BytesStart<'_>,
+        resolver: &NamespaceResolver,
+    ) -> Result<(), String> {
         if self.open == ROOT && !self.tree.is_empty() {
             return Err(malformed("it has a second root element"));
         }
@@ -105,7 +120,8 @@ impl Parser {
             }
             let (namespace, name) = resolver.resolve_attribute(attribute.key);
             let id = self.add(namespace, format!("@{}", name.as_ref()))?;
-            self.tree.node(id).text = attribute.normalized_value(XmlVersion::Implicit1_0).map_err(malformed)?.into();
+            self.tree.node(id).text =
+                attribute.normalized_value(XmlVersion::Implicit1_0).map_err(malformed)?.into();
         }
         Ok(())
     }
@@ -114,7 +130,9 @@ impl Parser {
         let namespace = match namespace {
             ResolveResult::Unbound => None,
             ResolveResult::Bound(uri) => Some(self.intern(uri.0)?),
-            ResolveResult::Unknown(_) => return Err(malformed(format!("the prefix of {name} is not declared"))),
+            ResolveResult::Unknown(_) => {
+                return Err(malformed(format!("the prefix of {name} is not declared")));
+            }
         };
         let id = self.tree.add(self.open, name)?;
         let node = self.tree.node(id);

@@ -20,8 +20,8 @@ use crate::{
     database::Database,
     error::MirrorError,
     layout::{
-        BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, EXTRACTS, HOLDERS, POSTINGS, PURGES, RECORDS, REFERENCES,
-        REGISTRY, TRANSACTIONS,
+        BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, EXTRACTS, HOLDERS, POSTINGS, PURGES,
+        RECORDS, REFERENCES, REGISTRY, TRANSACTIONS,
     },
     links::{self, Referrer},
     postings, private, registry,
@@ -71,8 +71,13 @@ impl Batch {
         self.bytes >= BATCH_BYTES
     }
 
-    /// The rows of a table. The database must have this batch's rows of those before it in [`crate::layout::CHAIN`].
-    pub async fn take(&mut self, table: Table, database: &Database) -> Result<Vec<SqlRow>, MirrorError> {
+    /// The rows of a table. The database must have this batch's rows of those before it in
+    /// [`crate::layout::CHAIN`].
+    pub async fn take(
+        &mut self,
+        table: Table,
+        database: &Database,
+    ) -> Result<Vec<SqlRow>, MirrorError> {
         match table {
             REFERENCES => links::rows(database, &mut self.referrers).await,
             POSTINGS => postings::rows(database, &self.referrers).await,
@@ -86,9 +91,16 @@ impl Batch {
         let (position, registry) = (Position::start(lineage), lineage.founding().registry());
         self.add(
             BLOCKS,
-            block_cells(position).time(Some(lineage.founding().created)).optional(None::<&str>).plain(0).row(),
+            block_cells(position)
+                .time(Some(lineage.founding().created))
+                .optional(None::<&str>)
+                .plain(0)
+                .row(),
         );
-        for key in registry.keys().filter(|key| !matches!(key, EntryKey::Contract(_) | EntryKey::ValidatorSet(_))) {
+        for key in registry
+            .keys()
+            .filter(|key| !matches!(key, EntryKey::Contract(_) | EntryKey::ValidatorSet(_)))
+        {
             self.add_entry(Height::GENESIS, None, &key, &registry);
         }
         self.last = Some(position);
@@ -104,12 +116,17 @@ impl Batch {
     ) -> Block {
         let (rules, height) = (checked.certified.block.header.rules, checked.position.height);
         // A recovery has suspended the nodes that were gone.
-        for node in lineage.successor_after(Height::new(height.get() - 1)).iter().flat_map(|genesis| &genesis.nodes) {
+        for node in lineage
+            .successor_after(Height::new(height.get() - 1))
+            .iter()
+            .flat_map(|genesis| &genesis.nodes)
+        {
             if registry.nodes.get(&node.identity()) != Some(node) {
                 self.put((height, None), Entry::Node(node.clone()), registry);
             }
         }
-        // New rules count only after their first block, but their row comes before its transactions.
+        // New rules count only after their first block, but their row comes before its
+        // transactions.
         if rules != registry.rules {
             let mut adopted = Registry::clone(registry);
             adopted.rules = rules;
@@ -118,13 +135,19 @@ impl Batch {
         Block { checked, next: 0, before: registry.clone() }
     }
 
-    /// Adds as much as it has room for, and returns the rest. An error says why `registry` cannot be this chain's.
-    pub fn add_block(&mut self, mut block: Block, registry: &mut Arc<Registry>) -> Result<Option<Block>, String> {
+    /// Adds as much as it has room for, and returns the rest. An error says why `registry` cannot
+    /// be this chain's.
+    pub fn add_block(
+        &mut self,
+        mut block: Block,
+        registry: &mut Arc<Registry>,
+    ) -> Result<Option<Block>, String> {
         let (position, header) = (block.checked.position, &block.checked.certified.block.header);
         while block.next < block.checked.transactions.len() {
             let at = block.next;
-            self.add_transaction((position.height, at), &block, registry)
-                .map_err(|why| format!("ledger_registry does not match block {}: {why}", position.height))?;
+            self.add_transaction((position.height, at), &block, registry).map_err(|why| {
+                format!("ledger_registry does not match block {}: {why}", position.height)
+            })?;
             block.next += 1;
             if self.is_full() {
                 self.partial = Some((position.height, at));
@@ -143,13 +166,21 @@ impl Batch {
         Ok(None)
     }
 
-    fn add_transaction(&mut self, place: Place, block: &Block, registry: &mut Arc<Registry>) -> Result<(), String> {
+    fn add_transaction(
+        &mut self,
+        place: Place,
+        block: &Block,
+        registry: &mut Arc<Registry>,
+    ) -> Result<(), String> {
         let CheckedBlock { certified, transactions, results, .. } = &*block.checked;
         let ((id, body), result) = (&transactions[place.1], &results[place.1]);
         self.add(TRANSACTIONS, transaction_row(place, id, body, result));
         for (signed, _) in open(certified.block.transactions[place.1].as_slice()).iter() {
             for endorser in signed.endorsements.iter().map(|endorsement| &endorsement.endorser) {
-                self.add(ENDORSEMENTS, cells_at(place).plain(endorser).plain(&endorser.organisation).row());
+                self.add(
+                    ENDORSEMENTS,
+                    cells_at(place).plain(endorser).plain(&endorser.organisation).row(),
+                );
             }
         }
         if result.is_ok() {
@@ -172,8 +203,13 @@ impl Batch {
                     self.put((place.0, Some(place.1)), entry, registry);
                 }
             }
-            Operation::Contract(_) | Operation::Invoke(_) => self.add_events(place, &body.operation, result),
-            Operation::Custody(_) | Operation::Decide(_) | Operation::Evidence(_) | Operation::Withdraw(_) => {}
+            Operation::Contract(_) | Operation::Invoke(_) => {
+                self.add_events(place, &body.operation, result)
+            }
+            Operation::Custody(_)
+            | Operation::Decide(_)
+            | Operation::Evidence(_)
+            | Operation::Withdraw(_) => {}
         }
         Ok(())
     }
@@ -186,8 +222,12 @@ impl Batch {
     fn add_records(&mut self, place: Place, record_type: Option<&Name>, contents: &[Content]) {
         for (item, content) in contents.iter().enumerate() {
             let [key, owner, revision] = [None::<&str>; 3];
-            let cells =
-                cells_at(place).plain(item).optional(record_type).optional(key).optional(owner).optional(revision);
+            let cells = cells_at(place)
+                .plain(item)
+                .optional(record_type)
+                .optional(key)
+                .optional(owner)
+                .optional(revision);
             self.add(RECORDS, cells.flag(false).json("content", Some(content)).with_original());
         }
     }
@@ -200,17 +240,31 @@ impl Batch {
         registry: &Arc<Registry>,
     ) -> Result<(), String> {
         for (item, edit) in edits.iter().enumerate() {
-            let rules = EditVersions::of(edit, registry).map_err(|refused| refused.to_string())?.after.rules;
-            let key = edit.id(rules, &author.organisation).map_err(|refused| refused.to_string())?.key;
-            let (owner, revision) = (edit.owner(&author.organisation), edit.replaces.unwrap_or_default() + 1);
-            let cells = cells_at(place).plain(item).plain(&edit.record_type).plain(&key).plain(owner).plain(revision);
+            let rules = EditVersions::of(edit, registry)
+                .map_err(|refused| refused.to_string())?
+                .after
+                .rules;
+            let key =
+                edit.id(rules, &author.organisation).map_err(|refused| refused.to_string())?.key;
+            let (owner, revision) =
+                (edit.owner(&author.organisation), edit.replaces.unwrap_or_default() + 1);
+            let cells = cells_at(place)
+                .plain(item)
+                .plain(&edit.record_type)
+                .plain(&key)
+                .plain(owner)
+                .plain(revision);
             let content = edit.content.as_ref().or(edit.before.as_ref());
-            self.add(RECORDS, cells.flag(edit.content.is_none()).json("content", content).with_original());
+            self.add(
+                RECORDS,
+                cells.flag(edit.content.is_none()).json("content", content).with_original(),
+            );
             self.add_documents(place, item, &edit.documents);
             if edit.content.is_none() || !rules.references.is_empty() || !rules.moves.is_empty() {
                 let source = (edit.record_type.clone(), key, owner.clone());
                 let (edit, registry) = (edit.clone(), registry.clone());
-                let referrer = Referrer { place, item, source, edit, registry, transfers: Vec::new() };
+                let referrer =
+                    Referrer { place, item, source, edit, registry, transfers: Vec::new() };
                 self.bytes += referrer.bytes();
                 self.referrers.push(referrer);
             }
@@ -220,7 +274,10 @@ impl Batch {
 
     fn add_documents(&mut self, place: Place, item: usize, documents: &[Attachment]) {
         for Attachment { name, bytes, sha256 } in documents {
-            self.add(DOCUMENTS, cells_at(place).plain(item).plain(name).plain(bytes).plain(sha256).row());
+            self.add(
+                DOCUMENTS,
+                cells_at(place).plain(item).plain(name).plain(bytes).plain(sha256).row(),
+            );
         }
     }
 
@@ -228,7 +285,9 @@ impl Batch {
     fn add_inventory(&mut self, place: Place, id: &Hash, body: &Body) {
         let changes = InventoryChange::of_body(*id, body, true);
         for change in &changes {
-            if let Some(holding) = change.holding().filter(|holding| holding.kind == ContentKind::Record) {
+            if let Some(holding) =
+                change.holding().filter(|holding| holding.kind == ContentKind::Record)
+            {
                 self.add_holders(place, change.recipients(), &holding.id.record);
             }
             match change {
@@ -240,10 +299,15 @@ impl Batch {
             }
         }
         let Operation::Decide(decision) = &body.operation else { return };
-        for (extract, holding) in decision.extracts.iter().zip(changes.iter().filter_map(InventoryChange::holding)) {
+        for (extract, holding) in
+            decision.extracts.iter().zip(changes.iter().filter_map(InventoryChange::holding))
+        {
+            let cells = cells_at(place)
+                .plain(&extract.book)
+                .plain(&extract.organisation)
+                .plain(&body.author.organisation);
             let cells =
-                cells_at(place).plain(&extract.book).plain(&extract.organisation).plain(&body.author.organisation);
-            let cells = cells.optional((!extract.readers.is_empty()).then(|| names(&extract.readers)));
+                cells.optional((!extract.readers.is_empty()).then(|| names(&extract.readers)));
             if decision.restatement().is_some_and(|restatement| restatement.released().is_none()) {
                 // One row stands for all its replacements.
                 self.add(EXTRACTS, cells.plain(id).plain(Hash::ZERO).row());
@@ -254,17 +318,32 @@ impl Batch {
     }
 
     fn add_commitment(&mut self, place: Place, id: &Hash, private: &PrivateRecord) {
-        let PrivateRecord { root, holders, first_holders, readers, record_type, until, keyed, .. } = private;
-        let (first, after) = (if first_holders.is_empty() { holders } else { first_holders }, private.holders_after());
-        let cells = cells_at(place).plain(id).plain(root).optional(record_type.as_ref()).plain(names(first));
-        let cells =
-            cells.optional(keyed.as_ref().and_then(PrivateEdit::tag)).optional(keyed.map(|edit| edit.revision()));
+        let PrivateRecord {
+            root, holders, first_holders, readers, record_type, until, keyed, ..
+        } = private;
+        let (first, after) = (
+            if first_holders.is_empty() { holders } else { first_holders },
+            private.holders_after(),
+        );
+        let cells = cells_at(place)
+            .plain(id)
+            .plain(root)
+            .optional(record_type.as_ref())
+            .plain(names(first));
+        let cells = cells
+            .optional(keyed.as_ref().and_then(PrivateEdit::tag))
+            .optional(keyed.map(|edit| edit.revision()));
         let cells = cells.flag(matches!(keyed, Some(PrivateEdit::Cancel { .. }))).time(*until);
         let cells = cells.optional((after != *first).then(|| names(&after)));
         self.add(COMMITMENTS, cells.optional((!readers.is_empty()).then(|| names(readers))).row());
     }
 
-    fn add_holders<'a>(&mut self, place: Place, holders: impl IntoIterator<Item = &'a Name>, record: &Hash) {
+    fn add_holders<'a>(
+        &mut self,
+        place: Place,
+        holders: impl IntoIterator<Item = &'a Name>,
+        record: &Hash,
+    ) {
         for holder in holders {
             self.add(HOLDERS, cells_at(place).plain(holder).plain(record).row());
         }
@@ -273,7 +352,10 @@ impl Batch {
     fn add_events(&mut self, place: Place, operation: &Operation, result: &ExecutionResult) {
         let ExecutionResult::Returned(call) = result else { return };
         for (item, event) in call.events.iter().enumerate() {
-            let cells = cells_at(place).plain(item).optional(operation.kind().contract()).plain(&event.name);
+            let cells = cells_at(place)
+                .plain(item)
+                .optional(operation.kind().contract())
+                .plain(&event.name);
             self.add(EVENTS, cells.text("data", Some(&event.data)).with_original());
         }
     }
@@ -288,17 +370,29 @@ impl Batch {
         }
     }
 
-    fn put(&mut self, (height, position): (Height, Option<usize>), entry: Entry, registry: &mut Arc<Registry>) {
+    fn put(
+        &mut self,
+        (height, position): (Height, Option<usize>),
+        entry: Entry,
+        registry: &mut Arc<Registry>,
+    ) {
         let key = entry.key();
         Arc::make_mut(registry).put(entry);
         self.add_entry(height, position, &key, registry);
     }
 
-    fn add_entry(&mut self, height: Height, position: Option<usize>, key: &EntryKey, registry: &Registry) {
+    fn add_entry(
+        &mut self,
+        height: Height,
+        position: Option<usize>,
+        key: &EntryKey,
+        registry: &Registry,
+    ) {
         if let EntryKey::RecordType(name) = key {
             self.types.push(name.clone());
         }
-        let cells = position.map_or_else(|| Cells::default().plain(height).plain(-1), |at| cells_at((height, at)));
+        let cells = position
+            .map_or_else(|| Cells::default().plain(height).plain(-1), |at| cells_at((height, at)));
         self.add(REGISTRY, registry::row(cells, key, registry));
     }
 }
@@ -309,10 +403,14 @@ fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResul
         ExecutionResult::Returned(call) => ("ok", Some(call.result.clone())),
         ExecutionResult::Failed { reason } => ("failed", Some(failure::readable(reason))),
     };
-    let has_rows = result.is_ok() && matches!(body.operation, Operation::Record { .. } | Operation::Revise(_));
+    let has_rows =
+        result.is_ok() && matches!(body.operation, Operation::Record { .. } | Operation::Revise(_));
     let cells = cells_at(place).plain(id).plain(&body.author).plain(&body.author.organisation);
-    let kind =
-        if let Operation::Batch(_) = body.operation { Some("batch") } else { body.operation.kind().names().last() };
+    let kind = if let Operation::Batch(_) = body.operation {
+        Some("batch")
+    } else {
+        body.operation.kind().names().last()
+    };
     let cells = cells.optional(kind).plain(status).text("output", output.as_deref());
     cells.json("details", (!has_rows).then_some(&Readable(&body.operation))).with_original()
 }

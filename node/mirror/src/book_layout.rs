@@ -1,6 +1,8 @@
-//! The tables and views of books. Unlike the rest of the layout, they depend on whether a copy has private books.
+//! The tables and views of books. Unlike the rest of the layout, they depend on whether a copy has
+//! private books.
 //!
-//! Limits and freezes share the tables of postings, so the grants and row policies that users have set cover them.
+//! Limits and freezes share the tables of postings, so the grants and row policies that users have
+//! set cover them.
 
 use crate::{
     database::{Database, Dialect},
@@ -26,7 +28,8 @@ struct RecordSource {
 
 const PUBLIC_RECORD: RecordSource = RecordSource {
     columns: "r.created, r.id, r.type, r.key, r.owner, r.revision",
-    join: "join ledger_revisions r on r.height = p.height and r.position = p.position and r.item = p.item",
+    join: "join ledger_revisions r on r.height = p.height and r.position = p.position and r.item = \
+           p.item",
 };
 /// `key` and `owner` are null if the copy does not have the record.
 const ANY_RECORD: RecordSource = RecordSource {
@@ -62,7 +65,8 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     database.execute_atomically(&dialect.of(&script)).await
 }
 
-/// For a copy that may have subscribers already. Layout 2 ignores the table, so this is a step of its own.
+/// For a copy that may have subscribers already. Layout 2 ignores the table, so this is a step of
+/// its own.
 async fn add_gaps(database: &Database) -> Result<(), MirrorError> {
     if database.has(GAPS).await? {
         return Ok(());
@@ -77,7 +81,8 @@ async fn add_gaps(database: &Database) -> Result<(), MirrorError> {
 /// Adds the tables of private books, and extends the views.
 pub async fn add_private(database: &Database, storage: PrivateStorage) -> Result<(), MirrorError> {
     let dialect = database.dialect();
-    let mut script = [PRIVATE_TABLES, GAPS_TABLE, &prepare_columns(dialect, PRIVATE_POSTINGS)].concat();
+    let mut script =
+        [PRIVATE_TABLES, GAPS_TABLE, &prepare_columns(dialect, PRIVATE_POSTINGS)].concat();
     // Temporary views only hide the stored ones.
     if storage == PrivateStorage::Database {
         script += &prepare_views(dialect);
@@ -86,8 +91,13 @@ pub async fn add_private(database: &Database, storage: PrivateStorage) -> Result
     database.execute_atomically(&storage.of(&dialect.of(&script))).await
 }
 
-/// Inserts rows within the caller's transaction. A table of postings first gets the columns that they need.
-pub async fn insert(database: &Database, table: Table, rows: &mut [SqlRow]) -> Result<(), MirrorError> {
+/// Inserts rows within the caller's transaction. A table of postings first gets the columns that
+/// they need.
+pub async fn insert(
+    database: &Database,
+    table: Table,
+    rows: &mut [SqlRow],
+) -> Result<(), MirrorError> {
     if rows.is_empty() {
         return Ok(());
     }
@@ -126,7 +136,10 @@ async fn views(database: &Database, has_private: bool) -> Result<String, MirrorE
     }
     Ok(include_str!("layout/journal.sql")
         .replace("{rights}", if has_private { " with (security_invoker)" } else { "" })
-        .replace("{private_journal}", if has_private { include_str!("layout/private-journal.sql") } else { "" })
+        .replace(
+            "{private_journal}",
+            if has_private { include_str!("layout/private-journal.sql") } else { "" },
+        )
         .replace("{failure}", &gaps::failure(database.dialect()))
         .replace("{gaps}", gaps::source(database).await?)
         .replace("{public_postings}", &public)

@@ -11,13 +11,14 @@ pub enum MirrorError {
     #[error("{database}: {fault}")]
     Database { database: String, fault: Fault },
     #[error(
-        "block {0} of the copy is not on this network's chain, which was replaced or has lost blocks; back up the \
-         copy if you need it, and rebuild it with minidlt mirror --redo-from 0"
+        "block {0} of the copy is not on this network's chain, which was replaced or has lost \
+         blocks; back up the copy if you need it, and rebuild it with minidlt mirror --redo-from 0"
     )]
     OtherChain(Height),
     #[error(
-        "the copy has block {copy}, and the nodes have only {nodes}, up to which all rows are correct; try other \
-         nodes or, if the later blocks are not on the ledger, run minidlt mirror --redo-from {}", .nodes.next()
+        "the copy has block {copy}, and the nodes have only {nodes}, up to which all rows are \
+         correct; try other nodes or, if the later blocks are not on the ledger, run minidlt \
+         mirror --redo-from {}", .nodes.next()
     )]
     Ahead { copy: Height, nodes: Height },
     #[error("the views of record type {0} are not up to date, while its rows are: {1}")]
@@ -41,7 +42,8 @@ pub enum Fault {
     #[error("{0}; name a database that can be written to")]
     ReadOnly(String),
     #[error(
-        "{0}; the role must own the database, or a schema that PGOPTIONS=-csearch_path=SCHEMA names, and the mirror's tables"
+        "{0}; the role must own the database, or a schema that PGOPTIONS=-csearch_path=SCHEMA \
+         names, and the mirror's tables"
     )]
     Rights(String),
     #[error("{0}; end the other program's long-running transaction")]
@@ -52,7 +54,10 @@ pub enum Fault {
     Edited(String),
     #[error("it has a copy of another network, {0}; name another database, schema or file")]
     OtherNetwork(String),
-    #[error("its tables have layout {0}, which a newer version of this program has made; use that version")]
+    #[error(
+        "its tables have layout {0}, which a newer version of this program has made; use that \
+         version"
+    )]
     Newer(usize),
     #[error("there is no copy of a ledger; create one with minidlt mirror")]
     Empty,
@@ -95,6 +100,8 @@ impl From<ClientError> for MirrorError {
 impl Fault {
     /// One of our tables or columns is not there.
     pub(crate) fn lost(said: &str) -> Self {
-        Self::Other(format!("{said}; undo what was changed by hand, or name an empty database, schema or file"))
+        Self::Other(format!(
+            "{said}; undo what was changed by hand, or name an empty database, schema or file"
+        ))
     }
 }

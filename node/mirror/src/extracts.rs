@@ -1,10 +1,12 @@
-//! The movements in private books. They come from the keeper's extracts, which outlive a purge of the records.
+//! The movements in private books. They come from the keeper's extracts, which outlive a purge of
+//! the records.
 //!
-//! A balance is right only after all earlier extracts of its book and organisation. So those are copied in order, and
-//! the extracts of other organisations only while the copy's own gets every extract of the book.
+//! A balance is right only after all earlier extracts of its book and organisation. So those are
+//! copied in order, and the extracts of other organisations only while the copy's own gets every
+//! extract of the book.
 //!
-//! A restatement that replaces extracts has one row in `ledger_extracts`, with its transaction's id and a root of zeros.
-//! Its contents are copied under the ids of the extracts that they replace.
+//! A restatement that replaces extracts has one row in `ledger_extracts`, with its transaction's id
+//! and a root of zeros. Its contents are copied under the ids of the extracts that they replace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,15 +45,22 @@ pub struct Extracts {
 
 impl Extracts {
     pub async fn of(database: &Database, own: &Name) -> Result<Self, MirrorError> {
-        let mut extracts = Self { own: own.clone(), partial: BTreeSet::new(), replacements: BTreeMap::new() };
-        let all = database.query("select distinct book, organisation, keeper, readers from ledger_extracts").await?;
+        let mut extracts =
+            Self { own: own.clone(), partial: BTreeSet::new(), replacements: BTreeMap::new() };
+        let all = database
+            .query("select distinct book, organisation, keeper, readers from ledger_extracts")
+            .await?;
         all.iter().for_each(|row| _ = extracts.note(row));
         extracts.read_restatements(database, 0).await?;
         Ok(extracts)
     }
 
     /// Notes those from this block on. Returns the accounts that they restate.
-    async fn read_restatements(&mut self, database: &Database, height: u64) -> Result<BTreeSet<Accounts>, MirrorError> {
+    async fn read_restatements(
+        &mut self,
+        database: &Database,
+        height: u64,
+    ) -> Result<BTreeSet<Accounts>, MirrorError> {
         let select = format!(
             "select t.id, e.keeper, cast(t.details as text) from ledger_extracts e cross join ledger_transactions t
              where e.height >= {height} and e.root = '{}' and t.height = e.height and t.position = e.position
@@ -60,33 +69,47 @@ impl Extracts {
         );
         let mut restated = BTreeSet::new();
         for row in &database.query(&select).await? {
-            let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 2)?) else { continue };
+            let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 2)?)
+            else {
+                continue;
+            };
             let Some(restatement) = decision.restatement() else { continue };
             let accounts = (restatement.book.clone(), restatement.organisation.clone());
             let keeper: Name = database.cell(row, 1)?;
             for (lost, (record, private)) in
                 restatement.replaced().zip(decision.records(database.cell(row, 0)?, &keeper))
             {
-                self.replacements.insert((accounts.clone(), lost), ContentId { record, root: private.root });
+                self.replacements
+                    .insert((accounts.clone(), lost), ContentId { record, root: private.root });
             }
             restated.insert(accounts);
         }
         Ok(restated)
     }
 
-    /// Takes new rows of `ledger_extracts`, and deletes the movements of the accounts that they restate. Returns whether
-    /// there were any, which must be copied again.
-    pub async fn restate(&mut self, database: &Database, rows: &[SqlRow]) -> Result<bool, MirrorError> {
+    /// Takes new rows of `ledger_extracts`, and deletes the movements of the accounts that they
+    /// restate. Returns whether there were any, which must be copied again.
+    pub async fn restate(
+        &mut self,
+        database: &Database,
+        rows: &[SqlRow],
+    ) -> Result<bool, MirrorError> {
         let zeros = Some(Hash::ZERO.to_string());
-        let Some(first) = rows.iter().find(|row| row.last() == Some(&zeros)) else { return Ok(false) };
-        for (book, organisation) in self.read_restatements(database, database.cell(first, 0)?).await? {
+        let Some(first) = rows.iter().find(|row| row.last() == Some(&zeros)) else {
+            return Ok(false);
+        };
+        for (book, organisation) in
+            self.read_restatements(database, database.cell(first, 0)?).await?
+        {
             let [book, organisation] = [book, organisation].map(|name| literal(name.as_str()));
-            delete(database, &format!("e.book = {book} and e.organisation = {organisation}")).await?;
+            delete(database, &format!("e.book = {book} and e.organisation = {organisation}"))
+                .await?;
         }
         Ok(true)
     }
 
-    /// Adds the contents of a page to those that were found: of each extract, or of its replacement.
+    /// Adds the contents of a page to those that were found: of each extract, or of its
+    /// replacement.
     pub async fn fetch(
         &self,
         session: &Session,
@@ -95,35 +118,55 @@ impl Extracts {
     ) -> Result<(), ClientError> {
         let mut ids = Vec::new();
         let mut sources = Vec::new();
-        for (holding, accounts) in page.iter().zip(accounts).filter(|(holding, _)| !found.contains_key(&holding.id)) {
+        for (holding, accounts) in
+            page.iter().zip(accounts).filter(|(holding, _)| !found.contains_key(&holding.id))
+        {
             let original = ContentId { record: holding.id, root: holding.root };
-            let source = self.replacements.get(&(accounts.clone(), holding.id)).unwrap_or(&original);
+            let source =
+                self.replacements.get(&(accounts.clone(), holding.id)).unwrap_or(&original);
             ids.push(holding.id);
             sources.push(Holding::alone(holding.place, source.record, source.root));
         }
         let mut fetched = BTreeMap::new();
         contents(session, &sources, &mut fetched).await?;
-        found.extend(ids.into_iter().zip(&sources).filter_map(|(id, source)| Some((id, fetched.remove(&source.id)?))));
+        found.extend(
+            ids.into_iter()
+                .zip(&sources)
+                .filter_map(|(id, source)| Some((id, fetched.remove(&source.id)?))),
+        );
         Ok(())
     }
 
-    /// `cells` are book, organisation, keeper and readers. Returns whether the organisation gets that extract.
+    /// `cells` are book, organisation, keeper and readers. Returns whether the organisation gets
+    /// that extract.
     fn note(&mut self, cells: &[Option<String>]) -> bool {
-        let gets = cells[1..4].iter().flatten().flat_map(|names| names.split(',')).any(|it| it == self.own.as_str());
+        let gets = cells[1..4]
+            .iter()
+            .flatten()
+            .flat_map(|names| names.split(','))
+            .any(|it| it == self.own.as_str());
         self.partial.extend(cells[0].clone().filter(|_| !gets));
         gets
     }
 
     /// Whether the extract `e` belongs in the copy.
     pub fn is_wanted(&self) -> String {
-        let partial: String = self.partial.iter().map(|book| format!(", {}", literal(book))).collect();
+        let partial: String =
+            self.partial.iter().map(|book| format!(", {}", literal(book))).collect();
         let own = literal(self.own.as_str());
-        format!("(e.root != '{}' and (e.organisation = {own} or e.book not in (''{partial})))", Hash::ZERO)
+        format!(
+            "(e.root != '{}' and (e.organisation = {own} or e.book not in (''{partial})))",
+            Hash::ZERO
+        )
     }
 
-    /// Takes new rows of `ledger_extracts`, and deletes the balances that can no longer be kept up. Returns whether
-    /// there may be something to fetch.
-    pub async fn heed(&mut self, database: &Database, rows: &[SqlRow]) -> Result<bool, MirrorError> {
+    /// Takes new rows of `ledger_extracts`, and deletes the balances that can no longer be kept up.
+    /// Returns whether there may be something to fetch.
+    pub async fn heed(
+        &mut self,
+        database: &Database,
+        rows: &[SqlRow],
+    ) -> Result<bool, MirrorError> {
         let known = self.partial.len();
         let given = rows.iter().filter(|row| self.note(&row[2..])).count();
         if self.partial.len() > known {
@@ -140,10 +183,13 @@ impl Extracts {
         condition: &str,
     ) -> Result<(Vec<Holding>, Vec<Accounts>), MirrorError> {
         let from = format!(
-            "from ledger_extracts e where (height, position) > ({height}, {position}) and {} and {condition}",
+            "from ledger_extracts e where (height, position) > ({height}, {position}) and {} and \
+             {condition}",
             self.is_wanted()
         );
-        let places = database.query(&format!("select height, position {from} order by 1, 2 limit {PAGE}")).await?;
+        let places = database
+            .query(&format!("select height, position {from} order by 1, 2 limit {PAGE}"))
+            .await?;
         let Some(end) = places.last() else { return Ok(Default::default()) };
         let (height, position): (u64, u64) = (database.cell(end, 0)?, database.cell(end, 1)?);
         let select = format!(
@@ -168,7 +214,8 @@ async fn delete(database: &Database, condition: &str) -> Result<(), MirrorError>
     Ok(())
 }
 
-/// Whether the decision at this place repeats the last root of these accounts, which says that their extract is empty.
+/// Whether the decision at this place repeats the last root of these accounts, which says that
+/// their extract is empty.
 pub async fn is_marked(
     database: &Database,
     (height, position): Place,
@@ -183,19 +230,25 @@ pub async fn is_marked(
     );
     let mut roots = Vec::<Hash>::new();
     for row in &database.query(&select).await? {
-        let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 1)?) else { continue };
+        let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 1)?) else {
+            continue;
+        };
         if decision.restatement().is_some() {
             // It has no root, so its id stands for one.
             roots.push(database.cell(row, 0)?);
         } else {
-            let own = decision.extracts.iter().find(|roots| roots.book == *book && roots.organisation == *organisation);
+            let own = decision
+                .extracts
+                .iter()
+                .find(|roots| roots.book == *book && roots.organisation == *organisation);
             roots.extend(own.map(|roots| roots.balances));
         }
     }
     Ok(matches!(roots[..], [root, previous] if root == previous))
 }
 
-/// The postings of one extract. The database must have the earlier ones. `None` if no honest keeper wrote it.
+/// The postings of one extract. The database must have the earlier ones. `None` if no honest keeper
+/// wrote it.
 pub async fn rows(
     database: &Database,
     (holding, (book, organisation)): (&Holding, &Accounts),
@@ -203,12 +256,16 @@ pub async fn rows(
 ) -> Result<Option<Vec<SqlRow>>, MirrorError> {
     let Some(Extract { lines, .. }) = Extract::of(content) else { return Ok(None) };
     // The keeper's extract also has the amounts outstanding.
-    let lines = lines.iter().enumerate().filter(|(_, it)| organisation_of(&it.account).as_ref() == Some(organisation));
-    let lines = Vec::from_iter(lines.map(|(at, it)| (at, BalanceId::new(book, &it.account, &it.asset), &it.movement)));
-    if lines
+    let lines = lines
         .iter()
-        .any(|(_, id, it)| it.counterparty.iter().chain([&id.account, &id.asset]).any(|it| it.contains('\0')))
-    {
+        .enumerate()
+        .filter(|(_, it)| organisation_of(&it.account).as_ref() == Some(organisation));
+    let lines = Vec::from_iter(
+        lines.map(|(at, it)| (at, BalanceId::new(book, &it.account, &it.asset), &it.movement)),
+    );
+    if lines.iter().any(|(_, id, it)| {
+        it.counterparty.iter().chain([&id.account, &id.asset]).any(|it| it.contains('\0'))
+    }) {
         return Ok(None);
     }
     let height = holding.place.0;
@@ -217,16 +274,21 @@ pub async fn rows(
     let wanted = BTreeSet::from_iter(lines.iter().map(|(.., movement)| movement.transaction));
     let found = format!("ledger_transactions t where t.id = w.value ->> 0 and t.height = {height}");
     let mut positions = BTreeMap::<Hash, usize>::new();
-    for row in &database.look_up("t.id, t.position", wanted.iter().map(|id| json!([id])).collect(), &found).await? {
+    for row in &database
+        .look_up("t.id, t.position", wanted.iter().map(|id| json!([id])).collect(), &found)
+        .await?
+    {
         positions.insert(database.cell(row, 0)?, database.cell(row, 1)?);
     }
     let rows = lines.iter().map(|(ordinal, id, movement)| {
         let record = movement.key.parse::<Hash>().ok()?;
         // The release of a reservation or a control names a record of an earlier block.
-        let release = (movement.amount == Decimal::ZERO || id.control().is_some()).then_some(&holding.place.1);
+        let release = (movement.amount == Decimal::ZERO || id.control().is_some())
+            .then_some(&holding.place.1);
         let position = positions.get(&movement.transaction).or(release)?;
         let is_record = |item: Option<u16>| private_id(&movement.transaction, item) == record;
-        let item = if is_record(None) { 0 } else { (0..u16::MAX).find(|item| is_record(Some(*item)))? };
+        let item =
+            if is_record(None) { 0 } else { (0..u16::MAX).find(|item| is_record(Some(*item)))? };
         let posting = Posting {
             id,
             counterparty: movement.counterparty.as_ref(),
@@ -235,7 +297,12 @@ pub async fn rows(
             is_forced: movement.is_forced(),
         };
         let after = balances.post(&posting)?;
-        let cells = Cells::default().plain(holding.id).plain(ordinal).plain(height).plain(position).plain(item);
+        let cells = Cells::default()
+            .plain(holding.id)
+            .plain(ordinal)
+            .plain(height)
+            .plain(position)
+            .plain(item);
         Some(posting.row(cells.plain(record), after))
     });
     Ok(rows.collect())

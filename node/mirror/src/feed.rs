@@ -1,4 +1,5 @@
-//! Reads and checks blocks while the last ones are written. It holds two batches; then it waits, and asks nodes for nothing.
+//! Reads and checks blocks while the last ones are written. It holds two batches; then it waits,
+//! and asks nodes for nothing.
 
 use std::{future::pending, mem::replace, sync::Arc};
 
@@ -49,8 +50,13 @@ struct Reader {
 }
 
 impl Feed {
-    /// Begins after a block, with the registry after it, or else with the genesis. No batch goes beyond `until`.
-    pub fn start(session: &Session, after: Option<(Position, Registry)>, until: Height) -> Result<Self, MirrorError> {
+    /// Begins after a block, with the registry after it, or else with the genesis. No batch goes
+    /// beyond `until`.
+    pub fn start(
+        session: &Session,
+        after: Option<(Position, Registry)>,
+        until: Height,
+    ) -> Result<Self, MirrorError> {
         let (lineage, (after, registry)) = (Lineage::of(&session.user.genesis), after.unzip());
         let (follower, mut batch) = (Follower::new(session.clone(), after)?, Batch::after(after));
         let registry = Arc::new(registry.unwrap_or_else(|| batch.add_genesis(&lineage)));
@@ -77,10 +83,12 @@ impl Reader {
                     Err(why) => return why,
                 }
             }
-            let (height, head) = (self.batch.last.map_or(Height::GENESIS, |last| last.height), self.follower.head());
+            let (height, head) =
+                (self.batch.last.map_or(Height::GENESIS, |last| last.height), self.follower.head());
             let is_closed = height >= until || self.news.is_some() || self.batch.is_full();
             // The last block may be held back until its results are certified.
-            let is_due = self.news.is_some() || (!self.batch.is_empty() && (is_closed || height.next() >= head));
+            let is_due = self.news.is_some()
+                || (!self.batch.is_empty() && (is_closed || height.next() >= head));
             tokio::select! {
                 biased;
                 Ok(room) = sender.reserve(), if is_due => {

@@ -14,7 +14,8 @@ use crate::holding::Holding;
 /// Limit: contents that are asked for at the same time.
 const AT_ONCE: usize = 4;
 
-/// Adds those that the organisation's nodes give, each checked against its root. An error if no such node answers.
+/// Adds those that the organisation's nodes give, each checked against its root. An error if no
+/// such node answers.
 pub async fn contents(
     session: &Session,
     holdings: &[Holding],
@@ -50,13 +51,17 @@ async fn ask(
     }
     node.height_from(holdings.last().map_or(Height::GENESIS, |last| last.place.0)).await?;
     let missing = holdings.iter().filter(|holding| !found.contains_key(&holding.id));
-    let (wanted, batched): (Vec<&Holding>, Vec<&Holding>) = missing.partition(|one| one.id == one.transaction);
+    let (wanted, batched): (Vec<&Holding>, Vec<&Holding>) =
+        missing.partition(|one| one.id == one.transaction);
     for batch in batched.chunk_by(|one, next| one.transaction == next.transaction) {
         let by_id: BTreeMap<Hash, &Holding> = batch.iter().map(|one| (one.id, *one)).collect();
-        let held = node.private_contents(&batch[0].transaction, false, |id| by_id.get(id).map(|one| one.root)).await?;
+        let held = node
+            .private_contents(&batch[0].transaction, false, |id| by_id.get(id).map(|one| one.root))
+            .await?;
         found.extend(held.records.into_iter().map(|held| (held.private_id, held.content)));
     }
-    let contents = stream::iter(&wanted).map(|one| node.checked_private(&one.id, &one.root)).buffered(AT_ONCE);
+    let contents =
+        stream::iter(&wanted).map(|one| node.checked_private(&one.id, &one.root)).buffered(AT_ONCE);
     let mut contents = std::pin::pin!(contents.zip(stream::iter(&wanted)));
     while let Some((content, holding)) = contents.next().await {
         match content {

@@ -11,7 +11,8 @@ pub const PAGE: usize = 32;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PrivateStorage {
     Database,
-    /// Only with SQLite: in a table that ends with the connection. If the file has such a table, that one is used.
+    /// Only with SQLite: in a table that ends with the connection. If the file has such a table,
+    /// that one is used.
     Memory,
 }
 
@@ -20,9 +21,9 @@ impl PrivateStorage {
     pub fn of(self, script: &str) -> String {
         match self {
             Self::Database => script.into(),
-            Self::Memory => {
-                script.replace("create table", "create temp table").replace("create view", "create temp view")
-            }
+            Self::Memory => script
+                .replace("create table", "create temp table")
+                .replace("create view", "create temp view"),
         }
     }
 }

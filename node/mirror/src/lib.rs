@@ -5,9 +5,10 @@
 //!                                           └▶ verify: compares them with those that are there
 //! ```
 //!
-//! Public tables only grow, and their rows follow from the chain alone. So the last row of `ledger_blocks` is the position,
-//! writing is `COPY`, checking is reading the chain again, and mending is deleting from a height on. What changes, such as
-//! which revision is current, is a view.
+//! Public tables only grow, and their rows follow from the chain alone. So the last row of
+//! `ledger_blocks` is the position, writing is `COPY`, checking is reading the chain again, and
+//! mending is deleting from a height on. What changes, such as which revision is current, is a
+//! view.
 //!
 //! | module | holds |
 //! |---|---|

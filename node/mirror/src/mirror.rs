@@ -1,4 +1,5 @@
-//! Keeps a copy up. After any failure of the database it begins again from what is there, so nothing is lost or doubled.
+//! Keeps a copy up. After any failure of the database it begins again from what is there, so
+//! nothing is lost or doubled.
 
 use std::{mem::take, time::Duration};
 
@@ -24,7 +25,8 @@ use crate::{
 
 /// Limit: the pause before a database is tried again.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Limit: the longest wait for blocks. Then private records are deleted that have reached their term.
+/// Limit: the longest wait for blocks. Then private records are deleted that have reached their
+/// term.
 const LONGEST_WAIT: Duration = Duration::from_secs(5);
 
 /// What a copy has.
@@ -62,7 +64,8 @@ struct Writer {
 }
 
 impl Mirror {
-    /// Nothing is opened yet. Without `private`, no private record is added, and those that are there are still deleted.
+    /// Nothing is opened yet. Without `private`, no private record is added, and those that are
+    /// there are still deleted.
     pub fn new(session: Session, target: Target, private: Option<PrivateStorage>) -> Self {
         let (next_try, coverage) = (Instant::now(), Coverage::default());
         Self { session, target, private, redo_from: None, writer: None, next_try, coverage }
@@ -77,8 +80,9 @@ impl Mirror {
         self.coverage
     }
 
-    /// Goes on until [`Self::coverage`] may have changed. After an error that [may pass](MirrorError::may_pass), just call it
-    /// again: it pauses by itself. Must be called within a runtime.
+    /// Goes on until [`Self::coverage`] may have changed. After an error that [may
+    /// pass](MirrorError::may_pass), just call it again: it pauses by itself. Must be called within
+    /// a runtime.
     pub async fn advance(&mut self, progress: &mut dyn Progress) -> Result<(), MirrorError> {
         // If this future is dropped, so is the connection, and with it an open transaction.
         let mut writer = match self.writer.take() {
@@ -102,8 +106,10 @@ impl Mirror {
     }
 
     async fn open(&mut self) -> Result<Writer, MirrorError> {
-        let (database, lineage) =
-            (Database::open(&self.target, Access::Write).await?, Lineage::of(&self.session.user.genesis));
+        let (database, lineage) = (
+            Database::open(&self.target, Access::Write).await?,
+            Lineage::of(&self.session.user.genesis),
+        );
         layout::migrate(&database).await?;
         book_layout::migrate(&database).await?;
         layout::check_network(&database, &lineage).await?;
@@ -137,11 +143,16 @@ impl Writer {
         coverage: &mut Coverage,
         progress: &mut dyn Progress,
     ) -> Result<(), MirrorError> {
-        let has_work = self.current_at.is_some() && self.contents.as_ref().is_some_and(Contents::is_due);
+        let has_work =
+            self.current_at.is_some() && self.contents.as_ref().is_some_and(Contents::is_due);
         let mut trouble = None;
-        if let Ok(first) = timeout(if has_work { Duration::ZERO } else { LONGEST_WAIT }, self.feed.next()).await {
-            let Delivery { batch, head, news } = self.write(first.map_err(|fault| self.database.fault(fault))?).await?;
-            (coverage.height, coverage.head) = (batch.last.map_or(Height::GENESIS, |last| last.height), head);
+        if let Ok(first) =
+            timeout(if has_work { Duration::ZERO } else { LONGEST_WAIT }, self.feed.next()).await
+        {
+            let Delivery { batch, head, news } =
+                self.write(first.map_err(|fault| self.database.fault(fault))?).await?;
+            (coverage.height, coverage.head) =
+                (batch.last.map_or(Height::GENESIS, |last| last.height), head);
             if self.current_at.is_none() {
                 let since = |height: Height| height.get().saturating_sub(self.began.get());
                 progress.update(since(coverage.height), since(head), "copied");
@@ -150,7 +161,9 @@ impl Writer {
                 None => {}
                 Some(FeedEvent::Current(at)) => self.current_at = Some(at),
                 Some(FeedEvent::Recovery(Recovery { height, after, .. })) => {
-                    progress.note(&format!("the network was recovered after block {height}, as {after}"));
+                    progress.note(&format!(
+                        "the network was recovered after block {height}, as {after}"
+                    ));
                 }
                 Some(FeedEvent::Failure(error)) => trouble = Some(error),
             }
@@ -160,7 +173,8 @@ impl Writer {
             contents.expire(database).await?;
             // While it catches up, it would fetch what later blocks purge.
             if current_at.is_some() && trouble.is_none() {
-                let progress: &mut dyn Progress = if coverage.complete_at.is_none() { progress } else { &mut () };
+                let progress: &mut dyn Progress =
+                    if coverage.complete_at.is_none() { progress } else { &mut () };
                 let fetched = contents.fetch(database, session, progress).await;
                 if !matches!(fetched, Err(MirrorError::Database { .. })) {
                     contents.note_gaps(database, session).await?;
@@ -176,13 +190,15 @@ impl Writer {
         trouble.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    /// Writes batches in one transaction, until one ends with a block, and returns that. An empty one still shows that the
-    /// database is there, and is as it was left.
+    /// Writes batches in one transaction, until one ends with a block, and returns that. An empty
+    /// one still shows that the database is there, and is as it was left.
     async fn write(&mut self, mut delivery: Delivery) -> Result<Delivery, MirrorError> {
         let database = &self.database;
         database.begin().await?;
         if layout::position(database).await? != delivery.batch.after {
-            return Err(database.fault(Fault::Edited("its last block is not the one that was written last".into())));
+            return Err(database.fault(Fault::Edited(
+                "its last block is not the one that was written last".into(),
+            )));
         }
         loop {
             let batch = &mut delivery.batch;

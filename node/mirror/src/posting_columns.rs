@@ -1,6 +1,7 @@
 //! The columns of postings for value dates, forced moves and controls.
 //!
-//! A new column stops PostgreSQL's logical replicas. So there, a table gets them only with the first row that needs them.
+//! A new column stops PostgreSQL's logical replicas. So there, a table gets them only with the
+//! first row that needs them.
 
 use crate::{
     database::{Database, Dialect},
@@ -13,8 +14,9 @@ use crate::{
 /// They are the last of a table.
 const NAMES: &str = ", date, forced, control, control_change, control_after";
 const DEFAULT_CELLS: [Option<&str>; 5] = [None, Some("0"), None, Some("0"), Some("0")];
-const DEFAULT_COLUMNS: &str = "cast(null as date) as date, false as forced, cast(null as text) as control, \
-    cast('0' as text) as control_change, cast('0' as text) as control_after";
+const DEFAULT_COLUMNS: &str = "cast(null as date) as date, false as forced, cast(null as text) as \
+                               control, cast('0' as text) as control_change, cast('0' as text) as \
+                               control_after";
 
 /// The script that adds them.
 pub fn add_to(table: Table) -> String {
@@ -27,8 +29,10 @@ async fn are_missing(database: &Database, table: Table) -> Result<bool, MirrorEr
         return Ok(false);
     }
     let name = table.name;
-    let select =
-        format!("select 1 from pg_attribute where attrelid = to_regclass('{name}') and attname = 'control_after'");
+    let select = format!(
+        "select 1 from pg_attribute where attrelid = to_regclass('{name}') and attname = \
+         'control_after'"
+    );
     Ok(database.query(&select).await?.is_empty())
 }
 
@@ -40,8 +44,13 @@ pub async fn source(database: &Database, table: Table) -> Result<String, MirrorE
     Ok(format!("(select {}, {DEFAULT_COLUMNS} from {})", without(table).columns, table.name))
 }
 
-/// Returns the table as it is stored, and shortens the rows to match. `None` if they need columns that it lacks.
-pub async fn fit(database: &Database, table: Table, rows: &mut [SqlRow]) -> Result<Option<Table>, MirrorError> {
+/// Returns the table as it is stored, and shortens the rows to match. `None` if they need columns
+/// that it lacks.
+pub async fn fit(
+    database: &Database,
+    table: Table,
+    rows: &mut [SqlRow],
+) -> Result<Option<Table>, MirrorError> {
     if !are_missing(database, table).await? {
         return Ok(Some(table));
     }

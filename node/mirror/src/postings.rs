@@ -1,6 +1,8 @@
-//! Movements as rows. Each has the balance after it, so the table only grows, and no database has to add decimals.
+//! Movements as rows. Each has the balance after it, so the table only grows, and no database has
+//! to add decimals.
 //!
-//! A change of a credit limit is a row of the balance that it concerns, with an amount of zero. Freezes have no asset.
+//! A change of a credit limit is a row of the balance that it concerns, with an amount of zero.
+//! Freezes have no asset.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,14 +48,16 @@ pub struct Balances(BTreeMap<BalanceId, Totals>);
 pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<SqlRow>, MirrorError> {
     let mut sides = Vec::new();
     for of in referrers {
-        let posted = of.transfers.iter().flat_map(|transfer| transfer.posted_sides(of.registry.rules));
+        let posted =
+            of.transfers.iter().flat_map(|transfer| transfer.posted_sides(of.registry.rules));
         sides.extend(posted.filter(|side| side.id.account != OUTSTANDING).map(|side| (of, side)));
     }
     sides.sort_by_key(|(of, side)| (of.place, side.turn));
     let Some((first, _)) = sides.first() else { return Ok(Vec::new()) };
     let ids = sides.iter().map(|(_, side)| &side.id).collect();
     let mut balances = Balances::before(database, POSTINGS, first.place, ids).await?;
-    let (transactions, mut rows) = (sides.chunk_by(|one, next| one.0.place == next.0.place), Vec::new());
+    let (transactions, mut rows) =
+        (sides.chunk_by(|one, next| one.0.place == next.0.place), Vec::new());
     for (ordinal, (of, side)) in transactions.flat_map(|sides| sides.iter().enumerate()) {
         let posting = Posting {
             id: &side.id,
@@ -63,8 +67,11 @@ pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<Sql
             is_forced: side.transfer.is_forced(),
         };
         let allows_debts = of.registry.books.get(&side.id.book).and_then(Book::authority).is_some();
-        let is_possible = |after: &Totals| allows_debts || after.balance.available() >= Decimal::ZERO;
-        let edited = || database.fault(Fault::Edited(format!("a balance does not match block {}", of.place.0)));
+        let is_possible =
+            |after: &Totals| allows_debts || after.balance.available() >= Decimal::ZERO;
+        let edited = || {
+            database.fault(Fault::Edited(format!("a balance does not match block {}", of.place.0)))
+        };
         let after = balances.post(&posting).filter(is_possible).ok_or_else(edited)?;
         rows.push(posting.row(cells_at(of.place).plain(of.item).plain(ordinal), after));
     }
@@ -73,7 +80,8 @@ pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<Sql
 
 /// The book, account and asset that the tables show.
 fn row_id(id: &BalanceId) -> BalanceId {
-    let asset = Control::of_asset(&id.asset).map_or(id.asset.as_str(), |(_, asset)| asset.unwrap_or_default());
+    let asset = Control::of_asset(&id.asset)
+        .map_or(id.asset.as_str(), |(_, asset)| asset.unwrap_or_default());
     BalanceId::new(&id.book, &id.account, asset)
 }
 
@@ -96,7 +104,8 @@ impl Posting<'_> {
 
         let cells = cells.plain(book).plain(account).plain(asset).optional(self.counterparty);
         let cells = cells.plain(effect.balance.balance).plain(effect.balance.reserved);
-        let cells = cells.plain(after.balance.balance).plain(after.balance.reserved).plain(available);
+        let cells =
+            cells.plain(after.balance.balance).plain(after.balance.reserved).plain(available);
         let cells = cells.optional(self.date).flag(self.is_forced);
         cells.optional(control).plain(effect.control).plain(after.control).row()
     }
@@ -119,7 +128,8 @@ impl Balances {
             )
         });
         let select = format!("w.value ->> 0, w.value ->> 1, w.value ->> 2, {}", latest.join(", "));
-        let wanted = ids.into_iter().map(row_id).map(|id| json!([id.book, id.account, id.asset])).collect();
+        let wanted =
+            ids.into_iter().map(row_id).map(|id| json!([id.book, id.account, id.asset])).collect();
         let mut balances = BTreeMap::new();
         for row in &database.look_up(&select, wanted, "(select 1) once").await? {
             let id = BalanceId {
@@ -127,7 +137,8 @@ impl Balances {
                 account: database.cell(row, 1)?,
                 asset: database.cell(row, 2)?,
             };
-            let balance = Balance { balance: database.cell(row, 3)?, reserved: database.cell(row, 4)? };
+            let balance =
+                Balance { balance: database.cell(row, 3)?, reserved: database.cell(row, 4)? };
             balances.insert(id, Totals { balance, control: database.cell(row, 5)? });
         }
         Ok(Self(balances))

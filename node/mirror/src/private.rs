@@ -1,5 +1,5 @@
-//! The contents of private records. The public tables say which ones an organisation holds, so this needs no position of its
-//! own: it fetches what is missing, and deletes what must go.
+//! The contents of private records. The public tables say which ones an organisation holds, so this
+//! needs no position of its own: it fetches what is missing, and deletes what must go.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,8 +25,8 @@ use crate::{
     gaps,
     holding::{Holding, PAGE, PrivateStorage},
     layout::{
-        EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS,
-        PRIVATE_STEP, PURGES,
+        EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP,
+        PRIVATE_POSTINGS, PRIVATE_STEP, PURGES,
     },
     private_keys::{KeyedType, RecordVersions, TYPE_COLUMNS, backfill},
     purges::{self, is_held},
@@ -35,12 +35,14 @@ use crate::{
     table::Table,
 };
 
-/// Limit: the pause after nodes have failed, and the longest before contents that none of them had are asked for again.
+/// Limit: the pause after nodes have failed, and the longest before contents that none of them had
+/// are asked for again.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 const AFTER_LACK: Duration = Duration::from_secs(60);
 /// A reader's node gets contents shortly after their block, so the pause starts short, and doubles.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// A node computes its extracts just after their block. So a query that follows a move waits for them, so often and so long.
+/// A node computes its extracts just after their block. So a query that follows a move waits for
+/// them, so often and so long.
 const EXTRACT_WAITS: (usize, Duration) = (10, Duration::from_millis(200));
 /// Limit: how often terms are looked at.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
@@ -57,8 +59,8 @@ pub struct Contents {
     /// The table of gaps covers the blocks up to this one.
     gaps_height: u64,
     are_gaps_current: bool,
-    /// Whether movements are being caught up or copied again. Then a new extract is a gap at once. Otherwise it is asked
-    /// for first, or each decision would make queries fail for a moment.
+    /// Whether movements are being caught up or copied again. Then a new extract is a gap at once.
+    /// Otherwise it is asked for first, or each decision would make queries fail for a moment.
     is_backfilling: bool,
     /// Whether nodes are to be asked what they have written off.
     needs_write_offs: bool,
@@ -83,7 +85,13 @@ struct Search {
 
 impl Search {
     fn new(fetches: bool) -> Self {
-        Self { asked: Place::default(), due: fetches.then(Instant::now), lack: None, pause: FIRST_PAUSE, lacking: 0 }
+        Self {
+            asked: Place::default(),
+            due: fetches.then(Instant::now),
+            lack: None,
+            pause: FIRST_PAUSE,
+            lacking: 0,
+        }
     }
 
     fn is_due(&self) -> bool {
@@ -92,7 +100,9 @@ impl Search {
 
     /// Goes back to those that no node gave, if it is time. Returns whether it did.
     fn retry(&mut self) -> bool {
-        let is_time = |(_, again, _): &mut (u64, Instant, Place)| self.due.is_none() && *again <= Instant::now();
+        let is_time = |(_, again, _): &mut (u64, Instant, Place)| {
+            self.due.is_none() && *again <= Instant::now()
+        };
         let Some((.., from)) = self.lack.take_if(is_time) else { return false };
         self.pause = (self.pause * 2).min(AFTER_LACK);
         (self.asked, self.due) = (from, Some(Instant::now()));
@@ -104,7 +114,8 @@ impl Search {
         error.into()
     }
 
-    /// Notes a page, of which so many are lacking. After the last page, returns how many are in all, if that has grown.
+    /// Notes a page, of which so many are lacking. After the last page, returns how many are in
+    /// all, if that has grown.
     fn advance(&mut self, page: &[Holding], lacks: usize) -> Option<u64> {
         if lacks > 0 {
             self.lack.get_or_insert((0, Instant::now() + self.pause, self.asked)).0 += lacks as u64;
@@ -136,11 +147,14 @@ impl Contents {
                 if keeping == PrivateStorage::Database {
                     database.hide_files()?;
                 }
-                database.execute_atomically(&database.dialect().of(&keeping.of(PRIVATE_STEP))).await?;
+                database
+                    .execute_atomically(&database.dialect().of(&keeping.of(PRIVATE_STEP)))
+                    .await?;
                 keeping
             }
         };
-        // Earlier runs may have had no private records. Release 0.3.0 missed purges under a role that did not own the table.
+        // Earlier runs may have had no private records. Release 0.3.0 missed purges under a role
+        // that did not own the table.
         database.begin().await?;
         purges::apply(database, keeping, own, Place::default()).await?;
         database.execute("commit").await?;
@@ -192,12 +206,17 @@ impl Contents {
     }
 
     /// Notes what is missing, once all was asked for or the nodes have failed.
-    pub async fn note_gaps(&mut self, database: &Database, session: &Session) -> Result<(), MirrorError> {
+    pub async fn note_gaps(
+        &mut self,
+        database: &Database,
+        session: &Session,
+    ) -> Result<(), MirrorError> {
         if self.are_gaps_current || self.is_due() {
             return Ok(());
         }
         let own = &session.user.identity.organisation;
-        self.gaps_height = gaps::update(database, own, &self.extracts.is_wanted(), self.gaps_height).await?;
+        self.gaps_height =
+            gaps::update(database, own, &self.extracts.is_wanted(), self.gaps_height).await?;
         if std::mem::take(&mut self.needs_write_offs) {
             gaps::note_write_offs(database, session).await?;
         }
@@ -207,8 +226,14 @@ impl Contents {
         Ok(())
     }
 
-    /// Is called within the transaction that writes these rows, so a purge is never there without its effect.
-    pub async fn heed(&mut self, database: &Database, table: Table, rows: &[SqlRow]) -> Result<(), MirrorError> {
+    /// Is called within the transaction that writes these rows, so a purge is never there without
+    /// its effect.
+    pub async fn heed(
+        &mut self,
+        database: &Database,
+        table: Table,
+        rows: &[SqlRow],
+    ) -> Result<(), MirrorError> {
         self.are_gaps_current &= ![HOLDERS, EXTRACTS, PURGES].contains(&table);
         if table == HOLDERS && self.fetches {
             self.records.due.get_or_insert_with(Instant::now);
@@ -223,7 +248,11 @@ impl Contents {
         Ok(())
     }
 
-    async fn heed_extracts(&mut self, database: &Database, rows: &[SqlRow]) -> Result<(), MirrorError> {
+    async fn heed_extracts(
+        &mut self,
+        database: &Database,
+        rows: &[SqlRow],
+    ) -> Result<(), MirrorError> {
         let mut from = rows.first().map_or(Ok(0), |first| database.cell(first, 0))?;
         if self.extracts.restate(database, rows).await? {
             self.movements = Search::new(self.fetches);
@@ -251,7 +280,8 @@ impl Contents {
     }
 
     async fn delete(&mut self, database: &Database, condition: &str) -> Result<(), MirrorError> {
-        self.has_remains |= database.delete(&format!("delete from ledger_private where {condition}")).await? > 0;
+        self.has_remains |=
+            database.delete(&format!("delete from ledger_private where {condition}")).await? > 0;
         Ok(())
     }
 
@@ -278,13 +308,18 @@ impl Contents {
             reached = reached.or(self.movements.due.map(|_| self.movements.asked.0));
         }
         if let Some(reached) = reached {
-            let last = database.value("select max(height) from ledger_holders").await?.unwrap_or_default();
+            let last =
+                database.value("select max(height) from ledger_holders").await?.unwrap_or_default();
             progress.update(reached.get(), last, "searched for private records");
         }
         Ok(())
     }
 
-    async fn fetch_records(&mut self, database: &Database, session: &Session) -> Result<(), MirrorError> {
+    async fn fetch_records(
+        &mut self,
+        database: &Database,
+        session: &Session,
+    ) -> Result<(), MirrorError> {
         let missing = "not exists (select 1 from ledger_private p where p.id = c.id)";
         let page = holdings(database, session, self.records.asked, missing).await?;
         let (rows, failure) = rows(session, &page).await;
@@ -299,17 +334,27 @@ impl Contents {
         {
             let count = counted(lacking, "private record");
             session.notices.warn(format_args!(
-                "none of your nodes has the content of {count}; they will be requested again, and are listed in {}",
+                "none of your nodes has the content of {count}; they will be requested again, and \
+                 are listed in {}",
                 GAPS
             ));
         }
         Ok(())
     }
 
-    async fn fetch_movements(&mut self, database: &Database, session: &Session) -> Result<(), MirrorError> {
-        let (page, accounts) = self.extracts.page(database, self.movements.asked, &format!("not {IS_COPIED}")).await?;
+    async fn fetch_movements(
+        &mut self,
+        database: &Database,
+        session: &Session,
+    ) -> Result<(), MirrorError> {
+        let (page, accounts) =
+            self.extracts.page(database, self.movements.asked, &format!("not {IS_COPIED}")).await?;
         let (mut found, mut lacks) = (BTreeMap::new(), 0);
-        let waits = if self.stalled.is_empty() && self.movements.lacking == 0 { EXTRACT_WAITS.0 } else { 0 };
+        let waits = if self.stalled.is_empty() && self.movements.lacking == 0 {
+            EXTRACT_WAITS.0
+        } else {
+            0
+        };
         for left in (0..=waits).rev() {
             self.extracts
                 .fetch(session, (&page, &accounts), &mut found)
@@ -321,19 +366,24 @@ impl Contents {
             sleep(EXTRACT_WAITS.1).await;
         }
         let may_have_marks = found.len() < page.len()
-            && registry::load(database, &Lineage::of(&session.user.genesis)).await?.rules >= Restatement::SINCE;
+            && registry::load(database, &Lineage::of(&session.user.genesis)).await?.rules
+                >= Restatement::SINCE;
         let mut copied = Vec::new();
         database.begin().await?;
         for (holding, accounts) in page.iter().zip(accounts) {
             let rows = match found.get(&holding.id) {
                 _ if self.stalled.contains(&accounts) => None,
                 Some(content) => extracts::rows(database, (holding, &accounts), content).await?,
-                None if may_have_marks => extracts::is_marked(database, holding.place, &accounts).await?.then(Vec::new),
+                None if may_have_marks => {
+                    extracts::is_marked(database, holding.place, &accounts).await?.then(Vec::new)
+                }
                 None => None,
             };
             if let Some(mut rows) = rows {
                 book_layout::insert(database, PRIVATE_POSTINGS, &mut rows).await?;
-                database.insert(PRIVATE_EXTRACTS, &[Cells::default().plain(holding.id).row()]).await?;
+                database
+                    .insert(PRIVATE_EXTRACTS, &[Cells::default().plain(holding.id).row()])
+                    .await?;
                 copied.push(holding.id);
             } else {
                 self.stalled.insert(accounts);
@@ -343,10 +393,13 @@ impl Contents {
         gaps::close(database, &copied).await?;
         database.execute("commit").await?;
         if self.movements.advance(&page, lacks).is_some() {
-            let books = Vec::from_iter(BTreeSet::from_iter(self.stalled.iter().map(|(book, _)| book.as_str())));
+            let books = Vec::from_iter(BTreeSet::from_iter(
+                self.stalled.iter().map(|(book, _)| book.as_str()),
+            ));
             session.notices.warn(format_args!(
-                "balances in {} are unknown: none of your nodes has a valid extract of a keeper's decision; it \
-                 will be requested again, and minidlt status shows the state of the books",
+                "balances in {} are unknown: none of your nodes has a valid extract of a keeper's \
+                 decision; it will be requested again, and minidlt status shows the state of the \
+                 books",
                 books.join(", ")
             ));
         }
@@ -355,10 +408,15 @@ impl Contents {
 }
 
 /// The rows of `ledger_purges`. The database must have the commitments that they name.
-pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec<SqlRow>, MirrorError> {
+pub async fn purges(
+    database: &Database,
+    purges: &[(Place, Hash)],
+) -> Result<Vec<SqlRow>, MirrorError> {
     let records: BTreeSet<&Hash> = purges.iter().map(|(_, record)| record).collect();
-    let (wanted, found) =
-        (records.iter().map(|one| json!([one])).collect(), "ledger_commitments c where c.id = w.value ->> 0");
+    let (wanted, found) = (
+        records.iter().map(|one| json!([one])).collect(),
+        "ledger_commitments c where c.id = w.value ->> 0",
+    );
     let named = database.look_up("c.id, c.type, c.holders, c.tag", wanted, found).await?;
     let named: BTreeMap<_, _> = named.iter().map(|row| (row[0].clone(), &row[1..])).collect();
     let row = |(place, record): &(Place, Hash)| {
@@ -368,7 +426,8 @@ pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec
     Ok(purges.iter().map(row).collect())
 }
 
-/// The next page of what an organisation holds, as far as it meets a condition. It ends with a whole transaction.
+/// The next page of what an organisation holds, as far as it meets a condition. It ends with a
+/// whole transaction.
 pub async fn holdings(
     database: &Database,
     session: &Session,
@@ -380,7 +439,9 @@ pub async fn holdings(
          where c.id = h.record and (h.height, h.position) > ({height}, {position}) and {} and {condition}",
         is_held(database, &session.user.identity.organisation, now()).await?
     );
-    let places = database.query(&format!("select h.height, h.position {from} order by 1, 2 limit {PAGE}")).await?;
+    let places = database
+        .query(&format!("select h.height, h.position {from} order by 1, 2 limit {PAGE}"))
+        .await?;
     let Some(end) = places.last() else { return Ok(Vec::new()) };
     let (height, position): (u64, u64) = (database.cell(end, 0)?, database.cell(end, 1)?);
     let select = format!(
@@ -393,7 +454,8 @@ pub async fn holdings(
     for row in &database.query(&select).await? {
         let mut keyed = KeyedType::of(database, &lineage, row, &mut last).await?;
         let place = (Height::new(database.cell(row, 2)?), database.cell(row, 3)?);
-        let (id, root, transaction) = (database.cell(row, 4)?, database.cell(row, 5)?, database.cell(row, 7)?);
+        let (id, root, transaction) =
+            (database.cell(row, 4)?, database.cell(row, 5)?, database.cell(row, 7)?);
         if let Some(keyed) = &mut keyed {
             versions.apply(keyed, database, transaction, &root).await?;
         }
@@ -402,15 +464,28 @@ pub async fn holdings(
     Ok(page)
 }
 
-/// The rows of those that the organisation's nodes give. If some are missing because a node has failed, also its error.
-pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, SqlRow>, Option<ClientError>) {
+/// The rows of those that the organisation's nodes give. If some are missing because a node has
+/// failed, also its error.
+pub async fn rows(
+    session: &Session,
+    holdings: &[Holding],
+) -> (BTreeMap<Hash, SqlRow>, Option<ClientError>) {
     let mut found = BTreeMap::new();
     let failure = contents(session, holdings, &mut found).await.err();
-    (holdings.iter().filter_map(|one| Some((one.id, row(one, &found.remove(&one.id)?)))).collect(), failure)
+    (
+        holdings
+            .iter()
+            .filter_map(|one| Some((one.id, row(one, &found.remove(&one.id)?))))
+            .collect(),
+        failure,
+    )
 }
 
 fn row(holding: &Holding, PrivateContent { record, attachments, .. }: &PrivateContent) -> SqlRow {
-    let cells = Cells::default().plain(holding.id).optional(holding.until.as_ref()).json("content", Some(record));
+    let cells = Cells::default()
+        .plain(holding.id)
+        .optional(holding.until.as_ref())
+        .json("content", Some(record));
     let (key, mentions) = holding.keyed.as_ref().and_then(|keyed| keyed.cells(record)).unzip();
     let cells = cells.json("attachments", Some(attachments).filter(|files| !files.is_empty()));
     cells.optional(key).optional(mentions).with_original()

@@ -18,8 +18,10 @@ use crate::{
     row::SqlRow,
 };
 
-/// What [`KeyedType::of`] needs of the commitment `c`: its type if it has a key, and the last change of the registry.
-pub const TYPE_COLUMNS: &str = "case when c.tag is not null then c.type end, (select max(g.height) from ledger_registry g where g.height < c.height)";
+/// What [`KeyedType::of`] needs of the commitment `c`: its type if it has a key, and the last
+/// change of the registry.
+pub const TYPE_COLUMNS: &str = "case when c.tag is not null then c.type end, (select max(g.height) \
+                                from ledger_registry g where g.height < c.height)";
 
 /// A type as it was before a record's block, so a row does not depend on when it is fetched.
 #[derive(Clone)]
@@ -52,14 +54,23 @@ impl RecordVersions {
         }
         if self.transaction != Some(transaction) {
             self.by_root.clear();
-            for row in
-                &database.query(&format!("select details from ledger_transactions where id = '{transaction}'")).await?
+            for row in &database
+                .query(&format!(
+                    "select details from ledger_transactions where id = '{transaction}'"
+                ))
+                .await?
             {
                 let details: Value = database.cell(row, 0)?;
-                let records =
-                    details["batch"]["private"].as_array().into_iter().flatten().chain(details.get("private"));
+                let records = details["batch"]["private"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .chain(details.get("private"));
                 let version = |record: &Value| {
-                    Some((record["root"].as_str()?.parse::<Hash>().ok()?, record["consent"]["terms"].as_u64()?))
+                    Some((
+                        record["root"].as_str()?.parse::<Hash>().ok()?,
+                        record["consent"]["terms"].as_u64()?,
+                    ))
                 };
                 self.by_root.extend(records.filter_map(version));
             }
@@ -96,11 +107,13 @@ impl KeyedType {
         let rules = TypeVersion::new(name, self.version, registry)?.rules;
         // The key is the same for any owner.
         let key = Edit::create(name.clone(), content.clone()).id(rules, name).ok()?.key;
-        let mentions =
-            references(rules, content).unwrap_or_default().into_iter().filter_map(|(field, target, name)| {
-                let (key, owner) = split_name(&name, keyed_type(target, registry).ok()?.1, registry);
+        let mentions = references(rules, content).unwrap_or_default().into_iter().filter_map(
+            |(field, target, name)| {
+                let (key, owner) =
+                    split_name(&name, keyed_type(target, registry).ok()?.1, registry);
                 (!key.contains('\0')).then(|| json!([field, target, key, owner]))
-            });
+            },
+        );
         Some((key, mentions.collect::<Value>().to_string()))
     }
 }
@@ -123,10 +136,15 @@ pub async fn backfill(database: &Database, lineage: &Lineage) -> Result<(), Mirr
             after = (database.cell(row, 2)?, database.cell(row, 3)?);
             let content = Content::from_json(&database.cell::<Value>(row, 5)?);
             let keyed = KeyedType::of(database, lineage, row, &mut last).await?;
-            let Some((key, mentions)) = keyed.and_then(|keyed| keyed.cells(&content)) else { continue };
-            let [key, mentions, id] = [key, mentions, database.cell(row, 4)?].map(|text| literal(&text));
+            let Some((key, mentions)) = keyed.and_then(|keyed| keyed.cells(&content)) else {
+                continue;
+            };
+            let [key, mentions, id] =
+                [key, mentions, database.cell(row, 4)?].map(|text| literal(&text));
             database
-                .execute(&format!("update ledger_private set key = {key}, mentions = {mentions} where id = {id}"))
+                .execute(&format!(
+                    "update ledger_private set key = {key}, mentions = {mentions} where id = {id}"
+                ))
                 .await?;
         }
     }

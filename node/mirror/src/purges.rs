@@ -1,5 +1,5 @@
-//! Applies [`Purges`] to a copy. A purge erases all revisions, except those in `ledger_private_kept`. That table is made
-//! with its first row.
+//! Applies [`Purges`] to a copy. A purge erases all revisions, except those in
+//! `ledger_private_kept`. That table is made with its first row.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +33,8 @@ pub async fn is_spared(database: &Database) -> Result<String, MirrorError> {
 
 async fn has_table(database: &Database) -> Result<bool, MirrorError> {
     let in_memory = "select 1 from sqlite_temp_schema where name = 'ledger_private_kept'";
-    let is_in_memory = database.dialect() == Dialect::Sqlite && !database.query(in_memory).await?.is_empty();
+    let is_in_memory =
+        database.dialect() == Dialect::Sqlite && !database.query(in_memory).await?.is_empty();
     Ok(is_in_memory || database.has(KEPT.name).await?)
 }
 
@@ -46,8 +47,14 @@ fn purges_from((height, position): Place) -> String {
     format!("ledger_purges where (height, position) >= ({height}, {position})")
 }
 
-/// Deletes the contents that the purges from this place on erase for `own`. Returns whether there were any.
-pub async fn apply(database: &Database, storage: PrivateStorage, own: &Name, from: Place) -> Result<bool, MirrorError> {
+/// Deletes the contents that the purges from this place on erase for `own`. Returns whether there
+/// were any.
+pub async fn apply(
+    database: &Database,
+    storage: PrivateStorage,
+    own: &Name,
+    from: Place,
+) -> Result<bool, MirrorError> {
     let new = purges_from(from);
     let is_purged = format!(
         "id in (select record from {new} union all
@@ -58,17 +65,26 @@ pub async fn apply(database: &Database, storage: PrivateStorage, own: &Name, fro
     if has_table(database).await? {
         database.delete(&format!("delete from ledger_private_kept where {is_purged}")).await?;
     } else if !kept.is_empty() {
-        database.execute(&storage.of("create table ledger_private_kept (id text not null primary key)")).await?;
+        database
+            .execute(&storage.of("create table ledger_private_kept (id text not null primary key)"))
+            .await?;
     }
     if !kept.is_empty() {
         database.insert(KEPT, &kept).await?;
     }
     let is_kept = is_kept(database, "ledger_private.id").await?;
-    Ok(database.delete(&format!("delete from ledger_private where {is_purged} and not {is_kept}")).await? > 0)
+    Ok(database
+        .delete(&format!("delete from ledger_private where {is_purged} and not {is_kept}"))
+        .await?
+        > 0)
 }
 
 /// The rows of [`KEPT`] for the records that were purged from this place on.
-pub async fn kept(database: &Database, own: &Name, from: Place) -> Result<Vec<SqlRow>, MirrorError> {
+pub async fn kept(
+    database: &Database,
+    own: &Name,
+    from: Place,
+) -> Result<Vec<SqlRow>, MirrorError> {
     // Only where the holders have changed can there be former ones.
     let records = format!(
         "(select distinct tag, type, holders from (select * from {}) p where exists
@@ -84,7 +100,8 @@ pub async fn kept(database: &Database, own: &Name, from: Place) -> Result<Vec<Sq
     );
     let mut kept = BTreeSet::new();
     for row in database.query(&revisions).await? {
-        let holders: Result<Vec<Name>, _> = database.cell::<String>(&row, 4)?.split(',').map(str::parse).collect();
+        let holders: Result<Vec<Name>, _> =
+            database.cell::<String>(&row, 4)?.split(',').map(str::parse).collect();
         let holders = holders.map_err(|_| unreadable(database))?;
         if purges.get(&row[..3]).is_some_and(|purges| !purges.erases_held_by(&holders, own)) {
             kept.insert(vec![row[3].clone()]);
@@ -95,7 +112,8 @@ pub async fn kept(database: &Database, own: &Name, from: Place) -> Result<Vec<Sq
 
 /// All purges of these records, by tag, type and first holders.
 async fn read(database: &Database, records: &str) -> Result<BTreeMap<SqlRow, Purges>, MirrorError> {
-    let select = "select name, height from ledger_registry where kind = 'organisation' and standing = 'revoked'";
+    let select = "select name, height from ledger_registry where kind = 'organisation' and \
+                  standing = 'revoked'";
     let mut removals: Vec<(Name, u64)> = Vec::new();
     for row in database.query(select).await? {
         removals.push((database.cell(&row, 0)?, database.cell(&row, 1)?));
@@ -110,10 +128,14 @@ async fn read(database: &Database, records: &str) -> Result<BTreeMap<SqlRow, Pur
     let mut all = BTreeMap::<SqlRow, Purges>::new();
     for row in database.query(&select).await? {
         let height: u64 = database.cell(&row, 3)?;
-        let purge: Purge =
-            serde_json::from_str(&database.cell::<String>(&row, 4)?).map_err(|_| unreadable(database))?;
+        let purge: Purge = serde_json::from_str(&database.cell::<String>(&row, 4)?)
+            .map_err(|_| unreadable(database))?;
         let removed = removals.iter().filter(|(_, at)| *at < height).map(|(name, _)| name.clone());
-        all.entry(row[..3].to_vec()).or_default().add_by(&purge, RulesVersion::new(database.cell(&row, 5)?), removed);
+        all.entry(row[..3].to_vec()).or_default().add_by(
+            &purge,
+            RulesVersion::new(database.cell(&row, 5)?),
+            removed,
+        );
     }
     Ok(all)
 }
@@ -122,8 +144,13 @@ fn unreadable(database: &Database) -> MirrorError {
     database.fault(Fault::Edited("the holders of a purged record cannot be read".into()))
 }
 
-/// Whether an organisation holds the commitment `c` at a time, if the row `h` of `ledger_holders` is about it.
-pub async fn is_held(database: &Database, organisation: &Name, time: Timestamp) -> Result<String, MirrorError> {
+/// Whether an organisation holds the commitment `c` at a time, if the row `h` of `ledger_holders`
+/// is about it.
+pub async fn is_held(
+    database: &Database,
+    organisation: &Name,
+    time: Timestamp,
+) -> Result<String, MirrorError> {
     Ok(format!(
         "h.organisation = {} and (c.until is null or c.until > {}) and {}",
         literal(organisation.as_str()),

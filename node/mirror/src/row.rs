@@ -48,7 +48,8 @@ impl Cells {
 
     pub fn json(mut self, column: &str, value: Option<&impl Serialize>) -> Self {
         // Validators accept no content that is not JSON.
-        let json = value.map(|value| serde_json::to_string(value).unwrap_or_else(|_| "null".into()));
+        let json =
+            value.map(|value| serde_json::to_string(value).unwrap_or_else(|_| "null".into()));
         let stored = json.map(|json| match without_nul(&json) {
             Some(stored) => {
                 self.originals.push(format!("\"{column}\":{json}"));
@@ -62,7 +63,9 @@ impl Cells {
 
     /// Ends with the column `original`.
     pub fn with_original(mut self) -> SqlRow {
-        self.row.push((!self.originals.is_empty()).then(|| format!("{{{}}}", self.originals.join(","))));
+        self.row.push(
+            (!self.originals.is_empty()).then(|| format!("{{{}}}", self.originals.join(","))),
+        );
         self.row
     }
 
@@ -80,7 +83,9 @@ pub fn time_text(time: Timestamp) -> String {
 fn without_nul(json: &str) -> Option<String> {
     const NUL: &str = r"\u0000";
     const BACKSLASH: &str = r"\\";
-    let parts = json.contains(NUL).then(|| json.split(BACKSLASH).map(|part| part.replace(NUL, STAND_IN)))?;
+    let parts = json
+        .contains(NUL)
+        .then(|| json.split(BACKSLASH).map(|part| part.replace(NUL, STAND_IN)))?;
     Some(parts.collect::<Vec<_>>().join(BACKSLASH)).filter(|stored| stored != json)
 }
 
@@ -105,12 +110,17 @@ mod tests {
     #[test]
     fn nul_is_replaced_and_the_original_is_kept() {
         let row = |value: &Value| Cells::default().json("content", Some(value)).with_original();
-        let read = |cell: &Option<String>| cell.as_ref().map(|text| serde_json::from_str::<Value>(text).unwrap());
+        let read = |cell: &Option<String>| {
+            cell.as_ref().map(|text| serde_json::from_str::<Value>(text).unwrap())
+        };
         let (odd, harmless) = (json!({"a\0": ["\\\0", r"\u0000"]}), json!([r"\u0000", r"\\u0000"]));
         assert_eq!(read(&row(&odd)[0]), Some(json!({"a\u{fffd}": ["\\\u{fffd}", r"\u0000"]})));
         assert_eq!(read(&row(&odd)[1]), Some(json!({ "content": odd })));
         assert_eq!(row(&harmless), [Some(harmless.to_string()), None]);
         let row = Cells::default().text("data", Some("a\0")).with_original();
-        assert_eq!((row[0].as_deref(), read(&row[1])), (Some("a\u{fffd}"), Some(json!({"data": "a\0"}))));
+        assert_eq!(
+            (row[0].as_deref(), read(&row[1])),
+            (Some("a\u{fffd}"), Some(json!({"data": "a\0"})))
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! Checks a copy: reads the chain again from the genesis, and compares its rows with those that are there. It writes nothing,
-//! and a mirror may run meanwhile.
+//! Checks a copy: reads the chain again from the genesis, and compares its rows with those that are
+//! there. It writes nothing, and a mirror may run meanwhile.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,8 @@ pub struct Verdict {
     pub differences: Vec<String>,
     /// All rows before this block are right.
     pub redo_from: Option<Height>,
-    /// Private records and extracts that were not compared: it was not asked for, or the copy or the nodes lack them.
+    /// Private records and extracts that were not compared: it was not asked for, or the copy or
+    /// the nodes lack them.
     pub unchecked: u64,
 }
 
@@ -57,27 +58,32 @@ pub async fn verify(
     layout::check_network(database, &Lineage::of(&session.user.genesis)).await?;
     let last = database.value::<u64>("select max(height) from ledger_blocks").await?;
     let height = Height::new(last.ok_or_else(|| database.fault(Fault::Empty))?);
-    let mut check = Check { database, began: now(), verdict: Verdict { height, ..Verdict::default() } };
+    let mut check =
+        Check { database, began: now(), verdict: Verdict { height, ..Verdict::default() } };
     check.chain(session, progress).await?;
     if database.has(PRIVATE.name).await? && check.verdict.differences.is_empty() {
         let is_filtered = "select 1 where row_security_active('ledger_private')";
-        if database.dialect() == Dialect::Postgres && !database.query(is_filtered).await?.is_empty() {
-            let warning =
-                "row security may hide private records from this role; to check all, verify as the tables' owner";
+        if database.dialect() == Dialect::Postgres && !database.query(is_filtered).await?.is_empty()
+        {
+            let warning = "row security may hide private records from this role; to check all, \
+                           verify as the tables' owner";
             session.notices.warn(format_args!("{warning}"));
         }
         match private {
             true => check.contents(session).await?,
             false => {
-                check.verdict.unchecked = database.value("select count(*) from ledger_private").await?.unwrap_or(0)
+                check.verdict.unchecked =
+                    database.value("select count(*) from ledger_private").await?.unwrap_or(0)
             }
         }
         match (database.has(PRIVATE_POSTINGS.name).await?, private) {
             (false, _) => {}
             (true, true) => check.movements(session).await?,
             (true, false) => {
-                check.verdict.unchecked +=
-                    database.value("select count(*) from ledger_private_extracts").await?.unwrap_or(0)
+                check.verdict.unchecked += database
+                    .value("select count(*) from ledger_private_extracts")
+                    .await?
+                    .unwrap_or(0)
             }
         }
     }
@@ -91,18 +97,25 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    async fn chain(&mut self, session: &Session, progress: &mut dyn Progress) -> Result<(), MirrorError> {
+    async fn chain(
+        &mut self,
+        session: &Session,
+        progress: &mut dyn Progress,
+    ) -> Result<(), MirrorError> {
         let (database, goal) = (self.database, self.verdict.height);
         let (mut feed, mut reached) = (Feed::start(session, None, goal)?, None);
         while reached < Some((goal, END)) {
-            let Delivery { mut batch, news, .. } = feed.next().await.map_err(|fault| database.fault(fault))?;
+            let Delivery { mut batch, news, .. } =
+                feed.next().await.map_err(|fault| database.fault(fault))?;
             let last = batch.last.map_or(Height::GENESIS, |last| last.height);
             let end = batch.partial.unwrap_or((last, END));
             for table in CHAIN {
                 let condition = between(table, reached, Some(end));
                 match batch.take(table, database).await {
                     // These are found among others, which have differences.
-                    Err(_) if self.verdict.redo_from.is_some() => self.doubt(reached.unwrap_or_default().0),
+                    Err(_) if self.verdict.redo_from.is_some() => {
+                        self.doubt(reached.unwrap_or_default().0)
+                    }
                     rows => self.compare(table, rows?, &condition).await?,
                 }
             }
@@ -111,7 +124,11 @@ impl Check<'_> {
             match news {
                 _ if self.verdict.differences.len() >= MOST_NAMED => return Ok(()),
                 Some(FeedEvent::Current(_)) if last < goal => {
-                    return self.verdict.redo_from.map(drop).ok_or(MirrorError::Ahead { copy: goal, nodes: last });
+                    return self
+                        .verdict
+                        .redo_from
+                        .map(drop)
+                        .ok_or(MirrorError::Ahead { copy: goal, nodes: last });
                 }
                 Some(FeedEvent::Failure(error)) => return Err(error.into()),
                 _ => {}
@@ -124,28 +141,49 @@ impl Check<'_> {
     }
 
     async fn contents(&mut self, session: &Session) -> Result<(), MirrorError> {
-        let (database, own, mut after) = (self.database, &session.user.identity.organisation, Place::default());
+        let (database, own, mut after) =
+            (self.database, &session.user.identity.organisation, Place::default());
         if database.has(KEPT.name).await? {
             self.compare(KEPT, kept(database, own, Place::default()).await?, "true").await?;
         }
-        let is_held =
-            is_held(database, own, Timestamp::from_millis(self.began.millis().saturating_sub(GRACE_MILLIS))).await?;
-        let held =
-            format!("select c.id from ledger_holders h join ledger_commitments c on c.id = h.record where {is_held}");
-        self.compare(PRIVATE, Vec::new(), &format!("id in (select id from ledger_private except {held})")).await?;
+        let is_held = is_held(
+            database,
+            own,
+            Timestamp::from_millis(self.began.millis().saturating_sub(GRACE_MILLIS)),
+        )
+        .await?;
+        let held = format!(
+            "select c.id from ledger_holders h join ledger_commitments c on c.id = h.record where \
+             {is_held}"
+        );
+        self.compare(
+            PRIVATE,
+            Vec::new(),
+            &format!("id in (select id from ledger_private except {held})"),
+        )
+        .await?;
         // A mirror fetches by itself what is missing.
         let is_there = "exists (select 1 from ledger_private p where p.id = c.id)";
-        self.verdict.unchecked =
-            database.value(&format!("select count(*) from ({held} and not {is_there}) m")).await?.unwrap_or(0);
+        self.verdict.unchecked = database
+            .value(&format!("select count(*) from ({held} and not {is_there}) m"))
+            .await?
+            .unwrap_or(0);
         while self.verdict.differences.len() < MOST_NAMED {
             let page = holdings(database, session, after, is_there).await?;
             let Some(last) = page.last() else { break };
             after = last.place;
             let (rows, failure) = rows(session, &page).await;
             failure.map_or(Ok(()), Err)?;
-            self.verdict.unchecked += page.iter().filter(|holding| !rows.contains_key(&holding.id)).count() as u64;
-            let ids: Vec<String> = rows.keys().map(|id| literal(&id.to_string())).chain(["null".into()]).collect();
-            self.compare(PRIVATE, rows.into_values().collect(), &format!("id in ({})", ids.join(", "))).await?;
+            self.verdict.unchecked +=
+                page.iter().filter(|holding| !rows.contains_key(&holding.id)).count() as u64;
+            let ids: Vec<String> =
+                rows.keys().map(|id| literal(&id.to_string())).chain(["null".into()]).collect();
+            self.compare(
+                PRIVATE,
+                rows.into_values().collect(),
+                &format!("id in ({})", ids.join(", ")),
+            )
+            .await?;
         }
         Ok(())
     }
@@ -154,11 +192,17 @@ impl Check<'_> {
         let (database, mut after) = (self.database, Place::default());
         let extracts = Extracts::of(database, &session.user.identity.organisation).await?;
         let wanted = format!("select e.id from ledger_extracts e where {}", extracts.is_wanted());
-        self.compare(PRIVATE_POSTINGS, Vec::new(), &format!("extract_id not in ({wanted} and {IS_COPIED})")).await?;
+        self.compare(
+            PRIVATE_POSTINGS,
+            Vec::new(),
+            &format!("extract_id not in ({wanted} and {IS_COPIED})"),
+        )
+        .await?;
         let missing = format!("select count(*) from ({wanted} and not {IS_COPIED}) m");
         self.verdict.unchecked += database.value(&missing).await?.unwrap_or(0);
         while self.verdict.differences.len() < MOST_NAMED {
-            let ((page, accounts), mut found) = (extracts.page(database, after, IS_COPIED).await?, BTreeMap::new());
+            let ((page, accounts), mut found) =
+                (extracts.page(database, after, IS_COPIED).await?, BTreeMap::new());
             let Some(last) = page.last() else { break };
             after = last.place;
             extracts.fetch(session, (&page, &accounts), &mut found).await?;
@@ -168,32 +212,45 @@ impl Check<'_> {
                     continue;
                 };
                 let rows = extracts::rows(database, extract, content).await?.unwrap_or_default();
-                self.compare(PRIVATE_POSTINGS, rows, &format!("extract_id = '{}'", holding.id)).await?;
+                self.compare(PRIVATE_POSTINGS, rows, &format!("extract_id = '{}'", holding.id))
+                    .await?;
             }
         }
         Ok(())
     }
 
     /// Compares these rows with all that meet a condition.
-    async fn compare(&mut self, table: Table, mut rows: Vec<SqlRow>, condition: &str) -> Result<(), MirrorError> {
+    async fn compare(
+        &mut self,
+        table: Table,
+        mut rows: Vec<SqlRow>,
+        condition: &str,
+    ) -> Result<(), MirrorError> {
         let Some(stored) = posting_columns::fit(self.database, table, &mut rows).await? else {
             self.note(table, &rows[0], "the table lacks the columns for dates and controls");
             return Ok(());
         };
         let Table { name, columns, key } = stored;
-        let (order, most) = (table.column_names().take(key).collect::<Vec<_>>().join(", "), rows.len() + MOST_NAMED);
-        let select = format!("select {columns} from {name} where {condition} order by {order} limit {most}");
+        let (order, most) = (
+            table.column_names().take(key).collect::<Vec<_>>().join(", "),
+            rows.len() + MOST_NAMED,
+        );
+        let select =
+            format!("select {columns} from {name} where {condition} order by {order} limit {most}");
         self.database.normalise(stored, &mut rows).await?;
         self.verdict.rows += rows.len() as u64;
-        let mut expected: BTreeMap<&[Option<String>], &SqlRow> = rows.iter().map(|row| (&row[..key], row)).collect();
+        let mut expected: BTreeMap<&[Option<String>], &SqlRow> =
+            rows.iter().map(|row| (&row[..key], row)).collect();
         for found in self.database.query(&select).await? {
             match expected.remove(&found[..key]) {
                 None => self.note(table, &found, "the ledger has no such row"),
                 Some(row) if *row == found => {}
                 Some(row) => {
                     let cells = table.column_names().zip(row.iter().zip(&found));
-                    let other: Vec<&str> =
-                        cells.filter(|(_, (one, other))| one != other).map(|(name, _)| name).collect();
+                    let other: Vec<&str> = cells
+                        .filter(|(_, (one, other))| one != other)
+                        .map(|(name, _)| name)
+                        .collect();
                     self.note(table, row, &format!("differs in {}", other.join(", ")));
                 }
             }
@@ -203,25 +260,30 @@ impl Check<'_> {
     }
 
     fn doubt(&mut self, from: Height) {
-        self.verdict.redo_from = Some(self.verdict.redo_from.map_or(from, |earlier| earlier.min(from)));
+        self.verdict.redo_from =
+            Some(self.verdict.redo_from.map_or(from, |earlier| earlier.min(from)));
     }
 
     fn note(&mut self, table: Table, row: &SqlRow, what: &str) {
         // Any redo fetches all private records again.
-        let height =
-            row[0].as_deref().filter(|_| CHAIN.contains(&table)).map(|text| Height::new(text.parse().unwrap_or(0)));
+        let height = row[0]
+            .as_deref()
+            .filter(|_| CHAIN.contains(&table))
+            .map(|text| Height::new(text.parse().unwrap_or(0)));
         self.doubt(height.unwrap_or(self.verdict.height.next()));
         let differences = &mut self.verdict.differences;
         if differences.len() < MOST_NAMED {
             let cells = table.column_names().zip(row).take(table.key);
-            let place: Vec<String> =
-                cells.map(|(name, cell)| format!("{name} {}", cell.as_deref().unwrap_or("null"))).collect();
+            let place: Vec<String> = cells
+                .map(|(name, cell)| format!("{name} {}", cell.as_deref().unwrap_or("null")))
+                .collect();
             differences.push(format!("{}, {}: {what}", table.name, place.join(", ")));
         }
     }
 }
 
-/// The condition for the rows after one place, up to and with another. A block's own row comes at its end.
+/// The condition for the rows after one place, up to and with another. A block's own row comes at
+/// its end.
 fn between(table: Table, after: Option<Place>, last: Option<Place>) -> String {
     let bound = |(place, sign): (Option<Place>, &str)| {
         place.map(|(height, position)| match table {

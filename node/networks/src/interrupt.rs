@@ -1,4 +1,5 @@
-//! Signals that end the program, for commands that must clean up or report what they did until then.
+//! Signals that end the program, for commands that must clean up or report what they did until
+//! then.
 
 use std::{fmt, fs, future, io};
 
@@ -15,7 +16,8 @@ pub enum Signal {
 }
 
 impl Signal {
-    /// The exit code that shells give to a process that this signal ended: 128 and the signal's number.
+    /// The exit code that shells give to a process that this signal ended: 128 and the signal's
+    /// number.
     pub const fn exit_code(self) -> u8 {
         match self {
             Self::Interrupt => 128 + 2,
@@ -35,8 +37,8 @@ impl fmt::Display for Signal {
     }
 }
 
-/// Receives the signals. Once it exists, they no longer end the process. So its owner must poll it wherever it waits,
-/// and must not block.
+/// Receives the signals. Once it exists, they no longer end the process. So its owner must poll it
+/// wherever it waits, and must not block.
 pub struct Interrupts {
     interrupt: unix::Signal,
     terminate: unix::Signal,
@@ -59,7 +61,8 @@ impl Interrupts {
 
     /// Like [`Self::listen`], but leaves SIGHUP to the caller, which handles it itself.
     pub fn listen_beside_hang_up() -> io::Result<Self> {
-        let (interrupt, terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let (interrupt, terminate) =
+            (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
         Ok(Self { interrupt, terminate, hang_up: None, last: None })
     }
 
@@ -97,10 +100,12 @@ async fn heard(signal: &mut Option<unix::Signal>) {
     }
 }
 
-/// Whether this process was started to outlive its terminal, as with `nohup`. Catching SIGHUP would undo that. Only
-/// Linux shows which signals are ignored.
+/// Whether this process was started to outlive its terminal, as with `nohup`. Catching SIGHUP would
+/// undo that. Only Linux shows which signals are ignored.
 fn hang_up_is_ignored() -> bool {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & 1 != 0)
+    ignored
+        .and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
+        .is_some_and(|mask| mask & 1 != 0)
 }

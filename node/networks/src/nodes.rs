@@ -1,5 +1,5 @@
-//! Nodes on this machine, each a process of this program: starts them, and waits until all are ready. `demo` runs them
-//! in a network that stays, `bench` in a throwaway one.
+//! Nodes on this machine, each a process of this program: starts them, and waits until all are
+//! ready. `demo` runs them in a network that stays, `bench` in a throwaway one.
 
 use std::{
     env,
@@ -57,7 +57,8 @@ pub enum StartError {
 }
 
 impl Node {
-    /// Runs this program, unless another is given. `settings` are environment variables, which go before the node's file.
+    /// Runs this program, unless another is given. `settings` are environment variables, which go
+    /// before the node's file.
     pub fn start(
         program: Option<&Path>,
         directory: &Path,
@@ -70,8 +71,9 @@ impl Node {
         let output = File::options().create(true).append(true).open(&path).map_err(unwritable)?;
         let errors = output.try_clone().map_err(unwritable)?;
         let failed = |reason| StartError::Run { directory: directory.into(), reason };
-        let mut command =
-            Command::new(program.map_or_else(env::current_exe, |given| Ok(given.into())).map_err(failed)?);
+        let mut command = Command::new(
+            program.map_or_else(env::current_exe, |given| Ok(given.into())).map_err(failed)?,
+        );
         command.arg("start").arg(directory).stdin(Stdio::null()).stdout(output).stderr(errors);
         command.envs(settings.into_iter().map(|(name, address)| (name, address.to_string())));
         if ctrl_c == CtrlC::SparesNodes {
@@ -113,15 +115,20 @@ pub enum Unready {
     Late(Vec<(usize, String)>),
 }
 
-/// Waits until every node is ready, or has started and only waits for others. The latter are returned, with the reasons
-/// why they are not ready. `waiting` is called before each round of requests, with the number of nodes that are asked.
-pub async fn ready(nodes: &mut [Node], waiting: impl Fn(usize)) -> Result<Vec<(usize, String)>, Unready> {
+/// Waits until every node is ready, or has started and only waits for others. The latter are
+/// returned, with the reasons why they are not ready. `waiting` is called before each round of
+/// requests, with the number of nodes that are asked.
+pub async fn ready(
+    nodes: &mut [Node],
+    waiting: impl Fn(usize),
+) -> Result<Vec<(usize, String)>, Unready> {
     let (began, http) = (Instant::now(), awc::Client::builder().timeout(ANSWER_WITHIN).finish());
     let mut asked: Vec<usize> = (0..nodes.len()).collect();
     loop {
         waiting(asked.len());
         let answers = join_all(asked.iter().map(|at| refusal(&http, nodes[*at].health))).await;
-        let refusals = asked.into_iter().zip(answers).filter_map(|(at, answer)| Some((at, answer?)));
+        let refusals =
+            asked.into_iter().zip(answers).filter_map(|(at, answer)| Some((at, answer?)));
         let refusals: Vec<(usize, Readiness)> = refusals.collect();
         if let Some((at, how)) = first_ended(nodes) {
             return Err(Unready::Ended(at, how));

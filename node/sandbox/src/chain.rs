@@ -3,7 +3,9 @@
 use std::sync::{Arc, LazyLock};
 
 use minidlt_protocol::{
-    block::{self, CertifiedBlock, DecidedBlock, Head, Header, SharedTransaction, check_against_state},
+    block::{
+        self, CertifiedBlock, DecidedBlock, Head, Header, SharedTransaction, check_against_state,
+    },
     contract::Engine,
     genesis::{self, Genesis, Lineage},
     registry::{EntryKey, Registry},
@@ -89,7 +91,11 @@ impl Chain {
 
     /// The version of the state after a block.
     pub fn state_version(&self, height: Height) -> u64 {
-        self.blocks.iter().take(height.get() as usize).next_back().map_or(0, |block| block.state_version)
+        self.blocks
+            .iter()
+            .take(height.get() as usize)
+            .next_back()
+            .map_or(0, |block| block.state_version)
     }
 
     pub fn transaction(&self, id: &Hash) -> Option<(&SharedTransaction, &ExecutionResult)> {
@@ -100,11 +106,18 @@ impl Chain {
     }
 
     /// Commits a block, or refuses it as honest validators would.
-    pub fn append(&mut self, transactions: Vec<SharedTransaction>, rules: RulesVersion, now: Timestamp) -> Result<()> {
+    pub fn append(
+        &mut self,
+        transactions: Vec<SharedTransaction>,
+        rules: RulesVersion,
+        now: Timestamp,
+    ) -> Result<()> {
         let height = self.head.height.next();
         let proposer = self.registry.validators_at(height).proposer(height, Round::ZERO);
-        let proposer = proposer.ok_or_else(|| Error::fault("there is no validator"))?.identity.clone();
-        let header = block::build(&self.head, rules, Round::ZERO, proposer, now, &transactions).header;
+        let proposer =
+            proposer.ok_or_else(|| Error::fault("there is no validator"))?.identity.clone();
+        let header =
+            block::build(&self.head, rules, Round::ZERO, proposer, now, &transactions).header;
         self.validate(&header, &transactions)?;
         self.execute(header, transactions)
     }
@@ -123,14 +136,17 @@ impl Chain {
             return Err(Error::refusal("invalid-block", "it repeats a committed transaction"));
         }
         let invalid = |error| Error::refusal("invalid-block", error);
-        header.check_transactions(transactions.iter().map(|shared| &***shared), &self.registry).map_err(invalid)?;
+        header
+            .check_transactions(transactions.iter().map(|shared| &***shared), &self.registry)
+            .map_err(invalid)?;
         check_against_state(transactions, &*self.state, &self.registry)?.map_err(invalid)
     }
 
     fn execute(&mut self, header: Header, transactions: Vec<SharedTransaction>) -> Result<()> {
         let _stage = meter::enter(Stage::Execution);
         let parsed = transactions.iter().map(|shared| &***shared);
-        let execution = state::execute(&self.state, &self.registry, &self.head, &header, parsed, &ENGINE)?;
+        let execution =
+            state::execute(&self.state, &self.registry, &self.head, &header, parsed, &ENGINE)?;
         let validators = self.registry.validators_at(header.height).clone();
         for (key, _) in &execution.changed {
             if let EntryKey::ValidatorSet(from) = key {
@@ -153,7 +169,9 @@ impl Chain {
             self.head.state_root = update.root;
             Arc::make_mut(&mut self.state).apply(update);
         }
-        for ((transaction, result), position) in transactions.iter().zip(&execution.outcomes).zip(0..) {
+        for ((transaction, result), position) in
+            transactions.iter().zip(&execution.outcomes).zip(0..)
+        {
             meter::count_written(transaction.size());
             let committed = CommittedTransaction {
                 height: header.height,
@@ -164,10 +182,18 @@ impl Chain {
             };
             Arc::make_mut(&mut self.state).transactions.insert(transaction.id, committed);
         }
-        self.registry = genesis::carry_on(&self.genesis, &self.head, execution.registry).map_err(Error::fault)?;
+        self.registry = genesis::carry_on(&self.genesis, &self.head, execution.registry)
+            .map_err(Error::fault)?;
         let state_version = self.head.state_version;
         self.blocks.push(
-            CommittedBlock { header, transactions, results: execution.outcomes, validators, state_version }.into(),
+            CommittedBlock {
+                header,
+                transactions,
+                results: execution.outcomes,
+                validators,
+                state_version,
+            }
+            .into(),
         );
         Ok(())
     }

@@ -1,6 +1,8 @@
 //! Why something has no effect.
 
-use minidlt_protocol::{rows::Objection, state::StateError, tagged::HoldingsError, transaction::Refusal};
+use minidlt_protocol::{
+    rows::Objection, state::StateError, tagged::HoldingsError, transaction::Refusal,
+};
 
 pub type Result<T> = std::result::Result<T, Error>;
 

@@ -16,10 +16,14 @@ use crate::chain::Chain;
 impl LedgerHistory for Chain {
     fn private_record(&self, id: &Hash) -> Result<Option<PrivateRecord>, StateError> {
         let found = self.state.id_with_prefix(&id.as_bytes()[..ID_PREFIX_BYTES])?;
-        let Some((transaction, _)) = found.and_then(|found| self.transaction(&found)) else { return Ok(None) };
-        Ok(InventoryChange::of_transaction(transaction, true).into_iter().find_map(|change| match change {
-            InventoryChange::Store(new) if new.id == *id => Some(new.record.into_owned()),
-            _ => None,
+        let Some((transaction, _)) = found.and_then(|found| self.transaction(&found)) else {
+            return Ok(None);
+        };
+        Ok(InventoryChange::of_transaction(transaction, true).into_iter().find_map(|change| {
+            match change {
+                InventoryChange::Store(new) if new.id == *id => Some(new.record.into_owned()),
+                _ => None,
+            }
         }))
     }
 
@@ -33,11 +37,17 @@ impl Chain {
         let key = EntryKey::Organisation(member.clone()).to_string();
         let mut entries = Vec::new();
         for block in &self.blocks {
-            if block.transactions.iter().any(|transaction| matches!(transaction.effect, Effect::Change(_)))
-                && let Some(bytes) = state::value(&*self.state, block.state_version, key.as_bytes())?
+            if block
+                .transactions
+                .iter()
+                .any(|transaction| matches!(transaction.effect, Effect::Change(_)))
+                && let Some(bytes) =
+                    state::value(&*self.state, block.state_version, key.as_bytes())?
             {
-                entries
-                    .push(codec::decode(&bytes, bytes.len()).map_err(|error| StateError(format!("{key}: {error}")))?);
+                entries.push(
+                    codec::decode(&bytes, bytes.len())
+                        .map_err(|error| StateError(format!("{key}: {error}")))?,
+                );
             }
         }
         Ok(entries)

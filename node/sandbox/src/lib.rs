@@ -1,5 +1,6 @@
-//! A whole network in memory: no disk, sockets, threads or clock. It runs the rules and the client core of real nodes and
-//! clients, and replaces only what carries their data. A [`Network`] can be copied, to try something out.
+//! A whole network in memory: no disk, sockets, threads or clock. It runs the rules and the client
+//! core of real nodes and clients, and replaces only what carries their data. A [`Network`] can be
+//! copied, to try something out.
 //!
 //! ```text
 //! edits ─▶ Draft ─ people sign ─▶ Submission ─ peers check and sign ─▶ mempool ─ keepers decide ─▶ block

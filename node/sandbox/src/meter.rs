@@ -1,4 +1,5 @@
-//! Counts the work of this thread by stage. Work belongs to the innermost stage. Outside [`measure`], nothing is counted.
+//! Counts the work of this thread by stage. Work belongs to the innermost stage. Outside
+//! [`measure`], nothing is counted.
 
 use std::cell::RefCell;
 
@@ -105,7 +106,12 @@ fn totals(allocations: fn() -> u64) -> Counts {
 
 /// `allocations` returns how many this thread has made so far.
 pub fn measure(allocations: fn() -> u64, work: impl FnOnce()) -> Profile {
-    let meter = Meter { profile: Profile::default(), stage: Stage::Sandbox, allocations, start: totals(allocations) };
+    let meter = Meter {
+        profile: Profile::default(),
+        stage: Stage::Sandbox,
+        allocations,
+        start: totals(allocations),
+    };
     METER.set(Some(meter));
     work();
     switch(Stage::Sandbox);

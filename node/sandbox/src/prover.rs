@@ -1,4 +1,5 @@
-//! Certificates, and the proofs that rest on them. Validators sign a block only when somebody asks for its certificate.
+//! Certificates, and the proofs that rest on them. Validators sign a block only when somebody asks
+//! for its certificate.
 
 use minidlt_protocol::{
     block::{Block, CertifiedBlock},
@@ -35,8 +36,12 @@ impl Prover<'_> {
     /// What a node that catches up receives.
     pub fn certified_block(&self, height: Height) -> Result<CertifiedBlock> {
         let CertifiedHeader { header, certificate, .. } = self.header(height)?;
-        let transactions = self.block(height)?.transactions.iter().map(|transaction| transaction.bytes.clone());
-        Ok(CertifiedBlock { block: Block { header, transactions: transactions.collect() }, certificate })
+        let transactions =
+            self.block(height)?.transactions.iter().map(|transaction| transaction.bytes.clone());
+        Ok(CertifiedBlock {
+            block: Block { header, transactions: transactions.collect() },
+            certificate,
+        })
     }
 
     /// It certifies the state before the last block.
@@ -55,29 +60,52 @@ impl Prover<'_> {
         let unknown = || Error::refusal("not-found", format!("transaction {id} is not committed"));
         let result_of = |id: &Hash| Ok(self.chain.transaction(id).ok_or_else(unknown)?.1.clone());
         let place = self.chain.state.transactions.get(id).ok_or_else(unknown)?;
-        let transactions = self.block(place.height)?.transactions.iter().map(|shared| Transaction::clone(shared));
+        let transactions =
+            self.block(place.height)?.transactions.iter().map(|shared| Transaction::clone(shared));
         let parts = ReceiptParts::new(self, place.height, transactions.collect(), result_of)?;
-        parts.receipt(self, &self.chain.registry, place.position as usize, result_of(id)?)?.ok_or_else(unknown)
+        parts
+            .receipt(self, &self.chain.registry, place.position as usize, result_of(id)?)?
+            .ok_or_else(unknown)
     }
 
     /// Of a public record or its absence, before the last block.
     pub fn record_proof(&self, id: &RecordId) -> Result<RecordProof> {
         let CertifiedHead { network, voter_changes, header, version } = self.certified_head()?;
-        let moment =
-            Moment { created: header.header.created, height: header.header.height.previous().unwrap_or_default() };
+        let moment = Moment {
+            created: header.header.created,
+            height: header.header.height.previous().unwrap_or_default(),
+        };
         let ids = std::slice::from_ref(id);
-        let proof = RecordProof::make(&*self.chain.state, (version, moment), network, (header, voter_changes), ids)?;
+        let proof = RecordProof::make(
+            &*self.chain.state,
+            (version, moment),
+            network,
+            (header, voter_changes),
+            ids,
+        )?;
         proof.ok_or_else(|| Error::fault(format!("there is no proof of {}", id.key)))
     }
 
     /// With the contents of this node. A block must follow that of the finding.
-    pub fn finding_proof(&self, finding: &Finding, node: &Node) -> std::result::Result<FindingProof, Unprovable> {
-        FindingProof::make(finding, &*self.chain.state, &self.chain.genesis, &NodeSource { prover: *self, node })
+    pub fn finding_proof(
+        &self,
+        finding: &Finding,
+        node: &Node,
+    ) -> std::result::Result<FindingProof, Unprovable> {
+        FindingProof::make(
+            finding,
+            &*self.chain.state,
+            &self.chain.genesis,
+            &NodeSource { prover: *self, node },
+        )
     }
 
     pub fn block(&self, height: Height) -> Result<&CommittedBlock> {
-        let block = height.previous().and_then(|previous| self.chain.blocks_after(previous).first());
-        Ok(block.ok_or_else(|| Error::refusal("nothing-certified", format!("block {height} has no certificate")))?)
+        let block =
+            height.previous().and_then(|previous| self.chain.blocks_after(previous).first());
+        Ok(block.ok_or_else(|| {
+            Error::refusal("nothing-certified", format!("block {height} has no certificate"))
+        })?)
     }
 }
 
@@ -91,12 +119,18 @@ impl CertifiedChain for Prover<'_> {
     fn header(&self, height: Height) -> Result<CertifiedHeader> {
         let CommittedBlock { header, validators, .. } = self.block(height)?;
         let network = self.chain.lineage.network_at(height);
-        let mut certificate =
-            Certificate { height, round: header.round, block: header.hash(&network), signatures: vec![] };
+        let mut certificate = Certificate {
+            height,
+            round: header.round,
+            block: header.hash(&network),
+            signatures: vec![],
+        };
         let statement = certificate.vote().statement(&network);
         for validator in validators.as_slice().iter().take(validators.quorum()) {
             let signature = self.keyring.get(&validator.key)?.sign(&statement);
-            certificate.signatures.push(CommitSignature { voter: validator.identity.clone(), signature });
+            certificate
+                .signatures
+                .push(CommitSignature { voter: validator.identity.clone(), signature });
         }
         Ok(CertifiedHeader::new(&network, header.clone(), certificate, validators))
     }
@@ -110,7 +144,11 @@ impl CertifiedChain for Prover<'_> {
     }
 
     fn validator_changes(&self, height: Height) -> Result<Vec<ValidatorSetChange>> {
-        let needed = self.chain.validator_changes.iter().filter(|from| leads_to(**from, height, &self.chain.lineage));
+        let needed = self
+            .chain
+            .validator_changes
+            .iter()
+            .filter(|from| leads_to(**from, height, &self.chain.lineage));
         needed.map(|from| self.validator_change(*from)).collect()
     }
 }

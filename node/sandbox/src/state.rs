@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_protocol::{
-    state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, StateUpdate, Table},
+    state::{
+        CommittedTransaction, Entry, RecordReader, StateError, StateReader, StateUpdate, Table,
+    },
     types::Hash,
 };
 
@@ -18,9 +20,13 @@ pub struct MemoryState {
 
 impl MemoryState {
     pub(crate) fn apply(&mut self, update: StateUpdate) {
-        meter::count_written(update.entries.iter().map(|(_, key, value)| key.len() + value.len()).sum());
+        meter::count_written(
+            update.entries.iter().map(|(_, key, value)| key.len() + value.len()).sum(),
+        );
         let _stage = meter::enter(Stage::Sandbox);
-        self.rows.extend(update.entries.into_iter().map(|(table, key, value)| ((table, key), value.into())));
+        self.rows.extend(
+            update.entries.into_iter().map(|(table, key, value)| ((table, key), value.into())),
+        );
     }
 }
 
@@ -30,7 +36,13 @@ impl StateReader for MemoryState {
         Ok(self.rows.get(&(table, key.to_vec())).map(|value| value.to_vec()))
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         meter::count(|counts| counts.state_reads += 1);
         let rows = self.rows.range((table, from.to_vec())..(table, to.to_vec()));
         Ok(rows.take(limit).map(|((_, key), value)| (key.clone(), value.to_vec())).collect())
@@ -44,7 +56,8 @@ impl RecordReader for MemoryState {
     }
 
     fn id_with_prefix(&self, prefix: &[u8]) -> Result<Option<Hash>, StateError> {
-        let least = Hash::from_bytes(std::array::from_fn(|at| prefix.get(at).copied().unwrap_or_default()));
+        let least =
+            Hash::from_bytes(std::array::from_fn(|at| prefix.get(at).copied().unwrap_or_default()));
         let next = self.transactions.range(least..).next();
         Ok(next.map(|(id, _)| *id).filter(|id| id.as_bytes().starts_with(prefix)))
     }

@@ -29,12 +29,17 @@ impl<'a> StatementSource<'a> {
     }
 
     /// The whole file.
-    pub fn write(&self, begin: impl FnOnce(&Self) -> std::result::Result<Writer, WriteError>) -> Result<Vec<u8>> {
-        begin(self).and_then(|mut writer| writer.next(self, usize::MAX)).map_err(|error| match error {
-            WriteError::State(error) => error.into(),
-            WriteError::Unknown(_) => Error::refusal("not-found", error),
-            _ => Error::refusal("no-statement", error),
-        })
+    pub fn write(
+        &self,
+        begin: impl FnOnce(&Self) -> std::result::Result<Writer, WriteError>,
+    ) -> Result<Vec<u8>> {
+        begin(self).and_then(|mut writer| writer.next(self, usize::MAX)).map_err(
+            |error| match error {
+                WriteError::State(error) => error.into(),
+                WriteError::Unknown(_) => Error::refusal("not-found", error),
+                _ => Error::refusal("no-statement", error),
+            },
+        )
     }
 }
 
@@ -62,11 +67,15 @@ impl Prover<'_> {
                     format!("the accounts of {organisation} lack a movement or a root"),
                 ));
             }
-            let opened = BalanceTree { reader: books.books, book: &id.book, organisation }.open(&id)?;
-            let (opening, _) =
-                opened.ok_or_else(|| Error::refusal("not-found", format!("there was no movement of {id}")))?;
+            let opened =
+                BalanceTree { reader: books.books, book: &id.book, organisation }.open(&id)?;
+            let (opening, _) = opened.ok_or_else(|| {
+                Error::refusal("not-found", format!("there was no movement of {id}"))
+            })?;
             let source = StatementSource { prover: self, books: books.books };
-            source.write(|source| Writer::private_balance_on(source, span, value_date, keeper, opening))
+            source.write(|source| {
+                Writer::private_balance_on(source, span, value_date, keeper, opening)
+            })
         })
     }
 }
@@ -84,12 +93,24 @@ impl Source for StatementSource<'_> {
         self.prover.certified_head().map(Some).map_err(|error| StateError(error.to_string()))
     }
 
-    fn transaction(&self, height: Height, position: u32) -> std::result::Result<Option<TransactionBytes>, StateError> {
-        let found = self.prover.block(height).ok().and_then(|block| block.transactions.get(position as usize));
+    fn transaction(
+        &self,
+        height: Height,
+        position: u32,
+    ) -> std::result::Result<Option<TransactionBytes>, StateError> {
+        let found = self
+            .prover
+            .block(height)
+            .ok()
+            .and_then(|block| block.transactions.get(position as usize));
         Ok(found.map(|transaction| transaction.bytes.clone()))
     }
 
-    fn content(&self, _: &Hash, _: &PrivateRecord) -> std::result::Result<Option<PrivateContent>, StateError> {
+    fn content(
+        &self,
+        _: &Hash,
+        _: &PrivateRecord,
+    ) -> std::result::Result<Option<PrivateContent>, StateError> {
         Ok(None)
     }
 }

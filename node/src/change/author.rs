@@ -39,7 +39,8 @@ use crate::{
     say,
 };
 
-/// Who makes a change, and what to do with it once it is signed. `C` are the flags that name the user and the nodes.
+/// Who makes a change, and what to do with it once it is signed. `C` are the flags that name the
+/// user and the nodes.
 #[derive(Debug, clap::Args)]
 pub struct Author<C: clap::Args = ConnectNode> {
     #[command(flatten)]
@@ -55,7 +56,10 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
     }
 
     /// Makes a transaction. `act` builds what it does from what the asked node knows.
-    pub fn make<A: Act>(self, act: impl AsyncFnOnce(&NodeClient) -> Result<A, ClientError>) -> Result<(), Failure> {
+    pub fn make<A: Act>(
+        self,
+        act: impl AsyncFnOnce(&NodeClient) -> Result<A, ClientError>,
+    ) -> Result<(), Failure> {
         self.make_if_needed(async |node| act(node).await.map(Some))
     }
 
@@ -74,7 +78,11 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
     }
 
     /// Changes an existing entry. The change names the entry's revision.
-    pub fn change<A: Act>(self, key: EntryKey, change: impl FnOnce(u64) -> A) -> Result<(), Failure> {
+    pub fn change<A: Act>(
+        self,
+        key: EntryKey,
+        change: impl FnOnce(u64) -> A,
+    ) -> Result<(), Failure> {
         self.make(async |node| match node.revision(&key).await? {
             Some(revision) => Ok(change(revision)),
             None => Err(ClientError::NoEntry { url: node.url().to_string(), key }),
@@ -95,16 +103,19 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
 /// What to do with a change once it is signed.
 #[derive(Debug, clap::Args)]
 pub struct Delivery {
-    /// Write the transaction to FILE for `minidlt endorse` and `minidlt send`, instead of submitting it
+    /// Write the transaction to FILE for `minidlt endorse` and `minidlt send`, instead of
+    /// submitting it
     #[arg(long, value_name = "FILE", help_heading = "Signing")]
     out: Option<PathBuf>,
-    /// Create a proposal, which is submitted once everyone required has signed; see `minidlt proposals`
+    /// Create a proposal, which is submitted once everyone required has signed; see
+    /// `minidlt proposals`
     #[arg(long, conflicts_with = "out", help_heading = "Signing")]
     propose: bool,
     /// Replace this earlier proposal of yours; signers are shown what changed
     #[arg(long, value_name = "ID", requires = "propose", help_heading = "Signing")]
     replaces: Option<Hash>,
-    /// Time after which an uncommitted transaction expires, such as 30m [default: 1h, or 14d with --out or --propose]
+    /// Time after which an uncommitted transaction expires, such as 30m [default: 1h, or 14d with
+    /// --out or --propose]
     ///
     /// The maximum is 90d, or 24h before rules version 3.
     #[arg(long, value_name = "TIME", value_parser = lifetime, help_heading = "Signing")]
@@ -129,11 +140,17 @@ impl Delivery {
         self.propose && self.replaces.is_none()
     }
 
-    pub async fn carry_out(self, session: Session, node: &NodeClient, operation: Operation) -> Result<(), Failure> {
+    pub async fn carry_out(
+        self,
+        session: Session,
+        node: &NodeClient,
+        operation: Operation,
+    ) -> Result<(), Failure> {
         check_ca(&operation, node).await?;
-        // Who approves a contract has seen what is proposed: its id is given. Who purges has named the record.
-        if let Some(advice) =
-            advice(&operation).filter(|_| !matches!(operation, Operation::Contract(_) | Operation::Custody(_)))
+        // Who approves a contract has seen what is proposed: its id is given. Who purges has named
+        // the record.
+        if let Some(advice) = advice(&operation)
+            .filter(|_| !matches!(operation, Operation::Contract(_) | Operation::Custody(_)))
         {
             say::note(advice);
         }
@@ -143,7 +160,12 @@ impl Delivery {
         self.deliver(&session, node, &draft).await
     }
 
-    pub async fn deliver(&self, session: &Session, node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
+    pub async fn deliver(
+        &self,
+        session: &Session,
+        node: &NodeClient,
+        draft: &Draft,
+    ) -> Result<(), Failure> {
         match &self.out {
             Some(path) => {
                 // The file is written all the same, also if the node does not say.
@@ -160,7 +182,11 @@ impl Delivery {
                 write(draft, path, slice::from_ref(node)).await
             }
             None if self.propose => {
-                propose(&Proposer { session, node, attached: &self.files, replaces: self.replaces }, draft).await
+                propose(
+                    &Proposer { session, node, attached: &self.files, replaces: self.replaces },
+                    draft,
+                )
+                .await
             }
             None => submit(&session.nodes, draft, &self.files).await,
         }
@@ -172,23 +198,31 @@ impl Delivery {
 
     pub async fn signer(&self, session: &Session) -> Result<Signer, ClientError> {
         let (user, millis) = (&*session.user, self.lifetime_millis(session).await?);
-        if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) }
+        if self.out.is_some() {
+            Signer::to_file(user, millis, &say::notices())
+        } else {
+            Signer::new(user, millis)
+        }
     }
 
     async fn sign(&self, session: &Session, operation: Operation) -> Result<Draft, Failure> {
         let prepared = self.signer(session).await?.sign_operation(operation, now());
-        prepared.and_then(|prepared| Draft::of(prepared.bytes, &session.user.network)).map_err(Failure::usage)
+        prepared
+            .and_then(|prepared| Draft::of(prepared.bytes, &session.user.network))
+            .map_err(Failure::usage)
     }
 }
 
-/// Warns if the asked node will not learn of the block that suspends it. A node that votes decides that block itself.
+/// Warns if the asked node will not learn of the block that suspends it. A node that votes decides
+/// that block itself.
 pub async fn warn_if_cut_off(operation: &Operation, node: &NodeClient) {
     let Some(asked) = node.identity().filter(|asked| suspends(operation, asked)) else { return };
-    let entry = node.nodes().await.unwrap_or_default().into_iter().find(|one| one.identity() == asked);
+    let entry =
+        node.nodes().await.unwrap_or_default().into_iter().find(|one| one.identity() == asked);
     if entry.is_some_and(|entry| !entry.roles.contains(&NodeRole::Orderer)) {
         say::warn(
-            "this change disconnects the node that this command uses, so it will not report the result: interrupt the \
-             command when it waits, and check the result on another node",
+            "this change disconnects the node that this command uses, so it will not report the \
+             result: interrupt the command when it waits, and check the result on another node",
         );
     }
 }
@@ -200,7 +234,9 @@ fn suspends(operation: &Operation, asked: &Identity) -> bool {
         Change::ChangeNode(ChangeNode { node, standing, .. }) => {
             node == asked && standing.is_some_and(|standing| !standing.is_active())
         }
-        Change::RemoveOrganisation(RemoveOrganisation { organisation, .. }) => *organisation == asked.organisation,
+        Change::RemoveOrganisation(RemoveOrganisation { organisation, .. }) => {
+            *organisation == asked.organisation
+        }
         _ => false,
     }
 }
@@ -245,7 +281,14 @@ pub fn next_step(draft: &Draft) -> String {
 async fn write(draft: &Draft, path: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {
     write_new_draft(draft, path, nodes, to_device).await?;
     let done = summary(nodes, &draft.body.operation).await;
-    writeln!(say::out(), "{}: to be {}; have {} {}", done.whom, done.what, path.display(), next_step(draft))?;
+    writeln!(
+        say::out(),
+        "{}: to be {}; have {} {}",
+        done.whom,
+        done.what,
+        path.display(),
+        next_step(draft)
+    )?;
     Ok(())
 }
 
@@ -257,7 +300,8 @@ mod tests {
     fn removal_of_an_organisation_cuts_off_its_nodes() {
         let remove = RemoveOrganisation { organisation: "Org05".parse().unwrap(), revision: 1 };
         let remove = Operation::Change(Change::RemoveOrganisation(remove).into());
-        let [own, other] = ["node4@Org05", "node0@Org01"].map(|node| suspends(&remove, &node.parse().unwrap()));
+        let [own, other] =
+            ["node4@Org05", "node0@Org01"].map(|node| suspends(&remove, &node.parse().unwrap()));
         assert!(own && !other);
     }
 }

@@ -1,4 +1,5 @@
-//! Submits or proposes a signed transaction, follows it until it is decided, and prints what came of it.
+//! Submits or proposes a signed transaction, follows it until it is decided, and prints what came
+//! of it.
 
 use std::{
     io::Write as _,
@@ -54,13 +55,13 @@ pub struct NeedsPeople(pub String);
 /// Refuses what the rules in force do not have yet.
 pub fn needs_rules(what: &str, needed: RulesVersion, in_force: RulesVersion) -> ClientError {
     ClientError::Usage(format!(
-        "{what} requires version {needed} of the rules, and version {in_force} is in force; the members can upgrade \
-         (minidlt rules adopt {needed})"
+        "{what} requires version {needed} of the rules, and version {in_force} is in force; the \
+         members can upgrade (minidlt rules adopt {needed})"
     ))
 }
 
-/// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This is no error, because
-/// the reason may be gone by the time it is sent.
+/// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This
+/// is no error, because the reason may be gone by the time it is sent.
 pub fn warn_if_hopeless(Objection { kind, detail, .. }: &Objection) {
     if !is_lack_of_signatures(kind) {
         say::warn(format_args!("it would be refused now: {detail}"));
@@ -69,13 +70,17 @@ pub fn warn_if_hopeless(Objection { kind, detail, .. }: &Objection) {
 
 pub fn warn_of_outsider(party: &Name) {
     say::warn(format_args!(
-        "{party} is named as a party but will not hold the record, so it can neither see it nor act on it; a party \
-         joins only through an accepted entry in the type's `private.holders`"
+        "{party} is named as a party but will not hold the record, so it can neither see it nor \
+         act on it; a party joins only through an accepted entry in the type's `private.holders`"
     ));
 }
 
 /// Submits a transaction, and waits until it is decided.
-pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile]) -> Result<(), Failure> {
+pub async fn submit(
+    nodes: &[NodeClient],
+    draft: &Draft,
+    files: &[AttachmentFile],
+) -> Result<(), Failure> {
     let mut interrupts = Interrupts::listen()?;
     let bytes = draft.to_bytes();
     let fate = tokio::select! {
@@ -90,12 +95,19 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile
     };
     let fate = match fate {
         Err(error) if lacks_signatures(&error) && waits_for_people(nodes, draft).await => {
-            let flag = if matches!(draft.body.operation, Operation::Decide(_)) { "--out" } else { "--propose" };
-            return Err(Failure::failed(ClientError::Usage(format!("{error}; use {flag} to collect signatures"))));
+            let flag = if matches!(draft.body.operation, Operation::Decide(_)) {
+                "--out"
+            } else {
+                "--propose"
+            };
+            return Err(Failure::failed(ClientError::Usage(format!(
+                "{error}; use {flag} to collect signatures"
+            ))));
         }
         fate => fate?,
     };
-    let line = described(summary(nodes, &draft.body.operation).await, fate).map_err(Failure::failed)?;
+    let line =
+        described(summary(nodes, &draft.body.operation).await, fate).map_err(Failure::failed)?;
     let standing = match &draft.body.operation {
         Operation::Contract(change) => standing(nodes, change, &draft.id).await,
         _ => String::new(),
@@ -115,8 +127,8 @@ async fn waits_for_people(nodes: &[NodeClient], draft: &Draft) -> bool {
     false
 }
 
-/// Says whether a contract is in force after this transaction deployed or updated it, and if not, what to do. Empty if
-/// no node answers.
+/// Says whether a contract is in force after this transaction deployed or updated it, and if not,
+/// what to do. Empty if no node answers.
 async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> String {
     let (name, before) = match change {
         ContractChange::Deploy(deploy) => (&deploy.name, None),
@@ -127,8 +139,8 @@ async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> S
         let Ok(Some(entry)) = node.contract(name).await else { continue };
         if entry.proposal == Some(*id) {
             return format!(
-                ", proposed and not in force yet; to approve it: minidlt contract approve {name} {id}; where several have \
-                 to sign, add --propose"
+                ", proposed and not in force yet; to approve it: minidlt contract approve {name} \
+                 {id}; where several have to sign, add --propose"
             );
         }
         // A node that does not have the block yet shows the contract as it was.
@@ -139,7 +151,8 @@ async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> S
     String::new()
 }
 
-/// Names a record of a private type by its type. For other private records, scripts may expect "the private record".
+/// Names a record of a private type by its type. For other private records, scripts may expect "the
+/// private record".
 pub async fn summary(nodes: &[NodeClient], operation: &Operation) -> Summary {
     let mut summary = Summary::from(operation);
     if let Operation::Private(private) = operation
@@ -157,8 +170,13 @@ pub async fn summary(nodes: &[NodeClient], operation: &Operation) -> Summary {
 }
 
 /// Prints what became of a transaction.
-async fn print_fate(node: &NodeClient, operation: &Operation, fate: TransactionOutcome) -> Result<(), Failure> {
-    let line = described(summary(slice::from_ref(node), operation).await, fate).map_err(Failure::failed)?;
+async fn print_fate(
+    node: &NodeClient,
+    operation: &Operation,
+    fate: TransactionOutcome,
+) -> Result<(), Failure> {
+    let line = described(summary(slice::from_ref(node), operation).await, fate)
+        .map_err(Failure::failed)?;
     writeln!(say::out(), "{line}")?;
     Ok(())
 }
@@ -172,7 +190,9 @@ fn described(done: Summary, fate: TransactionOutcome) -> Result<String, NotDone>
         Ok((height, ExecutionResult::Ok | ExecutionResult::Returned(_))) => {
             Ok(format!("{whom} {what} in block {height}"))
         }
-        Ok((height, ExecutionResult::Failed { reason })) => Err(NotDone::Failed { whom, what, height, reason }),
+        Ok((height, ExecutionResult::Failed { reason })) => {
+            Err(NotDone::Failed { whom, what, height, reason })
+        }
         Err(reason) => Err(NotDone::Undone { whom, what, reason }),
     }
 }
@@ -182,7 +202,10 @@ fn described(done: Summary, fate: TransactionOutcome) -> Result<String, NotDone>
 pub enum NotCommitted {
     #[error("all have signed, but it would be refused now: {0}")]
     Refused(String),
-    #[error("all have signed, but the author's nodes have not submitted it yet; they will when they are back")]
+    #[error(
+        "all have signed, but the author's nodes have not submitted it yet; they will when they \
+         are back"
+    )]
     NotSubmitted,
 }
 
@@ -200,7 +223,8 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => warn_if_hopeless(&refusal),
             // Under earlier rules, the node may be one that does not tell whom it waits for.
             Some(_)
-                if !waits_for.is_empty() || session.rules_up_to(RulesVersion::THIRD).await? < RulesVersion::THIRD => {}
+                if !waits_for.is_empty()
+                    || session.rules_up_to(RulesVersion::THIRD).await? < RulesVersion::THIRD => {}
             _ => return submit(&session.nodes, draft, proposer.attached).await,
         }
     }
@@ -219,22 +243,37 @@ pub fn invitation(proposal: &Proposal) -> String {
 }
 
 pub fn signed_equal(proposal: &Proposal) -> String {
-    let status = if proposal.complete { "is complete".into() } else { format!("waits for {}", missing(proposal)) };
+    let status = if proposal.complete {
+        "is complete".into()
+    } else {
+        format!("waits for {}", missing(proposal))
+    };
     format!("signed the equal proposal {} of {}; it {status}", proposal.id, proposal.author)
 }
 
 /// Waits until a proposal that has all signatures is committed, and prints what came of it.
 pub async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
-    print_fate(node, &draft.body.operation, decided(node, &draft.id, Instant::now() + PATIENCE).await?).await
+    print_fate(
+        node,
+        &draft.body.operation,
+        decided(node, &draft.id, Instant::now() + PATIENCE).await?,
+    )
+    .await
 }
 
 /// What becomes of a proposal that has all signatures.
-pub async fn decided(node: &NodeClient, id: &Hash, deadline: Instant) -> Result<TransactionOutcome, Failure> {
+pub async fn decided(
+    node: &NodeClient,
+    id: &Hash,
+    deadline: Instant,
+) -> Result<TransactionOutcome, Failure> {
     if let Some(outcome) = fate(node, id, deadline).await? {
         return Ok(outcome);
     }
     let refusal = node.proposal_or_ended(id).await?.proposal.refusal;
-    Err(Failure::failed(refusal.map_or(NotCommitted::NotSubmitted, |refusal| NotCommitted::Refused(refusal.detail))))
+    Err(Failure::failed(
+        refusal.map_or(NotCommitted::NotSubmitted, |refusal| NotCommitted::Refused(refusal.detail)),
+    ))
 }
 
 #[cfg(test)]
@@ -252,18 +291,49 @@ mod tests {
     #[test]
     fn change_succeeds_only_if_it_took_effect() {
         let id = "0".repeat(64);
-        let committed = |result| json!({"id": id, "status": "committed", "height": 7, "position": 0, "result": result});
-        assert_eq!(described(committed(json!({"status": "ok"}))).unwrap(), "user x@Org01 enrolled in block 7");
+        let committed = |result| {
+            json!({
+                "id": id,
+                "status": "committed",
+                "height": 7,
+                "position": 0,
+                "result": result,
+            })
+        };
+        assert_eq!(
+            described(committed(json!({"status": "ok"}))).unwrap(),
+            "user x@Org01 enrolled in block 7"
+        );
         assert_eq!(
             described(committed(json!({"status": "failed", "reason": "it is stale"}))).unwrap_err(),
             "user x@Org01 is not enrolled: the transaction failed in block 7: it is stale"
         );
-        let returned = |result| committed(json!({"status": "returned", "result": result, "events": [], "fuel": 9}));
-        assert_eq!(described(returned("[1,\n2]")).unwrap(), "user x@Org01 enrolled in block 7: [1,\\n2]");
+        let returned = |result| {
+            committed(json!({"status": "returned", "result": result, "events": [], "fuel": 9}))
+        };
+        assert_eq!(
+            described(returned("[1,\n2]")).unwrap(),
+            "user x@Org01 enrolled in block 7: [1,\\n2]"
+        );
         assert_eq!(described(returned("")).unwrap(), "user x@Org01 enrolled in block 7");
-        let dumped = json!({"id": id, "status": "dumped", "reason": "not-seen", "detail": "no block held it", "expires": 0, "missing": []});
-        assert_eq!(described(dumped).unwrap_err(), "user x@Org01 is not enrolled: no block held it");
-        let rejected = json!({"id": id, "status": "rejected", "kind": "stale-revision", "reason": "it is stale"});
+        let dumped = json!({
+            "id": id,
+            "status": "dumped",
+            "reason": "not-seen",
+            "detail": "no block held it",
+            "expires": 0,
+            "missing": [],
+        });
+        assert_eq!(
+            described(dumped).unwrap_err(),
+            "user x@Org01 is not enrolled: no block held it"
+        );
+        let rejected = json!({
+            "id": id,
+            "status": "rejected",
+            "kind": "stale-revision",
+            "reason": "it is stale",
+        });
         assert_eq!(described(rejected).unwrap_err(), "user x@Org01 is not enrolled: it is stale");
     }
 }

@@ -18,7 +18,8 @@ use crate::say;
 /// What the ledger keeps of a type or book, whatever a change leaves out.
 const SET_BY_LEDGER: [&str; 4] = ["closed_through", "tally", "tally_since", "terms"];
 
-/// Prints what an operation changes of each entry, and all of a new definition. Of other operations, it prints nothing.
+/// Prints what an operation changes of each entry, and all of a new definition. Of other
+/// operations, it prints nothing.
 pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
     for part in parts(operation) {
         match compare(node, &part).await {
@@ -68,7 +69,8 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
             .await?
             .into_iter()
             .filter(|one| one.standing.is_active() && one.host() == Some(&remove.organisation));
-        let hosted = hosted.map(|one| format!("  it hosts {}, which cannot work until it has moved", one.name));
+        let hosted = hosted
+            .map(|one| format!("  it hosts {}, which cannot work until it has moved", one.name));
         let members = format!("  members: now {members}; afterwards all are revoked, for ever");
         return Ok([format!("{key}:"), members].into_iter().chain(hosted).collect());
     }
@@ -79,7 +81,10 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
         )]);
     }
     let mut lines = differences(&now, &then);
-    lines.insert(0, if lines.is_empty() { format!("{key} stays as it is") } else { format!("{key}:") });
+    lines.insert(
+        0,
+        if lines.is_empty() { format!("{key} stays as it is") } else { format!("{key}:") },
+    );
     Ok(lines)
 }
 
@@ -89,7 +94,8 @@ fn is_definition(operation: &Operation) -> bool {
     matches!(**change, Change::SetBook(_) | Change::SetRecordType(_) | Change::SetPolicy(_))
 }
 
-/// A record type with its rules for keys at the top, as a type file has them, and all checks in one list.
+/// A record type with its rules for keys at the top, as a type file has them, and all checks in one
+/// list.
 fn flat(mut record_type: Value) -> Value {
     if let Some(parts) = record_type.as_object_mut()
         && let Some(Value::Object(rules)) = parts.remove("keyed")
@@ -101,9 +107,15 @@ fn flat(mut record_type: Value) -> Value {
         privacy.retain(|part, _| part != "accepted" && part != "converted");
     }
     let mut checks = items(&record_type["checks"]).to_vec();
-    for step in record_type.pointer_mut("/states/steps").and_then(Value::as_array_mut).into_iter().flatten() {
+    for step in
+        record_type.pointer_mut("/states/steps").and_then(Value::as_array_mut).into_iter().flatten()
+    {
         let own = step.as_object_mut().and_then(|step| step.remove("checks")).unwrap_or_default();
-        checks.extend(items(&own).iter().map(|check| json!({ "check": check, "step": [step["from"], step["to"]] })));
+        checks.extend(
+            items(&own)
+                .iter()
+                .map(|check| json!({ "check": check, "step": [step["from"], step["to"]] })),
+        );
     }
     record_type["checks"] = checks.into();
     if record_type.get("tally_since").is_some() {
@@ -118,8 +130,12 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
         Operation::Change(change) => match &**change {
             Change::ChangeUser(change) => Some(EntryKey::User(change.user.clone())),
             Change::ChangeNode(change) => Some(EntryKey::Node(change.node.clone())),
-            Change::ChangeOrganisation(change) => Some(EntryKey::Organisation(change.organisation.clone())),
-            Change::RemoveOrganisation(remove) => Some(EntryKey::Organisation(remove.organisation.clone())),
+            Change::ChangeOrganisation(change) => {
+                Some(EntryKey::Organisation(change.organisation.clone()))
+            }
+            Change::RemoveOrganisation(remove) => {
+                Some(EntryKey::Organisation(remove.organisation.clone()))
+            }
             // Such a policy is only the form of an agreement on rules.
             Change::SetPolicy(set) if Agreement::of_policy(&set.name).is_some() => None,
             Change::SetPolicy(set) => Some(EntryKey::Policy(set.name.clone())),
@@ -137,7 +153,9 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             | Change::AcceptRecordType(_) => None,
         },
         Operation::Contract(change) => match &**change {
-            ContractChange::Update(_) | ContractChange::Approve(_) => Some(EntryKey::Contract(change.name().clone())),
+            ContractChange::Update(_) | ContractChange::Approve(_) => {
+                Some(EntryKey::Contract(change.name().clone()))
+            }
             _ => None,
         },
         _ => None,
@@ -147,7 +165,9 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
 /// The parts of an entry that an operation sets.
 fn set_by(operation: &Operation, now: &Value) -> Value {
     let mut told = readable(operation).unwrap_or_default();
-    let set = told.as_object_mut().and_then(|of| of.values_mut().next()?.as_object_mut()?.values_mut().next());
+    let set = told
+        .as_object_mut()
+        .and_then(|of| of.values_mut().next()?.as_object_mut()?.values_mut().next());
     let mut set = set.map(Value::take).unwrap_or_default();
     match operation {
         _ if is_definition(operation) => {
@@ -162,7 +182,8 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
         Operation::Change(change) if matches!(**change, Change::CloseBook(_)) => {
             json!({"closed_through": set["through"]})
         }
-        // The CA before takes the place of the former one. Without a new CA, there is no former one any more.
+        // The CA before takes the place of the former one. Without a new CA, there is no former one
+        // any more.
         Operation::Change(change) if matches!(**change, Change::ChangeOrganisation(_)) => {
             let is_new = set.get("ca").is_some_and(|ca| !ca.is_null() && *ca != now["ca"]);
             set["former_ca"] = if is_new { now["ca"].clone() } else { Value::Null };
@@ -182,8 +203,10 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
 /// How many members an organisation loses with its removal.
 async fn members(node: &NodeClient, organisation: &Name) -> Result<String, ClientError> {
     let is_lost = |of: &Name, standing| of == organisation && standing != MemberStatus::Revoked;
-    let users = node.users().await?.into_iter().filter(|user| is_lost(&user.organisation, user.standing));
-    let nodes = node.nodes().await?.into_iter().filter(|node| is_lost(&node.organisation, node.standing));
+    let users =
+        node.users().await?.into_iter().filter(|user| is_lost(&user.organisation, user.standing));
+    let nodes =
+        node.nodes().await?.into_iter().filter(|node| is_lost(&node.organisation, node.standing));
     Ok(format!("{} and {}", counted(users.count(), "user"), counted(nodes.count(), "node")))
 }
 
@@ -199,8 +222,10 @@ mod tests {
     #[test]
     fn policy_that_a_new_schema_removes_is_named() {
         let policy = json!({"organisation": "Custodian", "role": "submitter"});
-        let schema = |least: u64| json!({"type": "object", "properties": {"amount": {"minimum": least}}});
-        let now = json!({"schema": schema(0), "policy": policy, "revision": 3, "standing": "suspended"});
+        let schema =
+            |least: u64| json!({"type": "object", "properties": {"amount": {"minimum": least}}});
+        let now =
+            json!({"schema": schema(0), "policy": policy, "revision": 3, "standing": "suspended"});
         let set = |schema: Value, policy: &Value| {
             let policy = serde_json::from_value(policy.clone()).unwrap();
             let schema = Content::from_json(&schema);
@@ -222,8 +247,8 @@ mod tests {
         let resumed = "  standing: now suspended; afterwards active";
         let expected = [
             resumed,
-            "  policy: now {\"organisation\":\"Custodian\",\"role\":\"submitter\"}; afterwards none, so only its author \
-             signs a record",
+            "  policy: now {\"organisation\":\"Custodian\",\"role\":\"submitter\"}; afterwards \
+             none, so only its author signs a record",
             "  schema at /properties/amount/minimum: now 0; afterwards 5",
         ];
         assert_eq!(set(schema(5), &Value::Null), expected);
@@ -236,30 +261,47 @@ mod tests {
 
     #[test]
     fn rules_for_keys_that_a_change_drops_or_brings_are_named() {
-        let now = flat(json!({"schema": {}, "keyed": {"key": ["id"], "fixed": ["from"]}, "revision": 1}));
+        let now =
+            flat(json!({"schema": {}, "keyed": {"key": ["id"], "fixed": ["from"]}, "revision": 1}));
         let set = json!({"name": "lot", "schema": {}, "keyed": {"key": ["id"]}, "indexes": ["kg"]});
-        let operation = serde_json::from_value(json!({"change": {"set_record_type": set}})).unwrap();
-        let expected = ["  fixed: now [\"from\"]; afterwards none", "  indexes: now none; afterwards [\"kg\"]"];
+        let operation =
+            serde_json::from_value(json!({"change": {"set_record_type": set}})).unwrap();
+        let expected = [
+            "  fixed: now [\"from\"]; afterwards none",
+            "  indexes: now none; afterwards [\"kg\"]",
+        ];
         assert_eq!(differences(&now, &set_by(&operation, &now)), expected);
     }
 
     #[test]
     fn checks_that_a_change_drops_or_brings_are_named() {
-        let keyed = |step: Value| json!({"key": ["id"], "states": {"field": "s", "first": ["a"], "steps": [step]}});
-        let now =
-            flat(json!({"schema": {}, "keyed": keyed(json!({"from": "a", "to": "b"})), "checks": [{"rule": "x"}]}));
+        let keyed = |step: Value| {
+            json!({
+                "key": ["id"],
+                "states": {"field": "s", "first": ["a"], "steps": [step]},
+            })
+        };
+        let now = flat(json!({
+            "schema": {},
+            "keyed": keyed(json!({"from": "a", "to": "b"})),
+            "checks": [{"rule": "x"}],
+        }));
         let step = json!({"from": "a", "to": "b", "checks": [{"rule": "y"}]});
         let set = json!({"name": "lot", "schema": {}, "keyed": keyed(step)});
-        let operation = serde_json::from_value(json!({"change": {"set_record_type": set}})).unwrap();
-        let expected =
-            [r#"  check removed: {"rule":"x"}"#, r#"  check added: {"check":{"rule":"y"},"step":["a","b"]}"#];
+        let operation =
+            serde_json::from_value(json!({"change": {"set_record_type": set}})).unwrap();
+        let expected = [
+            r#"  check removed: {"rule":"x"}"#,
+            r#"  check added: {"check":{"rule":"y"},"step":["a","b"]}"#,
+        ];
         assert_eq!(differences(&now, &set_by(&operation, &now)), expected);
     }
 
     #[test]
     fn new_issuer_of_a_book_is_named() {
         let now = json!({"decimals": 0, "spend": "submitter", "assets": "lot", "revision": 0});
-        let set = json!({"name": "mass", "decimals": 0, "assets": "lot", "issue": {"majority": "admin"}});
+        let set =
+            json!({"name": "mass", "decimals": 0, "assets": "lot", "issue": {"majority": "admin"}});
         let operation = serde_json::from_value(json!({"change": {"set_book": set}})).unwrap();
         assert_eq!(
             differences(&now, &set_by(&operation, &now)),
@@ -269,22 +311,34 @@ mod tests {
 
     /// The pointer of each member, at any depth.
     fn pointers(at: &str, value: &Value) -> Vec<String> {
-        let members = value.as_object().into_iter().flatten().map(|(name, member)| (format!("{at}/{name}"), member));
-        let listed = items(value).iter().enumerate().map(|(index, item)| (format!("{at}/{index}"), item));
-        members.chain(listed).flat_map(|(at, inner)| [pointers(&at, inner), vec![at]].concat()).collect()
+        let members = value
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(name, member)| (format!("{at}/{name}"), member));
+        let listed =
+            items(value).iter().enumerate().map(|(index, item)| (format!("{at}/{index}"), item));
+        members
+            .chain(listed)
+            .flat_map(|(at, inner)| [pointers(&at, inner), vec![at]].concat())
+            .collect()
     }
 
     #[test]
     fn no_option_of_a_definition_is_left_out() {
-        let sample = crate::change::samples::changes().into_iter().find(|change| change.definitions().is_some());
+        let sample = crate::change::samples::changes()
+            .into_iter()
+            .find(|change| change.definitions().is_some());
         for operation in parts(&Operation::Change(sample.unwrap().into())) {
-            let entry = json!(operation)["change"].as_object().unwrap().values().next().unwrap().clone();
+            let entry =
+                json!(operation)["change"].as_object().unwrap().values().next().unwrap().clone();
             let lines = |now: Value| {
                 let now = flat(now);
                 differences(&now, &set_by(&operation, &now))
             };
             assert_eq!(lines(entry.clone()), [""; 0]);
-            let no_options = ["/name", "/revision", "/keyed/private/accepted", "/keyed/private/converted"];
+            let no_options =
+                ["/name", "/revision", "/keyed/private/accepted", "/keyed/private/converted"];
             for pointer in pointers("", &entry).into_iter().chain([String::new()]) {
                 let mut now = entry.clone();
                 match now.pointer_mut(&pointer).unwrap() {
@@ -303,7 +357,8 @@ mod tests {
         let now = json!({"ca": "B", "former_ca": "A", "revision": 1});
         let change = |ca: Option<&str>| {
             let ca = ca.map(str::to_owned);
-            let change = ChangeOrganisation { organisation: "Org01".parse().unwrap(), revision: 1, ca };
+            let change =
+                ChangeOrganisation { organisation: "Org01".parse().unwrap(), revision: 1, ca };
             let operation = Operation::Change(Change::ChangeOrganisation(change).into());
             set_by(&operation, &now)["former_ca"].clone()
         };
@@ -317,7 +372,10 @@ mod tests {
     #[test]
     fn parts_that_a_change_leaves_out_are_not_compared() {
         let now = json!({"roles": ["submitter"], "gateways": [], "address": "a:1"});
-        assert_eq!(differences(&now, &json!({"roles": ["submitter"], "revision": 7})), Vec::<String>::new());
+        assert_eq!(
+            differences(&now, &json!({"roles": ["submitter"], "revision": 7})),
+            Vec::<String>::new()
+        );
         let then = json!({"roles": ["admin", "submitter"], "standing": "revoked"});
         assert_eq!(
             differences(&now, &then),

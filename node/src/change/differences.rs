@@ -1,4 +1,5 @@
-//! The lines that compare two states of an entry. They follow its JSON, so an option without special words is shown too.
+//! The lines that compare two states of an entry. They follow its JSON, so an option without
+//! special words is shown too.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +42,8 @@ impl Listing {
 
     fn add(&mut self, what: &str, now: &str, then: &str) {
         if now != then {
-            let before = if self.is_new { String::new() } else { format!("now {now}; afterwards ") };
+            let before =
+                if self.is_new { String::new() } else { format!("now {now}; afterwards ") };
             self.lines.push(format!("  {what}: {before}{then}"));
         }
     }
@@ -49,20 +51,30 @@ impl Listing {
     fn add_members(&mut self, what: &str, now: &Value, then: &Value) {
         for name in BTreeSet::from_iter(names(now).chain(names(then))) {
             match name {
-                "steps" => self.add_list("step", &now[name], &then[name], |_, step| Some(step_name(step))),
+                "steps" => {
+                    self.add_list("step", &now[name], &then[name], |_, step| Some(step_name(step)))
+                }
                 _ => self.add(&format!("{what}, {name}"), &plain(&now[name]), &plain(&then[name])),
             }
         }
     }
 
     /// A removed and an added item with the same label are one item that changes.
-    fn add_list(&mut self, noun: &str, now: &Value, then: &Value, label: fn(usize, &Value) -> Option<String>) {
+    fn add_list(
+        &mut self,
+        noun: &str,
+        now: &Value,
+        then: &Value,
+        label: fn(usize, &Value) -> Option<String>,
+    ) {
         let removed = surplus(now, then);
         let mut added = surplus(then, now);
         if removed.is_empty() && added.is_empty() && items(now) != items(then) {
             self.lines.push(format!("  {noun}s: the same in another order"));
         }
-        let title = |at, item: &Value| label(at, item).map_or(noun.to_owned(), |label| format!("{noun} {label}"));
+        let title = |at, item: &Value| {
+            label(at, item).map_or(noun.to_owned(), |label| format!("{noun} {label}"))
+        };
         for (at, old) in removed {
             let own = label(at, old);
             match added.iter().position(|(at, new)| own.is_some() && label(*at, new) == own) {
@@ -71,7 +83,11 @@ impl Listing {
             }
         }
         let verb = if self.is_new { "" } else { " added" };
-        self.lines.extend(added.into_iter().map(|(at, new)| format!("  {}{verb}: {}", title(at, new), plain(new))));
+        self.lines.extend(
+            added
+                .into_iter()
+                .map(|(at, new)| format!("  {}{verb}: {}", title(at, new), plain(new))),
+        );
     }
 
     fn add_schema(&mut self, now: &Value, then: &Value) {
@@ -93,13 +109,17 @@ impl Listing {
             }
             return;
         }
-        let text = |value: Option<&Value>| value.map_or("nothing".into(), |value| one_line(&value.to_string()));
-        let what = if at.is_empty() { "schema".into() } else { format!("schema at {}", one_line(at)) };
+        let text = |value: Option<&Value>| {
+            value.map_or("nothing".into(), |value| one_line(&value.to_string()))
+        };
+        let what =
+            if at.is_empty() { "schema".into() } else { format!("schema at {}", one_line(at)) };
         self.add(&what, &text(now), &text(then));
     }
 }
 
-/// The items that another list lacks, with their positions. Copies count: a repeated move pays twice.
+/// The items that another list lacks, with their positions. Copies count: a repeated move pays
+/// twice.
 fn surplus<'a>(list: &'a Value, other: &Value) -> Vec<(usize, &'a Value)> {
     let mut rest = Vec::from_iter(items(list).iter().enumerate());
     for common in items(other) {
@@ -126,7 +146,9 @@ fn words(part: &str, value: &Value) -> String {
     match (part, value) {
         ("standing", Value::Null) => "active".into(),
         ("policy", Value::Null) => "none, so only its author signs a record".into(),
-        ("amend", Value::Null) => "none, so its policy and the record's owner sign an amendment".into(),
+        ("amend", Value::Null) => {
+            "none, so its policy and the record's owner sign an amendment".into()
+        }
         ("cancel", Value::Null) => "none, so it is signed as an amendment is".into(),
         ("invokers", Value::Null) => "none, so who calls it needs the role contractinvoker".into(),
         ("ca" | "former_ca", Value::String(pem)) => fingerprint(pem),
@@ -146,8 +168,11 @@ fn plain(value: &Value) -> String {
 
 /// As `openssl x509 -fingerprint -sha256` prints it.
 fn fingerprint(pem: &str) -> String {
-    let digest = X509::from_pem(pem.as_bytes()).and_then(|certificate| certificate.digest(MessageDigest::sha256()));
-    let bytes = digest.map(|digest| digest.iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":"));
+    let digest = X509::from_pem(pem.as_bytes())
+        .and_then(|certificate| certificate.digest(MessageDigest::sha256()));
+    let bytes = digest.map(|digest| {
+        digest.iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":")
+    });
     bytes.map_or("no certificate".into(), |bytes| format!("SHA-256 {bytes}"))
 }
 
@@ -157,7 +182,12 @@ mod tests {
 
     #[test]
     fn steps_are_compared_one_by_one() {
-        let now = json!({"states": {"first": ["a"], "steps": [{"from": "a", "to": "b"}, {"from": "a", "to": "c"}]}});
+        let now = json!({
+            "states": {
+                "first": ["a"],
+                "steps": [{"from": "a", "to": "b"}, {"from": "a", "to": "c"}],
+            },
+        });
         let steps = json!([{"from": "a", "to": "c", "match": true}, {"from": "c", "to": "d"}]);
         let expected = [
             r#"  states, posted: now none; afterwards ["d"]"#,
@@ -165,13 +195,20 @@ mod tests {
             "  step a → c, match: now none; afterwards true",
             r#"  step c → d added: {"from":"c","to":"d"}"#,
         ];
-        assert_eq!(differences(&now, &json!({"states": {"first": ["a"], "posted": ["d"], "steps": steps}})), expected);
+        assert_eq!(
+            differences(
+                &now,
+                &json!({"states": {"first": ["a"], "posted": ["d"], "steps": steps}})
+            ),
+            expected
+        );
     }
 
     #[test]
     fn repeated_reordered_and_changed_moves_are_shown() {
         let [price, fee] = ["/price", "2"].map(|amount| json!({"amount": amount}));
-        let lines = |moves: Value| differences(&json!({"moves": [price, fee]}), &json!({"moves": moves}));
+        let lines =
+            |moves: Value| differences(&json!({"moves": [price, fee]}), &json!({"moves": moves}));
         assert_eq!(lines(json!([price, fee, fee])), [r#"  move 3 added: {"amount":"2"}"#]);
         assert_eq!(lines(json!([fee, price])), ["  moves: the same in another order"]);
         assert_eq!(

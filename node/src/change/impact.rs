@@ -1,4 +1,5 @@
-//! Tells signers which open records would no longer fit a changed type, and which balances a removal freezes.
+//! Tells signers which open records would no longer fit a changed type, and which balances a
+//! removal freezes.
 
 use minidlt_client::{ClientError, Session};
 use minidlt_client_core::currency;
@@ -30,40 +31,52 @@ pub async fn show(operation: &Operation, connect: impl Fn() -> Result<Session, C
 
 /// Version 4 of the rules takes such checks, and later versions let a type keep them.
 pub fn warn_of_ambiguous_checks(name: &Name, record_type: &RecordType) {
-    record_type.ambiguous_checks().for_each(|error| say::warn(format_args!("record type {name}: {error}")));
+    record_type
+        .ambiguous_checks()
+        .for_each(|error| say::warn(format_args!("record type {name}: {error}")));
 }
 
 async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), ClientError> {
     let (node, status) = session.first_alive().await?;
-    let books = if status.rules.version < Book::SINCE { Vec::new() } else { node.books().await?.books };
+    let books =
+        if status.rules.version < Book::SINCE { Vec::new() } else { node.books().await?.books };
     for NamedEntry { name: book, entry: Book { keeper, authority, .. } } in &books {
         if keeper.as_ref() == Some(organisation) {
-            say::warn(format_args!("{organisation} keeps book {book}: all its balances will be frozen permanently"));
-        }
-        if authority.iter().any(|authority| authority.organisations().any(|named| named == organisation)) {
             say::warn(format_args!(
-                "{organisation} signs as the authority of book {book}. Unless others can do that without it, freezes \
-                 and credit limits will stay for ever, and no more days can be closed; have it hand over first: \
-                 minidlt book set {book}"
+                "{organisation} keeps book {book}: all its balances will be frozen permanently"
             ));
         }
-        let query = BalancesQuery { account: Some(organisation.to_string()), ..BalancesQuery::default() };
+        if authority
+            .iter()
+            .any(|authority| authority.organisations().any(|named| named == organisation))
+        {
+            say::warn(format_args!(
+                "{organisation} signs as the authority of book {book}. Unless others can do that \
+                 without it, freezes and credit limits will stay for ever, and no more days can be \
+                 closed; have it hand over first: minidlt book set {book}"
+            ));
+        }
+        let query =
+            BalancesQuery { account: Some(organisation.to_string()), ..BalancesQuery::default() };
         let mut page = match (node.balances(book, &query).await, keeper) {
             (Err(ClientError::Refused { .. }), Some(keeper)) => {
                 say::note(format_args!(
-                    "what {organisation} holds in the private book {book}, if anything, will be frozen; {keeper} knows"
+                    "what {organisation} holds in the private book {book}, if anything, will be \
+                     frozen; {keeper} knows"
                 ));
                 continue;
             }
             (page, _) => page?,
         };
         while page.balances.is_empty() && page.next.is_some() {
-            page = node.balances(book, &BalancesQuery { after: page.next, ..query.clone() }).await?;
+            page =
+                node.balances(book, &BalancesQuery { after: page.next, ..query.clone() }).await?;
         }
         if !page.balances.is_empty() {
             say::warn(format_args!(
-                "what {organisation} holds in book {book} will be frozen permanently, so transfer that first; for \
-                 the full list: minidlt balance list {book} --account {organisation}"
+                "what {organisation} holds in book {book} will be frozen permanently, so transfer \
+                 that first; for the full list: minidlt balance list {book} --account \
+                 {organisation}"
             ));
         }
         let assets = page.balances.iter().filter(|row| !row.asset.is_empty());

@@ -1,4 +1,5 @@
-//! What `minidlt user` and `minidlt node` have in common: who is changed, and whether it is suspended or revoked.
+//! What `minidlt user` and `minidlt node` have in common: who is changed, and whether it is
+//! suspended or revoked.
 
 use minidlt_protocol::{
     governance::{Change, ChangeNode, ChangeUser},
@@ -23,7 +24,9 @@ impl Member {
     /// Makes the change that `with` builds from one that changes nothing.
     pub fn change<C: MemberChange>(self, with: impl FnOnce(C) -> C) -> Result<(), Failure> {
         let Self { author, identity } = self;
-        author.change(C::key(identity.clone()), |revision| with(C::nothing(identity, revision)).into_change())
+        author.change(C::key(identity.clone()), |revision| {
+            with(C::nothing(identity, revision)).into_change()
+        })
     }
 }
 
@@ -81,7 +84,15 @@ impl MemberChange for ChangeNode {
     }
 
     fn nothing(node: Identity, revision: u64) -> Self {
-        Self { node, revision, public_key: None, former_key: None, roles: None, address: None, standing: None }
+        Self {
+            node,
+            revision,
+            public_key: None,
+            former_key: None,
+            roles: None,
+            address: None,
+            standing: None,
+        }
     }
 
     fn with_status(self, status: MemberStatus) -> Self {

@@ -17,8 +17,8 @@ const MAX_FILE_BYTES: usize = 1 << 20;
 
 /// Revoke a member's TLS certificates permanently; by default, all issued so far
 ///
-/// Every node closes their connections and streams at that block. The member stays enrolled, and needs a new
-/// certificate from `minidlt renew`.
+/// Every node closes their connections and streams at that block. The member stays enrolled, and
+/// needs a new certificate from `minidlt renew`.
 #[derive(Debug, clap::Args)]
 pub struct Revoke {
     #[command(flatten)]
@@ -45,17 +45,23 @@ impl Revoke {
         let (Member { author, identity: member }, mut serials) = (self.member, self.serial);
         for path in &self.certificate {
             let what = "has no usable serial number; revoke it by its time of issue".into();
-            serials
-                .push(certificate(path, &member)?.serial().ok_or(ClientError::Content { path: path.clone(), what })?);
+            serials.push(
+                certificate(path, &member)?
+                    .serial()
+                    .ok_or(ClientError::Content { path: path.clone(), what })?,
+            );
         }
         let kept = self.older_than.map(|path| certificate(&path, &member)).transpose()?;
         let issued_before = kept.map(|kept| issued(&kept.leaf)).or(self.issued_before);
         let revokes_all = issued_before.is_none() && serials.is_empty();
-        let (issued_before, serials) = (issued_before.or(revokes_all.then(now)), serials.into_iter().collect());
+        let (issued_before, serials) =
+            (issued_before.or(revokes_all.then(now)), serials.into_iter().collect());
         let revoke = RevokeCertificates { member: member.clone(), issued_before, serials };
         author.make(async |_| Ok(Change::RevokeCertificates(revoke)))?;
         if revokes_all {
-            say::note(format_args!("{member} needs a new certificate to connect: see minidlt renew --help"));
+            say::note(format_args!(
+                "{member} needs a new certificate to connect: see minidlt renew --help"
+            ));
         }
         Ok(())
     }

@@ -1,6 +1,9 @@
-//! Fetches what the client core needs to review changed types, and prints its findings to authors and signers.
+//! Fetches what the client core needs to review changed types, and prints its findings to authors
+//! and signers.
 
-use minidlt_client::{ClientError, NodeClient, Progress as _, Session, api::record_types::existing_type, time::now};
+use minidlt_client::{
+    ClientError, NodeClient, Progress as _, Session, api::record_types::existing_type, time::now,
+};
 use minidlt_client_core::{
     impact::{Impact, Report},
     type_review::{CurrentDefinitions, TypeReview},
@@ -18,29 +21,46 @@ use crate::{progress::Meter, say};
 /// Without a node, it tells what the change alone shows.
 pub async fn show(change: &Change, connect: impl Fn() -> Result<Session, ClientError>) {
     change.types_set().iter().for_each(warn_of_compound_holders);
-    let needs_node =
-        |set: &SetRecordType| set.revision.is_some() || set.keyed.iter().any(|rules| rules.private.is_some());
+    let needs_node = |set: &SetRecordType| {
+        set.revision.is_some() || set.keyed.iter().any(|rules| rules.private.is_some())
+    };
     if change.types_set().iter().any(needs_node) {
         let shown = async { show_with_node(change, &connect()?).await }.await;
         let Err(error) = shown else { return };
-        say::warn(format_args!("the effect on open records and on other types is unknown: {error}"));
+        say::warn(format_args!(
+            "the effect on open records and on other types is unknown: {error}"
+        ));
     }
-    CurrentDefinitions::default().review(change).iter().for_each(|(name, review)| print_review(name, review));
+    CurrentDefinitions::default()
+        .review(change)
+        .iter()
+        .for_each(|(name, review)| print_review(name, review));
 }
 
 async fn show_with_node(change: &Change, session: &Session) -> Result<(), ClientError> {
     let (node, _) = session.first_alive().await?;
     let current = fetch_definitions(change, &node).await?;
     if current.have_overtaken(change) {
-        say::warn("another change has set one of these types first, so this one would change nothing");
+        say::warn(
+            "another change has set one of these types first, so this one would change nothing",
+        );
         return Ok(());
     }
     for (name, review) in &current.review(change) {
         print_review(name, review);
         let Some(before) = current.types.get(name) else { continue };
-        let after = change.types_set().iter().find(|set| set.name == *name).and_then(|set| set.compile().ok());
+        let after = change
+            .types_set()
+            .iter()
+            .find(|set| set.name == *name)
+            .and_then(|set| set.compile().ok());
         let mut meter = Meter::new("records");
-        let report = match Impact::of_change(before, after.as_ref().unwrap_or(before), review.is_new_version, now()) {
+        let report = match Impact::of_change(
+            before,
+            after.as_ref().unwrap_or(before),
+            review.is_new_version,
+            now(),
+        ) {
             Ok(None) => continue,
             Ok(Some(impact)) => scan(name, impact, session, &node, &mut meter).await,
             Err(reason) => Err(ClientError::Usage(reason)),
@@ -48,24 +68,33 @@ async fn show_with_node(change: &Change, session: &Session) -> Result<(), Client
         meter.finish();
         match report {
             Ok(report) => print_report(name, &report, review),
-            Err(error) => say::warn(format_args!("the effect on open records of type {name} is unknown: {error}")),
+            Err(error) => say::warn(format_args!(
+                "the effect on open records of type {name} is unknown: {error}"
+            )),
         }
     }
     Ok(())
 }
 
-async fn fetch_definitions(change: &Change, node: &NodeClient) -> Result<CurrentDefinitions, ClientError> {
+async fn fetch_definitions(
+    change: &Change,
+    node: &NodeClient,
+) -> Result<CurrentDefinitions, ClientError> {
     let rules = node.status().await?.rules.version;
     let catalog = node.type_catalog().await?;
     let mut current = CurrentDefinitions::default();
     current.rules = Some(rules);
     for listed in node.record_types().await? {
         let name = listed.name;
-        let may_matter = listed.keyed.is_some_and(|rules| rules.private.is_some() || !rules.references.is_empty());
+        let may_matter = listed
+            .keyed
+            .is_some_and(|rules| rules.private.is_some() || !rules.references.is_empty());
         if may_matter || change.types_set().iter().any(|set| set.name == name) {
             current.types.insert(name.clone(), existing_type(node, &name).await?);
         }
-        current.versions.extend(catalog.versions(&name).map(|versions| (name.clone(), versions.current)));
+        current
+            .versions
+            .extend(catalog.versions(&name).map(|versions| (name.clone(), versions.current)));
     }
     if rules >= Book::SINCE {
         let books = node.books().await?.books.into_iter();
@@ -88,13 +117,16 @@ async fn scan(
             own = Some(node);
         }
     }
-    let mut query = RecordsQuery { private: Some(true), limit: Some(PAGE_RECORDS), ..RecordsQuery::default() };
+    let mut query =
+        RecordsQuery { private: Some(true), limit: Some(PAGE_RECORDS), ..RecordsQuery::default() };
     loop {
         let page = own.unwrap_or(any).records(name, &query).await?;
         let has_more = impact.add(&page.records, page.next.is_some(), page.lacking, now());
         let mut report = impact.report();
         if !has_more {
-            report.notes.extend(own.is_none().then(|| "private records need a node of your organisation".into()));
+            report.notes.extend(
+                own.is_none().then(|| "private records need a node of your organisation".into()),
+            );
             return Ok(report);
         }
         meter.update(report.read, report.read, "examined so far");
@@ -103,16 +135,24 @@ async fn scan(
 }
 
 fn print_review(name: &Name, review: &TypeReview) {
-    review.warnings.iter().for_each(|warning| say::warn(format_args!("record type {name}: {warning}")));
+    review
+        .warnings
+        .iter()
+        .for_each(|warning| say::warn(format_args!("record type {name}: {warning}")));
     review.notes.iter().for_each(|note| say::note(format_args!("record type {name}: {note}")));
 }
 
 fn print_report(name: &Name, report: &Report, review: &TypeReview) {
     say::note(format_args!("record type {name}: {}", report.summary));
-    report.examples.iter().for_each(|example| say::note(format_args!("  {}: {}", example.name, example.reason)));
+    report
+        .examples
+        .iter()
+        .for_each(|example| say::note(format_args!("  {}: {}", example.name, example.reason)));
     report.notes.iter().for_each(|note| say::note(format_args!("  ({note})")));
     if review.is_new_version && report.open > 0 {
-        say::note(format_args!("  (their parties can agree on that afterwards: minidlt record upgrade {name})"));
+        say::note(format_args!(
+            "  (their parties can agree on that afterwards: minidlt record upgrade {name})"
+        ));
     }
 }
 
@@ -120,15 +160,18 @@ fn warn_of_compound_holders(set: &SetRecordType) {
     let Some(privacy) = set.keyed.as_ref().and_then(|rules| rules.private.as_ref()) else { return };
     let fields = Fields::of(&set.schema.to_json().unwrap_or_default());
     for pointer in privacy.pointers() {
-        let mut path =
-            Vec::from_iter(pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")));
+        let mut path = Vec::from_iter(
+            pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")),
+        );
         let name = path.pop().unwrap_or_default();
-        let Some(field) = fields.within(&path).into_iter().find(|field| field.name == name) else { continue };
+        let Some(field) = fields.within(&path).into_iter().find(|field| field.name == name) else {
+            continue;
+        };
         let allows = |kind: Type| field.shape.types.contains(&kind);
         if !allows(Type::Text) && (allows(Type::List) || allows(Type::Object)) {
             say::warn(format_args!(
-                "record type {}: the holder field {pointer} is a list or object, which cannot name an organisation; use \
-                 one string field for each holder",
+                "record type {}: the holder field {pointer} is a list or object, which cannot name \
+                 an organisation; use one string field for each holder",
                 set.name
             ));
         }

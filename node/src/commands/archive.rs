@@ -23,8 +23,9 @@ const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
 /// Create or update an archive of the chain and its documents
 ///
-/// An archive is a directory of immutable files, which `minidlt verify` and `minidlt restore` can read. Every block is
-/// verified, starting from the genesis, so no node has to be trusted. Exits with 1 if the archive may be incomplete.
+/// An archive is a directory of immutable files, which `minidlt verify` and `minidlt restore` can
+/// read. Every block is verified, starting from the genesis, so no node has to be trusted. Exits
+/// with 1 if the archive may be incomplete.
 #[derive(Debug, clap::Args)]
 pub struct ArchiveCommand {
     /// The archive directory; created if it does not exist
@@ -41,18 +42,22 @@ pub struct ArchiveCommand {
     /// Collect new blocks for this long before writing them as one file
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = every)]
     every: Duration,
-    /// Also archive your organisation's private records and logins, encrypted to the key in this certificate
+    /// Also archive your organisation's private records and logins, encrypted to the key in this
+    /// certificate
     ///
-    /// A host's archive includes its hosted members. Purging a record does not remove it from the archive.
+    /// A host's archive includes its hosted members. Purging a record does not remove it from the
+    /// archive.
     #[arg(long, value_name = "CERTIFICATE")]
     private: Option<PathBuf>,
-    /// Skip and report documents and private records that no node has; later runs save them if they return
+    /// Skip and report documents and private records that no node has; later runs save them if they
+    /// return
     #[arg(long = "skip-missing", alias = "without-lost", conflicts_with = "follow")]
     without_lost: bool,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3404
     #[arg(long, value_name = "ADDRESS", requires = "follow")]
     health_listen: Option<SocketAddr>,
-    /// Write metrics to this file whenever the archive is up to date, for the Prometheus textfile collector
+    /// Write metrics to this file whenever the archive is up to date, for the Prometheus textfile
+    /// collector
     #[arg(long, value_name = "FILE")]
     metrics_file: Option<PathBuf>,
 }
@@ -123,7 +128,11 @@ impl ArchiveCommand {
             if trouble.take().is_some() || told.complete_at.is_none() {
                 progress.finish();
                 let (height, new) = (saved.height, saved.height.get() - told.height.get());
-                writeln!(say::out(), "{} has all blocks up to {height}, {new} of them new", self.directory.display())?;
+                writeln!(
+                    say::out(),
+                    "{} has all blocks up to {height}, {new} of them new",
+                    self.directory.display()
+                )?;
             }
             if !self.follow {
                 return Ok(());
@@ -136,8 +145,13 @@ impl ArchiveCommand {
 fn metrics(run: &Run, own: &Name) -> String {
     let saved = run.saved();
     let missing = run.private_missing().map(|count| {
-        let help = "Private contents and attachments that the archive lacks, including those of hosted members.";
-        gauges("archive_private_missing", help, [(format!("{{organisation=\"{own}\"}}"), count as u64)])
+        let help = "Private contents and attachments that the archive lacks, including those of \
+                    hosted members.";
+        gauges(
+            "archive_private_missing",
+            help,
+            [(format!("{{organisation=\"{own}\"}}"), count as u64)],
+        )
     });
     let seconds = saved.complete_at.map_or(0, |time| time.millis() / 1_000);
     gauge("archive_height", "The last block in the archive.", saved.height.get())
@@ -146,6 +160,10 @@ fn metrics(run: &Run, own: &Name) -> String {
             "When the archive last had all that the network had.",
             seconds,
         )
-        + &gauge("archive_private", "1 once the archive has been saved with private records.", missing.is_some().into())
+        + &gauge(
+            "archive_private",
+            "1 once the archive has been saved with private records.",
+            missing.is_some().into(),
+        )
         + &missing.unwrap_or_default()
 }

@@ -11,7 +11,9 @@ use minidlt_protocol::{
     registry::{Book, MAX_BOOK_DECIMALS},
     types::{Name, Timestamp},
 };
-use minidlt_wire::{AccountBalance, AccountMovement, BalancesQuery, MovementsQuery, PageDates, RecordQuery};
+use minidlt_wire::{
+    AccountBalance, AccountMovement, BalancesQuery, MovementsQuery, PageDates, RecordQuery,
+};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -51,10 +53,12 @@ struct List {
     /// List only this asset
     #[arg(long)]
     asset: Option<String>,
-    /// Show the balances after this block, or at this time: 2026-12-31 (end of day, UTC) or 2026-12-31T10:00:00Z
+    /// Show the balances after this block, or at this time: 2026-12-31 (end of day, UTC) or
+    /// 2026-12-31T10:00:00Z
     #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
     at: Option<Given<RecordQuery>>,
-    /// In a dated book, count the movements with a value date up to this day, whenever they were committed
+    /// In a dated book, count the movements with a value date up to this day, whenever they were
+    /// committed
     #[arg(long, value_name = "DAY")]
     value_date: Option<Day>,
     /// List the amount outstanding of each asset: what was issued, less what was consumed
@@ -85,7 +89,8 @@ struct History {
     /// End at this time or UTC date, inclusive
     #[arg(long, value_name = "TIME", value_parser = given_time)]
     until: Option<Given<Timestamp>>,
-    /// In a dated book, show the movements with a value date up to this day; --since is then a value date, too
+    /// In a dated book, show the movements with a value date up to this day; --since is then a
+    /// value date, too
     #[arg(long, value_name = "DAY")]
     value_date: Option<Day>,
     /// Show the account's credit limit or its freezes, instead of its balance
@@ -123,19 +128,34 @@ impl List {
         let height = at.as_ref().and_then(|at| at.value.height);
         at.iter().for_each(|at| at.note_end_of_day("--at"));
         let at = at.filter(|_| height.is_none()).map(|at| at.text);
-        let query =
-            BalancesQuery { account, asset, at, height, value_date, outstanding, zero, ..BalancesQuery::default() };
+        let query = BalancesQuery {
+            account,
+            asset,
+            at,
+            height,
+            value_date,
+            outstanding,
+            zero,
+            ..BalancesQuery::default()
+        };
         let columns = list_columns(&query, node.current_book(&report.book).await?.as_ref());
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {
             let is_first = after.is_none();
             let is_whole_list = is_first && query.account.is_none();
-            let page = node.balances(&report.book, &BalancesQuery { after, ..query.clone() }).await?;
+            let page =
+                node.balances(&report.book, &BalancesQuery { after, ..query.clone() }).await?;
             // A frozen account has a row for any asset that is asked for.
-            if is_first && page.balances.iter().all(|row| row.frozen && row.balance == Decimal::ZERO) {
-                node.check_spelling(&report.book, query.account.as_deref(), query.asset.as_deref()).await?;
+            if is_first
+                && page.balances.iter().all(|row| row.frozen && row.balance == Decimal::ZERO)
+            {
+                node.check_spelling(&report.book, query.account.as_deref(), query.asset.as_deref())
+                    .await?;
             }
             if let Some(own) = page.accounts_of.as_ref().filter(|_| is_whole_list) {
-                say::note(format_args!("book {} is private, so only the accounts of {own} are listed", report.book));
+                say::note(format_args!(
+                    "book {} is private, so only the accounts of {own} are listed",
+                    report.book
+                ));
             }
             if is_first {
                 report.note_finality(page.dates);
@@ -167,16 +187,26 @@ impl History {
         let Self { report, account, asset, outstanding, since, until, value_date, control } = self;
         let asset = asset.unwrap_or_default();
         let session = report.connect.session()?.for_book(&report.book).await?;
-        let account = account.or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
+        let account = account
+            .or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
         until.iter().for_each(|until| until.note_end_of_day("--until"));
         // As written, because the node treats a date as a whole day.
         let [since, until] = [since, until].map(|time| time.map(|time| time.text));
-        let query = MovementsQuery { account, asset, since, until, value_date, control, ..MovementsQuery::default() };
+        let query = MovementsQuery {
+            account,
+            asset,
+            since,
+            until,
+            value_date,
+            control,
+            ..MovementsQuery::default()
+        };
         let node = session.into_node().await?;
         let columns = history_columns(&query, node.current_book(&report.book).await?.as_ref());
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {
             let is_first = after.is_none();
-            let page = node.movements(&report.book, &MovementsQuery { after, ..query.clone() }).await?;
+            let page =
+                node.movements(&report.book, &MovementsQuery { after, ..query.clone() }).await?;
             if is_first && page.movements.is_empty() && page.closing == Balance::default() {
                 let asset = Some(query.asset.as_str()).filter(|asset| !asset.is_empty());
                 node.check_spelling(&report.book, query.account.as_deref(), asset).await?;
@@ -230,7 +260,8 @@ fn history_columns(query: &MovementsQuery, book: Option<&Book>) -> Vec<&'static 
 }
 
 /// The columns that are aligned to the right.
-const AMOUNTS: &[&str] = &["amount", "available", "balance", "change", "freezes", "limit", "outstanding", "reserved"];
+const AMOUNTS: &[&str] =
+    &["amount", "available", "balance", "change", "freezes", "limit", "outstanding", "reserved"];
 
 /// Rows, and the cursor of the next page. With `--json`, a row has a single cell.
 type Page = (VecDeque<Vec<Value>>, Option<String>);
@@ -272,7 +303,11 @@ impl Report {
     }
 
     fn row(&self, columns: &[&str], whole: &impl Serialize, mut cells: Value) -> Vec<Value> {
-        if self.json { vec![json!(whole)] } else { columns.iter().map(|name| cells[*name].take()).collect() }
+        if self.json {
+            vec![json!(whole)]
+        } else {
+            columns.iter().map(|name| cells[*name].take()).collect()
+        }
     }
 
     fn note_finality(&self, dates: PageDates) {
@@ -282,8 +317,12 @@ impl Report {
             Some(closed) if dates.is_final == Some(true) => {
                 format!("the figures for {day} are final: book {book} is closed through {closed}")
             }
-            Some(closed) if closed >= day => format!("these figures for {day} are not final: the day was closed later"),
-            Some(closed) => format!("the figures for {day} are not final: book {book} is closed only through {closed}"),
+            Some(closed) if closed >= day => {
+                format!("these figures for {day} are not final: the day was closed later")
+            }
+            Some(closed) => format!(
+                "the figures for {day} are not final: book {book} is closed only through {closed}"
+            ),
             None => format!("the figures for {day} are not final: no day of book {book} is closed"),
         });
     }
@@ -316,7 +355,10 @@ fn cell(amount: Decimal, decimals: u32, format: Option<Format>) -> Value {
     let (text, places) = (amount.to_string(), decimals.min(MAX_BOOK_DECIMALS) as usize);
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
     let number = exact::number(&text).filter(|_| format == Some(Format::Xlsx));
-    number.map_or_else(|| format!("{whole}.{fraction:0<places$}").trim_end_matches('.').into(), Value::from)
+    number.map_or_else(
+        || format!("{whole}.{fraction:0<places$}").trim_end_matches('.').into(),
+        Value::from,
+    )
 }
 
 #[cfg(test)]
@@ -326,8 +368,14 @@ mod tests {
     #[test]
     fn amounts_are_padded_and_never_rounded() {
         let shown = |text: &str, decimals, format| cell(text.parse().unwrap(), decimals, format);
-        assert_eq!([shown("-1250.5", 2, None), shown("600", 0, Some(Format::Csv))], ["-1250.50", "600"]);
+        assert_eq!(
+            [shown("-1250.5", 2, None), shown("600", 0, Some(Format::Csv))],
+            ["-1250.50", "600"]
+        );
         assert_eq!(shown("1250.5", 2, Some(Format::Xlsx)), json!(1250.5));
-        assert_eq!(shown("12345678901234567890.1", 2, Some(Format::Xlsx)), "12345678901234567890.10");
+        assert_eq!(
+            shown("12345678901234567890.1", 2, Some(Format::Xlsx)),
+            "12345678901234567890.10"
+        );
     }
 }

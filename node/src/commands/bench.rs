@@ -28,20 +28,36 @@ use crate::{
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("market").multiple(true).conflicts_with_all(NOT_FOR_A_DAY)))]
 pub struct Bench {
-    /// Measure a settlement day through the real commands: firms report and match trades, and a depository settles them.
-    /// It also takes --private, --keys, --program and --json
+    /// Measure a settlement day through the real commands: firms report and match trades, and a
+    /// depository settles them. It also takes --private, --keys, --program and --json
     #[arg(long, groups = ["series", "market"], help_heading = "Settlement day")]
     day: bool,
     /// Number of trades, at most 200000, which one run of steps can settle
-    #[arg(long, value_name = "N", default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 20_000,
+        value_parser = clap::value_parser!(u32).range(1..=200_000)
+    )]
     #[arg(group = "market", requires = "day", help_heading = "Settlement day")]
     trades: u32,
     /// Number of firms, from 2 to 30; each has a node, as have the depository and a regulator
-    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u8).range(2..=30))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 2,
+        value_parser = clap::value_parser!(u8).range(2..=30)
+    )]
     #[arg(group = "market", requires = "day", help_heading = "Settlement day")]
     firms: u8,
     /// Number of nodes
-    #[arg(long, value_name = "N", default_value_t = 4, value_parser = node_count, help_heading = "Temporary cluster")]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 4,
+        value_parser = node_count,
+        help_heading = "Temporary cluster"
+    )]
     nodes: usize,
     /// Number of nodes to kill before the measurement
     #[arg(long, value_name = "N", default_value_t = 0, help_heading = "Temporary cluster")]
@@ -53,38 +69,83 @@ pub struct Bench {
     #[arg(long, value_name = "KIND", default_value_t, help_heading = "Temporary cluster")]
     keys: KeyKind,
     /// Round-trip delay to add between nodes, in milliseconds
-    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000), help_heading = "Temporary cluster")]
+    #[arg(
+        long,
+        value_name = "MS",
+        value_parser = clap::value_parser!(u64).range(1..=1_000),
+        help_heading = "Temporary cluster"
+    )]
     delay: Option<u64>,
     /// Run the nodes, and the commands of --day, with this executable, such as an earlier release
     #[arg(long, value_name = "FILE", help_heading = "Temporary cluster")]
     program: Option<PathBuf>,
     /// Time to measure after a 2 s warm-up, such as 15s or 5m; at most 24h
-    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = measured_time, help_heading = "Workload")]
+    #[arg(
+        long,
+        value_name = "TIME",
+        default_value = "15s",
+        value_parser = measured_time,
+        help_heading = "Workload"
+    )]
     duration: Duration,
     /// Transactions to submit per second [default: as many as possible]
     #[arg(long, value_name = "N", value_parser = rate, help_heading = "Workload")]
     rate: Option<f64>,
     /// Number of records in each transaction
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count, help_heading = "Workload")]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 1,
+        value_parser = record_count,
+        help_heading = "Workload"
+    )]
     records_per_transaction: usize,
-    /// Give each record a unique key, such as T1-00000123, and also measure lookups of records and links
+    /// Give each record a unique key, such as T1-00000123, and also measure lookups of records and
+    /// links
     #[arg(long, group = "series", conflicts_with = "contract", help_heading = "Workload")]
     keyed: bool,
-    /// Like --keyed, and each record transfers an amount between the balances of two random accounts
+    /// Like --keyed, and each record transfers an amount between the balances of two random
+    /// accounts
     #[arg(long, group = "series", conflicts_with = "contract", help_heading = "Workload")]
     moves: bool,
     /// Number of accounts to fund before the measurement, from 2 to 1000000
-    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
-    #[arg(requires = "moves", conflicts_with_all = ["keyed", "contract"], help_heading = "Workload")]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 1_000,
+        value_parser = clap::value_parser!(u32).range(2..=1_000_000)
+    )]
+    #[arg(
+        requires = "moves",
+        conflicts_with_all = ["keyed", "contract"],
+        help_heading = "Workload"
+    )]
     accounts: u32,
     /// Make one account pay or receive in every move
-    #[arg(long, requires = "moves", conflicts_with_all = ["keyed", "contract"], help_heading = "Workload")]
+    #[arg(
+        long,
+        requires = "moves",
+        conflicts_with_all = ["keyed", "contract"],
+        help_heading = "Workload"
+    )]
     busy_account: bool,
-    /// Use a dated book with an authority: accounts pay on credit limits, with value dates in the 30 days before today
-    #[arg(long, requires = "moves", conflicts_with_all = ["keyed", "contract"], help_heading = "Workload")]
+    /// Use a dated book with an authority: accounts pay on credit limits, with value dates in the
+    /// 30 days before today
+    #[arg(
+        long,
+        requires = "moves",
+        conflicts_with_all = ["keyed", "contract"],
+        help_heading = "Workload"
+    )]
     dated: bool,
     /// Number of keyed records to commit before the measurement
-    #[arg(long, value_name = "N", default_value_t = 0, requires = "series", help_heading = "Workload")]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 0,
+        requires = "series",
+        help_heading = "Workload"
+    )]
     fill: u32,
     /// Use random record keys instead of sequential ones
     #[arg(long, requires = "series", help_heading = "Workload")]
@@ -102,16 +163,32 @@ pub struct Bench {
     #[arg(long, help_heading = "Workload")]
     probe: bool,
     /// Call this contract instead of submitting records; requires NAME.wasm and NAME.bench.json
-    #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction", help_heading = "Workload")]
+    #[arg(
+        long,
+        value_name = "NAME",
+        conflicts_with = "records_per_transaction",
+        help_heading = "Workload"
+    )]
     contract: Option<Name>,
     /// Directory that contains the contract's files
-    #[arg(long, value_name = "DIR", default_value = "modules", requires = "contract", help_heading = "Workload")]
+    #[arg(
+        long,
+        value_name = "DIR",
+        default_value = "modules",
+        requires = "contract",
+        help_heading = "Workload"
+    )]
     modules: PathBuf,
     /// Also write the results to this file, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Benchmark the reachable nodes of this running network as the user trader; the transactions stay on its ledger
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "down", "consensus", "keys", "delay", "program"])]
+    /// Benchmark the reachable nodes of this running network as the user trader; the transactions
+    /// stay on its ledger
+    #[arg(
+        long,
+        value_name = "DIR",
+        conflicts_with_all = ["nodes", "down", "consensus", "keys", "delay", "program"]
+    )]
     network: Option<PathBuf>,
 }
 
@@ -150,14 +227,19 @@ fn measured_time(text: &str) -> Result<Duration, String> {
 }
 
 fn rate(text: &str) -> Result<f64, String> {
-    let rate = text.parse().ok().filter(|rate: &f64| rate.is_finite() && *rate > 0.0 && *rate <= 1e6);
+    let rate =
+        text.parse().ok().filter(|rate: &f64| rate.is_finite() && *rate > 0.0 && *rate <= 1e6);
     rate.ok_or_else(|| "expected a number above 0, at most a million".into())
 }
 
 /// Errors that must be found before the bench runs, not after it.
 #[derive(Debug, Error)]
 enum Unwritable {
-    #[error("--json {}: there is no directory {}; create it or use another path", file.display(), directory.display())]
+    #[error(
+        "--json {}: there is no directory {}; create it or use another path",
+        file.display(),
+        directory.display()
+    )]
     NoDirectory { file: PathBuf, directory: PathBuf },
     #[error("--json {}: this is a directory; give a file", .0.display())]
     Directory(PathBuf),
@@ -165,7 +247,8 @@ enum Unwritable {
 
 #[derive(Debug, Error)]
 #[error(
-    "--down {down}: these {nodes} nodes tolerate at most {most} down; use more --nodes with bft, or a lower --down"
+    "--down {down}: these {nodes} nodes tolerate at most {most} down; use more --nodes with bft, \
+     or a lower --down"
 )]
 struct TooManyDown {
     down: usize,
@@ -179,7 +262,10 @@ fn check_writable(file: &Path) -> Result<(), Failure> {
     }
     match file.parent() {
         Some(parent) if !parent.as_os_str().is_empty() && !parent.is_dir() => {
-            Err(Failure::usage(Unwritable::NoDirectory { file: file.into(), directory: parent.into() }))
+            Err(Failure::usage(Unwritable::NoDirectory {
+                file: file.into(),
+                directory: parent.into(),
+            }))
         }
         _ => Ok(()),
     }
@@ -212,7 +298,11 @@ impl Bench {
 
     fn measure_day(&self) -> Result<Report, Failure> {
         let plan = DayPlan {
-            market: Market { trades: self.trades as usize, firms: self.firms.into(), private: self.private },
+            market: Market {
+                trades: self.trades as usize,
+                firms: self.firms.into(),
+                private: self.private,
+            },
             consensus: self.consensus.into(),
             keys: self.keys,
             delay: self.delay.map(Duration::from_millis),
@@ -228,7 +318,8 @@ impl Bench {
         if down > most {
             return Err(Failure::usage(TooManyDown { down, nodes, most }));
         }
-        let contract = self.contract.clone().map(|name| Contract::read(name, &self.modules)).transpose()?;
+        let contract =
+            self.contract.clone().map(|name| Contract::read(name, &self.modules)).transpose()?;
         let plan = Plan {
             nodes,
             down,

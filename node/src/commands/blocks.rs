@@ -23,7 +23,13 @@ pub struct Blocks {
     #[arg(long, value_name = "HEIGHT", conflicts_with = "block")]
     from: Option<u64>,
     /// Show at most this many blocks
-    #[arg(long, value_name = "N", default_value_t = 20, value_parser = count, conflicts_with = "block")]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 20,
+        value_parser = count,
+        conflicts_with = "block"
+    )]
     limit: usize,
     /// Show only this block: a height, a hash or latest
     #[arg(value_name = "HEIGHT|HASH", value_parser = which)]
@@ -37,7 +43,11 @@ struct NotYet(Height);
 fn which(text: &str) -> Result<String, String> {
     let hash = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     let known = text == "latest" || text.parse::<u64>().is_ok() || hash;
-    if known { Ok(text.into()) } else { Err("expected a height, a hash of 64 hexadecimal digits, or latest".into()) }
+    if known {
+        Ok(text.into())
+    } else {
+        Err("expected a height, a hash of 64 hexadecimal digits, or latest".into())
+    }
 }
 
 impl Blocks {

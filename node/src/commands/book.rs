@@ -43,7 +43,8 @@ struct Set {
     /// The book's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Read `decimals`, `issue`, `spend`, `assets`, `keeper`, `authority` and `dated` from this YAML file
+    /// Read `decimals`, `issue`, `spend`, `assets`, `keeper`, `authority` and `dated` from this
+    /// YAML file
     ///
     /// Only `issue` and `authority` can be changed later, and only a new book can get an authority.
     #[arg(long, value_name = "FILE")]
@@ -52,7 +53,8 @@ struct Set {
 
 /// Make the balances of a dated book final, up to a past day
 ///
-/// The book's authority signs. This cannot be undone: corrections are new records with later value dates.
+/// The book's authority signs. This cannot be undone: corrections are new records with later value
+/// dates.
 #[derive(Debug, clap::Args)]
 struct Close {
     #[command(flatten)]
@@ -68,15 +70,23 @@ struct Close {
 impl Close {
     fn run(self) -> Result<(), Failure> {
         let Self { author, name, through } = self;
-        // A script goes on to have the file or the proposal signed, so it must not succeed without one.
+        // A script goes on to have the file or the proposal signed, so it must not succeed without
+        // one.
         let may_skip = !author.asks_others();
         author.make_if_needed(async |node| {
             let rules = node.status().await?.rules.version;
             if rules < Book::OPTIONS_SINCE {
                 return Err(needs_rules("closing a book", Book::OPTIONS_SINCE, rules));
             }
-            if may_skip && node.current_book(&name).await?.is_some_and(|book| book.closed_through == Some(through)) {
-                say::note(format_args!("book {name} is closed through {through} already: this changes nothing"));
+            if may_skip
+                && node
+                    .current_book(&name)
+                    .await?
+                    .is_some_and(|book| book.closed_through == Some(through))
+            {
+                say::note(format_args!(
+                    "book {name} is closed through {through} already: this changes nothing"
+                ));
                 return Ok(None);
             }
             Ok(Some(Change::CloseBook(CloseBook::new(name, through))))
@@ -95,7 +105,9 @@ impl BookCommand {
         };
         let book = minidlt_config::load_book(&from)?;
         if let role @ Role::Own(_) = &book.spend {
-            say::warn(format_args!("'spend' is permanent: only users with the custom role '{role}' can pay in {name}"));
+            say::warn(format_args!(
+                "'spend' is permanent: only users with the custom role '{role}' can pay in {name}"
+            ));
         }
         author.make(async |node| {
             let rules = node.status().await?.rules.version;
@@ -103,7 +115,11 @@ impl BookCommand {
                 return Err(needs_rules("a book", Book::SINCE, rules));
             }
             if rules < Book::OPTIONS_SINCE && (book.authority.is_some() || book.dated) {
-                return Err(needs_rules("a book with 'authority' or 'dated'", Book::OPTIONS_SINCE, rules));
+                return Err(needs_rules(
+                    "a book with 'authority' or 'dated'",
+                    Book::OPTIONS_SINCE,
+                    rules,
+                ));
             }
             let revision = node.revision(&EntryKey::Book(name.clone())).await?;
             Ok(Change::SetBook(SetBook::new(name, revision, book)))

@@ -7,7 +7,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_client::{ClientError, NodeClient, Progress as _, counted, files::write_private, time::parse_duration};
+use minidlt_client::{
+    ClientError, NodeClient, Progress as _, counted, files::write_private, time::parse_duration,
+};
 use minidlt_protocol::{
     bookkeeping::{Finding, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision},
     types::{Name, RulesVersion},
@@ -16,7 +18,9 @@ use minidlt_wire::{BookFindings, BookGaps, PrivateBook, ProblemKind};
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::{failure::Failure, flags::connect::ConnectNode, output::to_device, progress::Meter, say};
+use crate::{
+    failure::Failure, flags::connect::ConnectNode, output::to_device, progress::Meter, say,
+};
 
 const POLL_EVERY: Duration = Duration::from_millis(200);
 /// So many transactions with skipped checks are named in a line of text.
@@ -24,9 +28,10 @@ const NAMED_TRANSACTIONS: usize = 3;
 
 /// Check the keeper of a private book against your organisation's records
 ///
-/// After each of the keeper's decisions, your node checks the signatures and rules of its records, and recomputes the
-/// balances. This waits until it is up to date, and exits with 1 if it found a difference, or lacks a record or an
-/// extract to check. The keeper and a reader of all records check the whole book; a party checks its own accounts.
+/// After each of the keeper's decisions, your node checks the signatures and rules of its records,
+/// and recomputes the balances. This waits until it is up to date, and exits with 1 if it found a
+/// difference, or lacks a record or an extract to check. The keeper and a reader of all records
+/// check the whole book; a party checks its own accounts.
 #[derive(Debug, clap::Args)]
 pub struct BookCheck {
     #[command(flatten)]
@@ -36,8 +41,8 @@ pub struct BookCheck {
     /// Give up if the node makes no progress for this long
     #[arg(long, default_value = "60s", value_parser = parse_duration)]
     timeout: Duration,
-    /// Write a proof of each finding into this directory, for `minidlt verify-receipt`. A proof discloses the whole
-    /// record, and its previous revision
+    /// Write a proof of each finding into this directory, for `minidlt verify-receipt`. A proof
+    /// discloses the whole record, and its previous revision
     #[arg(long, value_name = "DIR")]
     proofs: Option<PathBuf>,
     /// Print each book as one line of JSON
@@ -89,12 +94,17 @@ impl BookCheck {
         }
         let printed = lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"));
         let failed = |what| Err(Failure::failed(ClientError::Usage(what)));
-        if let Some(PrivateBook { name, keeper, .. }) = books.iter().find(|book| book.difference.is_some()) {
-            return failed(format!("book {name} differs from its records; stop using it, and ask {keeper} to explain"));
+        if let Some(PrivateBook { name, keeper, .. }) =
+            books.iter().find(|book| book.difference.is_some())
+        {
+            return failed(format!(
+                "book {name} differs from its records; stop using it, and ask {keeper} to explain"
+            ));
         }
         match books.iter().find(|book| book.behind > 0) {
             Some(PrivateBook { name, .. }) => failed(format!(
-                "the check of book {name} makes no progress; the node may lack records: see minidlt status"
+                "the check of book {name} makes no progress; the node may lack records: see \
+                 minidlt status"
             )),
             None => Ok(printed?),
         }
@@ -109,7 +119,9 @@ impl BookCheck {
                 BookFindings::default()
             }
             Err(error) if error.is(ProblemKind::Forbidden) => {
-                say::note(format!("only a user who may read private records sees the findings in book {book}"));
+                say::note(format!(
+                    "only a user who may read private records sees the findings in book {book}"
+                ));
                 BookFindings::default()
             }
             found => found?,
@@ -123,7 +135,11 @@ impl BookCheck {
     }
 
     /// Returns the books when the node has checked all decisions, or makes no progress.
-    async fn wait(&self, node: &NodeClient, meter: &mut Meter) -> Result<Vec<PrivateBook>, ClientError> {
+    async fn wait(
+        &self,
+        node: &NodeClient,
+        meter: &mut Meter,
+    ) -> Result<Vec<PrivateBook>, ClientError> {
         let (mut most, mut last, mut changed) = (0, None, Instant::now());
         loop {
             let mut books = node.status().await?.books;
@@ -142,7 +158,12 @@ impl BookCheck {
     }
 }
 
-async fn write_proof(node: &NodeClient, book: &Name, finding: &Finding, directory: &Path) -> Result<(), ClientError> {
+async fn write_proof(
+    node: &NodeClient,
+    book: &Name,
+    finding: &Finding,
+    directory: &Path,
+) -> Result<(), ClientError> {
     let proof = match node.finding_proof(book, &finding.transaction).await {
         // The other findings may have one.
         Err(error) if error.is(ProblemKind::NotFound) => {
@@ -151,7 +172,8 @@ async fn write_proof(node: &NodeClient, book: &Name, finding: &Finding, director
         }
         proof => proof?,
     };
-    let failed = |reason| ClientError::File { path: directory.into(), action: "be created", reason };
+    let failed =
+        |reason| ClientError::File { path: directory.into(), action: "be created", reason };
     fs::create_dir_all(directory).map_err(failed)?;
     let path = directory.join(format!("{}.finding", finding.transaction));
     write_private(&path, proof.to_text(), to_device)?;
@@ -159,12 +181,23 @@ async fn write_proof(node: &NodeClient, book: &Name, finding: &Finding, director
     Ok(())
 }
 
-fn finding_lines(book: &Name, BookFindings { findings, skipped, .. }: &BookFindings) -> impl Iterator<Item = String> {
-    let skipped = skipped.iter().map(|SkippedChecks { reason, decisions, transactions, .. }| {
-        let ids = Vec::from_iter(transactions.iter().take(NAMED_TRANSACTIONS).map(ToString::to_string)).join(", ");
-        let more = if transactions.len() > NAMED_TRANSACTIONS { " and more, with --json" } else { "" };
-        format!("{} checked only in part: {reason}; see transaction {ids}{more}", counted(*decisions, "decision"))
-    });
+fn finding_lines(
+    book: &Name,
+    BookFindings { findings, skipped, .. }: &BookFindings,
+) -> impl Iterator<Item = String> {
+    let skipped =
+        skipped.iter().map(|SkippedChecks { reason, decisions, transactions, .. }| {
+            let ids = Vec::from_iter(
+                transactions.iter().take(NAMED_TRANSACTIONS).map(ToString::to_string),
+            )
+            .join(", ");
+            let more =
+                if transactions.len() > NAMED_TRANSACTIONS { " and more, with --json" } else { "" };
+            format!(
+                "{} checked only in part: {reason}; see transaction {ids}{more}",
+                counted(*decisions, "decision")
+            )
+        });
     let findings = findings.iter().map(|finding| format!("FINDING: {finding}"));
     findings.chain(skipped).map(move |line| format!("{book}: {line}"))
 }
@@ -175,27 +208,41 @@ pub fn gap_lines(
     BookGaps { blocked, unchecked, restatements, skipped_roots, .. }: &BookGaps,
     rules: RulesVersion,
 ) -> impl Iterator<Item = String> {
-    let blocked = blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper, rules)));
-    let unchecked = unchecked.iter().map(|UncheckedDecision { decision, height, records, .. }| {
-        let ids = Vec::from_iter(records.iter().map(ToString::to_string)).join(", ");
-        let lack = if ids.is_empty() {
-            "an extract, or is rebuilding its index".into()
-        } else {
-            format!("{}: {ids}", counted(records.len(), "record"))
-        };
-        format!("decision {decision} in block {height} is not checked: this node lacks {lack}")
-    });
-    let restated = restatements.iter().map(|RestatedAccounts { organisation, transaction, height, .. }| {
-        format!("the accounts of {organisation} were restated in block {height}, by transaction {transaction}")
-    });
-    let skipped = skipped_roots.iter().map(|SkippedRoots { organisation, decisions, first, last, .. }| {
-        let decisions = counted(*decisions, "decision");
-        format!(
-            "the keeper's balances of {organisation} cannot be checked in {decisions} of blocks {first} to {last}, \
-             because they were restated later; do not rely on proofs from those blocks"
-        )
-    });
-    blocked.chain(unchecked).chain(skipped).chain(restated).map(move |line| format!("{name}: {line}"))
+    let blocked =
+        blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper, rules)));
+    let unchecked =
+        unchecked.iter().map(|UncheckedDecision { decision, height, records, .. }| {
+            let ids = Vec::from_iter(records.iter().map(ToString::to_string)).join(", ");
+            let lack = if ids.is_empty() {
+                "an extract, or is rebuilding its index".into()
+            } else {
+                format!("{}: {ids}", counted(records.len(), "record"))
+            };
+            format!("decision {decision} in block {height} is not checked: this node lacks {lack}")
+        });
+    let restated = restatements.iter().map(
+        |RestatedAccounts { organisation, transaction, height, .. }| {
+            format!(
+                "the accounts of {organisation} were restated in block {height}, by transaction \
+                 {transaction}"
+            )
+        },
+    );
+    let skipped = skipped_roots.iter().map(
+        |SkippedRoots { organisation, decisions, first, last, .. }| {
+            let decisions = counted(*decisions, "decision");
+            format!(
+                "the keeper's balances of {organisation} cannot be checked in {decisions} of \
+                 blocks {first} to {last}, because they were restated later; do not rely on proofs \
+                 from those blocks"
+            )
+        },
+    );
+    blocked
+        .chain(unchecked)
+        .chain(skipped)
+        .chain(restated)
+        .map(move |line| format!("{name}: {line}"))
 }
 
 fn told(
@@ -203,12 +250,25 @@ fn told(
     gaps: &BookGaps,
     own: &Name,
 ) -> String {
-    if !*whole && checked + from_extracts + behind == 0 && difference.is_none() && gaps.skipped_roots.is_empty() {
+    if !*whole
+        && checked + from_extracts + behind == 0
+        && difference.is_none()
+        && gaps.skipped_roots.is_empty()
+    {
         return format!("{name}: nothing to check: no decision of {keeper} concerns {own}");
     }
-    let scope = if *whole { "the whole book".into() } else { format!("only the accounts of {own}") };
-    let mut line = format!("{name}: checked {scope} in {} of {keeper}", counted(checked + from_extracts, "decision"));
-    line.extend((*from_extracts > 0).then(|| format!(", {from_extracts} without their records, which are purged")));
+    let scope =
+        if *whole { "the whole book".into() } else { format!("only the accounts of {own}") };
+    let mut line = format!(
+        "{name}: checked {scope} in {} of {keeper}",
+        counted(checked + from_extracts, "decision")
+    );
+    line.extend(
+        (*from_extracts > 0)
+            .then(|| format!(", {from_extracts} without their records, which are purged")),
+    );
     line.extend((*behind > 0).then(|| format!(", {behind} not yet")));
-    difference.as_ref().map_or(format!("{line}: no difference"), |it| format!("{line}: DIFFERENCE: {it}"))
+    difference
+        .as_ref()
+        .map_or(format!("{line}: no difference"), |it| format!("{line}: DIFFERENCE: {it}"))
 }

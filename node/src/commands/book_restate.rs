@@ -28,9 +28,10 @@ use crate::{
 
 /// Restate accounts of a private book after an extract or a record is lost for good
 ///
-/// For an admin of the keeper. Write a worksheet with --worksheet, complete the records that are marked as lost, and sign
-/// it with --from. The book's issuer and authority, and an admin of the organisation, must sign, too. Every node that has
-/// or later gets the original checks the restatement against it.
+/// For an admin of the keeper. Write a worksheet with --worksheet, complete the records that are
+/// marked as lost, and sign it with --from. The book's issuer and authority, and an admin of the
+/// organisation, must sign, too. Every node that has or later gets the original checks the
+/// restatement against it.
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("step").required(true))]
 pub struct BookRestate {
@@ -49,7 +50,8 @@ pub struct BookRestate {
     /// Release what this lost record reserves, and lift its limits and freezes; purge it first
     #[arg(long, value_name = "ID", group = "step")]
     release: Option<Hash>,
-    /// Write the transaction to FILE for `minidlt endorse` and `minidlt send`, instead of submitting it
+    /// Write the transaction to FILE for `minidlt endorse` and `minidlt send`, instead of
+    /// submitting it
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }
@@ -75,13 +77,21 @@ impl BookRestate {
 
     async fn sheet(&self, node: &NodeClient) -> Result<Worksheet, ClientError> {
         let Some(path) = &self.from else {
-            return node.worksheet(&self.book, &WorksheetQuery::new(self.organisation.clone(), self.release)).await;
+            return node
+                .worksheet(
+                    &self.book,
+                    &WorksheetQuery::new(self.organisation.clone(), self.release),
+                )
+                .await;
         };
         let wrong = |what| ClientError::Content { path: path.clone(), what };
         let sheet = serde_json::from_str::<Worksheet>(&read_text(path, MAX_DRAFT_BYTES)?);
         let sheet = sheet.map_err(|error| wrong(format!("not a worksheet: {error}")))?;
         if sheet.book != self.book || sheet.organisation != self.organisation {
-            return Err(wrong(format!("it restates the accounts of {} in book {}", sheet.organisation, sheet.book)));
+            return Err(wrong(format!(
+                "it restates the accounts of {} in book {}",
+                sheet.organisation, sheet.book
+            )));
         }
         let records = sheet.extracts.iter().flat_map(|extract| &extract.records);
         let empty = records.filter(|record| record.lost && record.moves.is_empty()).count();
@@ -103,9 +113,18 @@ fn write(sheet: &Worksheet, path: &Path) -> Result<(), Failure> {
         return Err(ClientError::Content { path: path.into(), what }.into());
     }
     write_private(path, format!("{:#}\n", json!(sheet)), to_device)?;
-    let lost = sheet.extracts.iter().flat_map(|extract| &extract.records).filter(|record| record.lost).count();
+    let lost = sheet
+        .extracts
+        .iter()
+        .flat_map(|extract| &extract.records)
+        .filter(|record| record.lost)
+        .count();
     let extracts = counted(sheet.extracts.len(), "extract");
     let records = counted(lost, "lost record");
-    writeln!(say::out(), "{}: {extracts}; complete the moves of {records}, then sign it with --from", path.display())?;
+    writeln!(
+        say::out(),
+        "{}: {extracts}; complete the moves of {records}, then sign it with --from",
+        path.display()
+    )?;
     Ok(())
 }

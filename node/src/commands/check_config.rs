@@ -16,8 +16,9 @@ use crate::{failure::Failure, flags::settings::NodeFlags, say};
 
 /// Check the configuration of a node or user
 ///
-/// Checks settings, keys, certificates and the genesis, and reports whether the node could start or the user could
-/// submit. An expired certificate is reported as an error, although a node can start with one.
+/// Checks settings, keys, certificates and the genesis, and reports whether the node could start or
+/// the user could submit. An expired certificate is reported as an error, although a node can start
+/// with one.
 #[derive(Debug, Args)]
 pub struct CheckConfig {
     /// The node or user directory, such as network/node0 or network/users/admin
@@ -30,7 +31,8 @@ pub struct CheckConfig {
 }
 
 #[derive(Debug, Error)]
-#[error("{} is a user's directory; --production and flags that override config.yaml apply only to nodes", .0.display())]
+#[error("{} is a user's directory; --production and flags that override config.yaml apply only to \
+         nodes", .0.display())]
 struct NodesFlags(PathBuf);
 
 #[derive(Debug, Error)]
@@ -45,10 +47,12 @@ impl CheckConfig {
             }
             let mut user = user::load(&self.path)?;
             match user.signing_key() {
-                Err(error) if matches!(error.problem(), Problem::NoKey(_)) => say::note(format_args!(
-                    "{} does not exist: only a token can sign for this user",
-                    user.key.display()
-                )),
+                Err(error) if matches!(error.problem(), Problem::NoKey(_)) => {
+                    say::note(format_args!(
+                        "{} does not exist: only a token can sign for this user",
+                        user.key.display()
+                    ))
+                }
                 found => user.warnings.extend(found?.1),
             }
             user.warnings.extend(user.former_issuer());
@@ -58,7 +62,9 @@ impl CheckConfig {
             // A node starts with an expired certificate, but is of no use until it is renewed.
             match node.tls.lapse().map_err(Failure::failed)? {
                 Some(ExpiryNotice::Over(problem)) => return Err(Failure::usage(RunOut(problem))),
-                Some(ExpiryNotice::Soon(warning)) if node.renew_command.is_none() => node.warnings.push(warning),
+                Some(ExpiryNotice::Soon(warning)) if node.renew_command.is_none() => {
+                    node.warnings.push(warning)
+                }
                 _ => {}
             }
             node.warnings.extend(node.tls.without_hosts());
@@ -72,7 +78,12 @@ impl CheckConfig {
         for warning in warnings {
             say::warn(warning);
         }
-        writeln!(say::out(), "ok: {identity} of network {}, genesis {}", genesis.network, genesis.id())?;
+        writeln!(
+            say::out(),
+            "ok: {identity} of network {}, genesis {}",
+            genesis.network,
+            genesis.id()
+        )?;
         Ok(())
     }
 }
@@ -95,13 +106,22 @@ mod tests {
         lay_out(&Network::local(local).unwrap(), &network, &Stop::default()).unwrap();
         let path = network.join("users/trader");
         let key = path.join("user.key");
-        let check =
-            || CheckConfig { path: path.clone(), flags: NodeFlags::default(), review: Production::default() }.run();
+        let check = || {
+            CheckConfig {
+                path: path.clone(),
+                flags: NodeFlags::default(),
+                review: Production::default(),
+            }
+            .run()
+        };
         check().unwrap();
         let pem = fs::read(&key).unwrap();
         fs::write(&key, &pem[..40]).unwrap();
         let damaged = check().unwrap_err();
-        assert!(damaged.code() == 2 && damaged.to_string().contains("holds no private key"), "{damaged}");
+        assert!(
+            damaged.code() == 2 && damaged.to_string().contains("holds no private key"),
+            "{damaged}"
+        );
         fs::write(&key, &pem).unwrap();
         fs::set_permissions(&key, fs::Permissions::from_mode(0o644)).unwrap();
         let open = check().unwrap_err();

@@ -1,7 +1,7 @@
 //! `minidlt compare`: finds out whether nodes have the same chain, and where they first differ.
 //!
-//! Every node is asked, even if others do not answer, and gets a line in the output. Nodes of the user's own network
-//! are compared with the first of them.
+//! Every node is asked, even if others do not answer, and gets a line in the output. Nodes of the
+//! user's own network are compared with the first of them.
 
 use std::{
     collections::BTreeMap,
@@ -20,7 +20,8 @@ use crate::{failure::Failure, flags::connect::Connect, say};
 
 /// Check that nodes have the same chain
 ///
-/// Reports the first height at which a node differs. Exits with 1 if a node differs or is unreachable.
+/// Reports the first height at which a node differs. Exits with 1 if a node differs or is
+/// unreachable.
 #[derive(Debug, clap::Args)]
 pub struct Compare {
     #[command(flatten)]
@@ -41,13 +42,16 @@ impl Compare {
             let session = self.connect.session(&self.nodes)?;
             let (nodes, network) = (session.nodes.clone(), session.user.network);
             let answers = join_all(nodes.iter().map(|node| node.status())).await;
-            let head = |node: &NodeClient, status: Status| match session.check_network(node, &status) {
-                // That has a row of its own kind.
-                Ok(()) | Err(ClientError::OtherNetwork { .. }) => Ok(Head::from(status)),
-                Err(outdated) => Err(outdated),
-            };
+            let head =
+                |node: &NodeClient, status: Status| match session.check_network(node, &status) {
+                    // That has a row of its own kind.
+                    Ok(()) | Err(ClientError::OtherNetwork { .. }) => Ok(Head::from(status)),
+                    Err(outdated) => Err(outdated),
+                };
             let asked = nodes.iter().zip(answers);
-            let asked = asked.map(|(node, answer)| (node.url().clone(), answer.and_then(|status| head(node, status))));
+            let asked = asked.map(|(node, answer)| {
+                (node.url().clone(), answer.and_then(|status| head(node, status)))
+            });
             let asked: Vec<NodeHead> = asked.collect();
             same_node(&asked).map_or(Ok(()), |same| Err(Failure::usage(same)))?;
             let rows = examine(asked, &network, &nodes).await;
@@ -62,7 +66,8 @@ impl Compare {
     }
 }
 
-/// Prints the rows, and the verdict if all chains are the same. Otherwise the verdict is the command's error.
+/// Prints the rows, and the verdict if all chains are the same. Otherwise the verdict is the
+/// command's error.
 fn print(rows: &[NodeComparison], verdict: &Verdict) -> io::Result<()> {
     let mut out = say::out();
     rows.iter().try_for_each(|row| writeln!(out, "{row}"))?;
@@ -111,7 +116,12 @@ struct Head {
 
 impl From<Status> for Head {
     fn from(status: Status) -> Self {
-        Self { node: status.node, network: status.network.id, height: status.height, hash: status.head }
+        Self {
+            node: status.node,
+            network: status.network.id,
+            height: status.height,
+            hash: status.head,
+        }
     }
 }
 
@@ -152,10 +162,16 @@ impl fmt::Display for NodeComparison {
         match &self.standing {
             Comparison::Same(head) => write!(f, "{head}"),
             Comparison::Differs { head, from, height, hashes: [theirs, firsts] } => {
-                write!(f, "{head}; first differs from {from} at height {height}: {theirs} and {firsts}")
+                write!(
+                    f,
+                    "{head}; first differs from {from} at height {height}: {theirs} and {firsts}"
+                )
             }
             Comparison::OtherNetwork { theirs, ours } => {
-                write!(f, "another network: its genesis is {theirs}, that of the user's directory {ours}")
+                write!(
+                    f,
+                    "another network: its genesis is {theirs}, that of the user's directory {ours}"
+                )
             }
             Comparison::Unknown(error) => {
                 // Most errors begin with the node's URL, which the line has already.
@@ -166,8 +182,13 @@ impl fmt::Display for NodeComparison {
     }
 }
 
-/// Compares each node with the longest chain so far that agrees with the first node of `network` that answered.
-async fn examine(asked: Vec<NodeHead>, network: &Hash, chains: &impl Chains) -> Vec<NodeComparison> {
+/// Compares each node with the longest chain so far that agrees with the first node of `network`
+/// that answered.
+async fn examine(
+    asked: Vec<NodeHead>,
+    network: &Hash,
+    chains: &impl Chains,
+) -> Vec<NodeComparison> {
     let mut longest: Option<(usize, NodeUrl, Height)> = None;
     let mut rows = Vec::with_capacity(asked.len());
     for (node, (url, answer)) in asked.into_iter().enumerate() {
@@ -180,16 +201,20 @@ async fn examine(asked: Vec<NodeHead>, network: &Hash, chains: &impl Chains) -> 
                 longest = Some((node, url.clone(), head.height));
                 Comparison::Same(head)
             }
-            (Ok(head), Some((other, from, top))) => match fork(chains, [node, other], top.min(head.height)).await {
-                Ok(None) => {
-                    if head.height > top {
-                        longest = Some((node, url.clone(), head.height));
+            (Ok(head), Some((other, from, top))) => {
+                match fork(chains, [node, other], top.min(head.height)).await {
+                    Ok(None) => {
+                        if head.height > top {
+                            longest = Some((node, url.clone(), head.height));
+                        }
+                        Comparison::Same(head)
                     }
-                    Comparison::Same(head)
+                    Ok(Some((height, hashes))) => {
+                        Comparison::Differs { head, from, height, hashes }
+                    }
+                    Err(error) => Comparison::Unknown(error),
                 }
-                Ok(Some((height, hashes))) => Comparison::Differs { head, from, height, hashes },
-                Err(error) => Comparison::Unknown(error),
-            },
+            }
         };
         rows.push(NodeComparison { url, standing });
     }
@@ -207,13 +232,18 @@ async fn fork(
     };
     match first_difference(top, differ).await? {
         None => Ok(None),
-        Some(height) => Ok(Some((height, [chains.hash(one, height).await?, chains.hash(other, height).await?]))),
+        Some(height) => {
+            Ok(Some((height, [chains.hash(one, height).await?, chains.hash(other, height).await?])))
+        }
     }
 }
 
-/// The lowest height up to `top` where two chains differ. Each block holds the hash of the one before, so they also
-/// differ at all later heights, and a binary search finds the first.
-async fn first_difference<F, E>(top: Height, differ: impl Fn(Height) -> F) -> Result<Option<Height>, E>
+/// The lowest height up to `top` where two chains differ. Each block holds the hash of the one
+/// before, so they also differ at all later heights, and a binary search finds the first.
+async fn first_difference<F, E>(
+    top: Height,
+    differ: impl Fn(Height) -> F,
+) -> Result<Option<Height>, E>
 where
     F: Future<Output = Result<bool, E>>,
 {
@@ -246,7 +276,8 @@ struct Verdict {
 
 impl Verdict {
     fn of(rows: &[NodeComparison]) -> Self {
-        let count = |is: fn(&Comparison) -> bool| rows.iter().filter(|row| is(&row.standing)).count();
+        let count =
+            |is: fn(&Comparison) -> bool| rows.iter().filter(|row| is(&row.standing)).count();
         let heads = rows.iter().filter_map(|row| match &row.standing {
             Comparison::Same(head) => Some(head.height),
             _ => None,
@@ -276,7 +307,10 @@ impl fmt::Display for Verdict {
             (0, _) => write!(f, "none of {all} nodes could be compared")?,
             (1, 0) => write!(f, "only 1 of {all} nodes could be compared, and with no other")?,
             (_, 0) => write!(f, "{same} of {all} nodes hold the same chain up to height {common}")?,
-            _ => write!(f, "not the same chain: {differing} of {all} nodes differ from the first that answered")?,
+            _ => write!(
+                f,
+                "not the same chain: {differing} of {all} nodes differ from the first that answered"
+            )?,
         }
         if foreign > 0 {
             write!(f, "; of another network than the user's: {foreign}")?;
@@ -308,7 +342,8 @@ mod tests {
 
     impl Chains for MockChains {
         async fn hash(&self, node: usize, height: Height) -> Result<Hash, ClientError> {
-            let found = usize::try_from(height.get()).ok().and_then(|height| self.0[node].get(height));
+            let found =
+                usize::try_from(height.get()).ok().and_then(|height| self.0[node].get(height));
             found.map(|byte| block(*byte)).ok_or_else(|| unreachable(node))
         }
     }
@@ -335,16 +370,21 @@ mod tests {
     }
 
     fn compared(nodes: &[Node]) -> (Vec<String>, Verdict) {
-        let answer = |at: usize, node: &Node| node.map(|node| head(at, node)).ok_or_else(|| unreachable(at));
-        let asked = nodes.iter().enumerate().map(|(at, node)| (url(at).parse().unwrap(), answer(at, node)));
-        let chains = MockChains(nodes.iter().map(|node| node.map(|(_, chain)| chain).unwrap_or_default()).collect());
+        let answer =
+            |at: usize, node: &Node| node.map(|node| head(at, node)).ok_or_else(|| unreachable(at));
+        let asked =
+            nodes.iter().enumerate().map(|(at, node)| (url(at).parse().unwrap(), answer(at, node)));
+        let chains = MockChains(
+            nodes.iter().map(|node| node.map(|(_, chain)| chain).unwrap_or_default()).collect(),
+        );
         let rows = block_on(examine(asked.collect(), &OURS, &chains));
         (rows.iter().map(NodeComparison::to_string).collect(), Verdict::of(&rows))
     }
 
     #[test]
     fn compared_nodes_agree_up_to_the_lowest_head() {
-        let (_, verdict) = compared(&[node(OURS, &[1, 5, 6]), node(OURS, &[1, 5]), node(OURS, &[1, 5, 6, 7])]);
+        let (_, verdict) =
+            compared(&[node(OURS, &[1, 5, 6]), node(OURS, &[1, 5]), node(OURS, &[1, 5, 6, 7])]);
         assert!(verdict.all_the_same());
         assert_eq!(verdict.to_string(), "same chain up to height 1, the lowest of their heads");
     }
@@ -354,7 +394,10 @@ mod tests {
         let (lines, verdict) = compared(&[None, node(OURS, &[1, 5]), node(OURS, &[1, 5])]);
         assert_eq!(lines[0], "https://n0:1  not compared: cannot be reached: refused");
         assert_eq!(lines[2], format!("https://n2:1  node2@Org01  height 1, {}", block(5)));
-        assert_eq!(verdict.to_string(), "2 of 3 nodes hold the same chain up to height 1; could not be asked: 1");
+        assert_eq!(
+            verdict.to_string(),
+            "2 of 3 nodes hold the same chain up to height 1; could not be asked: 1"
+        );
         let (_, alone) = compared(&[node(OURS, &[1]), None]);
         assert!(alone.to_string().starts_with("only 1 of 2 nodes could be compared"), "{alone}");
         let (_, nobody) = compared(&[None, None]);
@@ -371,14 +414,17 @@ mod tests {
             same_node(&asked).map(|same| same.to_string())
         };
         assert_eq!(asked([0, 1]), None);
-        let expected = "https://n0:1 and https://n1:1 are the same node, node7@Org01; specify different nodes";
+        let expected =
+            "https://n0:1 and https://n1:1 are the same node, node7@Org01; specify different nodes";
         assert_eq!(asked([7, 7]).as_deref(), Some(expected));
     }
 
     #[test]
     fn comparison_names_different_nodes_and_the_height() {
-        let (lines, verdict) = compared(&[node(OURS, &[1, 5, 6]), node(OURS, &[1, 5, 6]), node(OURS, &[1, 5, 9, 9])]);
-        let differs = format!("; first differs from https://n0:1 at height 2: {} and {}", block(9), block(6));
+        let (lines, verdict) =
+            compared(&[node(OURS, &[1, 5, 6]), node(OURS, &[1, 5, 6]), node(OURS, &[1, 5, 9, 9])]);
+        let differs =
+            format!("; first differs from https://n0:1 at height 2: {} and {}", block(9), block(6));
         assert!(lines[2].ends_with(&differs), "{}", lines[2]);
         assert!(!verdict.all_the_same());
         let expected = "not the same chain: 1 of 3 nodes differ from the first that answered";
@@ -387,7 +433,8 @@ mod tests {
 
     #[test]
     fn nodes_are_also_compared_above_the_first_one() {
-        let (lines, verdict) = compared(&[node(OURS, &[1, 5]), node(OURS, &[1, 5, 6]), node(OURS, &[1, 5, 9])]);
+        let (lines, verdict) =
+            compared(&[node(OURS, &[1, 5]), node(OURS, &[1, 5, 6]), node(OURS, &[1, 5, 9])]);
         assert!(lines[2].contains("first differs from https://n1:1 at height 2"), "{}", lines[2]);
         assert!(!verdict.all_the_same());
     }
@@ -395,7 +442,17 @@ mod tests {
     #[test]
     fn comparison_names_nodes_of_another_network() {
         let (lines, verdict) = compared(&[node(OTHERS, &[2, 3]), node(OTHERS, &[2, 3])]);
-        assert_eq!(verdict, Verdict { all: 2, same: 0, common: Height::GENESIS, differing: 0, foreign: 2, unknown: 0 });
+        assert_eq!(
+            verdict,
+            Verdict {
+                all: 2,
+                same: 0,
+                common: Height::GENESIS,
+                differing: 0,
+                foreign: 2,
+                unknown: 0
+            }
+        );
         assert!(lines[1].contains(&format!("its genesis is {OTHERS}")), "{}", lines[1]);
     }
 

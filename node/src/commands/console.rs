@@ -8,9 +8,9 @@ use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
 /// Print a sign-in link for the web console
 ///
-/// The link works once, expires after an hour, and transfers your signing key to the browser that opens it. The node
-/// sees the key only in encrypted form. It must belong to your organisation and have sign_in configured. Add a passkey
-/// in the console to sign in again later.
+/// The link works once, expires after an hour, and transfers your signing key to the browser that
+/// opens it. The node sees the key only in encrypted form. It must belong to your organisation and
+/// have sign_in configured. Add a passkey in the console to sign in again later.
 #[derive(Debug, clap::Args)]
 pub struct ConsoleCommand {
     #[command(flatten)]

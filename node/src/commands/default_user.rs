@@ -18,8 +18,9 @@ use crate::{
 
 /// Set or show the default user, so that you can omit --as
 ///
-/// Commands act as the user given by --as, or else by the environment variable MINIDLT_AS, or else as the default user.
-/// Without --as, they print the user's name on standard error. Scripts should always pass --as.
+/// Commands act as the user given by --as, or else by the environment variable MINIDLT_AS, or else
+/// as the default user. Without --as, they print the user's name on standard error. Scripts should
+/// always pass --as.
 ///
 /// The default is stored in $XDG_CONFIG_HOME/minidlt/default-user, normally under ~/.config.
 #[derive(Debug, clap::Args)]
@@ -38,12 +39,17 @@ impl DefaultUser {
             let (directory, user) = implicit_user()?;
             return Ok(writeln!(say::out(), "{} ({})", user.identity, directory.display())?);
         }
-        let file =
-            default_file().ok_or_else(|| ClientError::Usage("HOME is not set; set it or XDG_CONFIG_HOME".into()))?;
+        let file = default_file().ok_or_else(|| {
+            ClientError::Usage("HOME is not set; set it or XDG_CONFIG_HOME".into())
+        })?;
         if let Some(directory) = &self.directory {
             save(directory, &file)?;
         } else if file.exists() {
-            fs::remove_file(&file).map_err(|reason| ClientError::File { path: file, action: "be removed", reason })?;
+            fs::remove_file(&file).map_err(|reason| ClientError::File {
+                path: file,
+                action: "be removed",
+                reason,
+            })?;
         }
         if from_environment().is_some() {
             say::warn(format_args!("{USER_VARIABLE} is set, and overrides the default user"));
@@ -54,10 +60,15 @@ impl DefaultUser {
 
 fn save(directory: &Path, file: &Path) -> Result<(), Failure> {
     let (user, directory) = (user::load(directory)?, directory.canonicalize()?);
-    let path =
-        directory.to_str().ok_or_else(|| ClientError::Usage("the path is not UTF-8; use --as instead".into()))?;
+    let path = directory
+        .to_str()
+        .ok_or_else(|| ClientError::Usage("the path is not UTF-8; use --as instead".into()))?;
     let parent = file.with_file_name("");
-    fs::create_dir_all(&parent).map_err(|reason| ClientError::File { path: parent, action: "be created", reason })?;
+    fs::create_dir_all(&parent).map_err(|reason| ClientError::File {
+        path: parent,
+        action: "be created",
+        reason,
+    })?;
     write_file(file, format!("{path}\n"))?;
     Ok(writeln!(say::out(), "{} ({path})", user.identity)?)
 }

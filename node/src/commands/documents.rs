@@ -41,13 +41,16 @@ impl Documents {
                 writeln!(say::out(), "{}", lines::document(&one.name, one.bytes, &one.sha256))?;
             }
             let Some(directory) = &self.save else { return Ok(()) };
-            let failed = |reason| ClientError::File { path: directory.clone(), action: "be made", reason };
+            let failed =
+                |reason| ClientError::File { path: directory.clone(), action: "be made", reason };
             fs::create_dir_all(directory).map_err(failed)?;
             let mut interrupts = Interrupts::listen()?;
             for document in &documents {
                 // A file that is not complete is removed when this is dropped.
-                let saved = interrupts.unless_told(session.save_document(id, document, directory)).await;
-                let path = saved.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+                let saved =
+                    interrupts.unless_told(session.save_document(id, document, directory)).await;
+                let path = saved
+                    .map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
                 say::note(format_args!("saved {}", path.display()));
             }
             Ok(())

@@ -17,8 +17,9 @@ use crate::{failure::Failure, say};
 
 /// Encrypt key files with a passphrase, or change it
 ///
-/// Works for signing keys, TLS keys and ca.key. Nodes and commands read the passphrase from the file in
-/// MINIDLT_PASSPHRASE_FILE, else from the systemd credential `passphrase`, else from the terminal.
+/// Works for signing keys, TLS keys and ca.key. Nodes and commands read the passphrase from the
+/// file in MINIDLT_PASSPHRASE_FILE, else from the systemd credential `passphrase`, else from the
+/// terminal.
 #[derive(Debug, clap::Args)]
 pub struct EncryptKey {
     /// The key files, such as network/node0/node.key
@@ -32,20 +33,30 @@ pub struct EncryptKey {
 impl EncryptKey {
     pub fn run(self) -> Result<(), Failure> {
         // All are read first, so that a wrong passphrase changes none.
-        let keys = self.files.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>().map_err(Failure::usage)?;
-        let passphrase = pkcs8::new_passphrase(self.passphrase_file.as_deref()).map_err(Failure::usage)?;
+        let keys = self
+            .files
+            .iter()
+            .map(|path| read(path))
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(Failure::usage)?;
+        let passphrase =
+            pkcs8::new_passphrase(self.passphrase_file.as_deref()).map_err(Failure::usage)?;
         for (path, found) in self.files.iter().zip(keys) {
             let pem = pkcs8::encode(&found.key, Some(&passphrase)).map_err(Failure::failed)?;
             replace_key_file(path, pem).map_err(Failure::failed)?;
             let bundle = path.with_extension("p12");
             if bundle.exists() {
                 say::warn(format_args!(
-                    "{} has the same key with a public password; delete it once your browser has it",
+                    "{} has the same key with a public password; delete it once your browser has \
+                     it",
                     bundle.display()
                 ));
             }
         }
-        Ok(self.files.iter().try_for_each(|path| writeln!(say::out(), "encrypted: {}", path.display()))?)
+        Ok(self
+            .files
+            .iter()
+            .try_for_each(|path| writeln!(say::out(), "encrypted: {}", path.display()))?)
     }
 }
 
@@ -63,7 +74,10 @@ fn read(path: &Path) -> Result<PrivateKey, Problem> {
         .count()
         > 1
     {
-        return Err(Problem::Wrong(format!("{} holds more than one key or certificate", path.display())));
+        return Err(Problem::Wrong(format!(
+            "{} holds more than one key or certificate",
+            path.display()
+        )));
     }
     pkcs8::decode(&pem, path)?.ok_or_else(|| Problem::NotAKey { path: path.into() })
 }

@@ -9,7 +9,9 @@ use minidlt_client::{
     ClientError, Session,
     api::authorities::AuthorityNotices,
     block_on,
-    changes::{advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, unsign, write_draft},
+    changes::{
+        advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, unsign, write_draft,
+    },
     counted,
     keyed::{Audiences, Keys},
     time::rfc3339,
@@ -40,12 +42,14 @@ use crate::{
 
 /// Add your signature to a transaction file
 ///
-/// Shows and signs a transaction that was written with --out. Works offline. To show what a private amendment changes,
-/// what you pay and receive, or which records or balances a change affects, it tries to reach a node.
+/// Shows and signs a transaction that was written with --out. Works offline. To show what a private
+/// amendment changes, what you pay and receive, or which records or balances a change affects, it
+/// tries to reach a node.
 ///
-/// If your key is in a hardware token, use --message to export the bytes to sign, then --signature to add the result.
-/// This also works for your own transactions that --out wrote unsigned. The signature is verified first, with --key or
-/// the key in your files, or else with your public key as reported by a node.
+/// If your key is in a hardware token, use --message to export the bytes to sign, then --signature
+/// to add the result. This also works for your own transactions that --out wrote unsigned. The
+/// signature is verified first, with --key or the key in your files, or else with your public key
+/// as reported by a node.
 #[derive(Debug, clap::Args)]
 pub struct Endorse {
     #[command(flatten)]
@@ -70,9 +74,11 @@ impl Endorse {
         user.warnings.iter().for_each(say::warn);
         let mut draft = read_draft(&self.file, &user.network)?;
         let bad = |reason| bad_draft(&self.file, reason);
-        // What a token made may be wrong, and a key may have been replaced since. The right signature takes its place.
+        // What a token made may be wrong, and a key may have been replaced since. The right
+        // signature takes its place.
         let is_by_token = self.message.is_some() || self.signature.is_some();
-        if is_by_token || !is_signed_by(&draft, &user.identity, &user.signing_key()?.0.public_key()) {
+        if is_by_token || !is_signed_by(&draft, &user.identity, &user.signing_key()?.0.public_key())
+        {
             unsign(&mut draft, &user.identity);
         }
         check_endorser(&draft, &user.identity).map_err(bad)?;
@@ -80,7 +86,10 @@ impl Endorse {
             self.present(&draft, &user).map_err(unseen)?;
             write_file(out, draft.statement().message())?;
             let (out, signer) = (out.display(), &user.identity);
-            writeln!(say::out(), "{out} is to be signed with the key of {signer}; then add that with --signature")?;
+            writeln!(
+                say::out(),
+                "{out} is to be signed with the key of {signer}; then add that with --signature"
+            )?;
             return Ok(());
         }
         let signature = match &self.signature {
@@ -94,38 +103,61 @@ impl Endorse {
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
         self.present(&draft, &user).map_err(unseen)?;
         write_draft(&draft, &self.file, to_device)?;
-        let (signed, count) =
-            (if draft.body.author == user.identity { "signed" } else { "endorsed" }, draft.signed.endorsements.len());
-        writeln!(say::out(), "{signed} by {}; the file has {}", user.identity, counted(count, "endorsement"))?;
+        let (signed, count) = (
+            if draft.body.author == user.identity { "signed" } else { "endorsed" },
+            draft.signed.endorsements.len(),
+        );
+        writeln!(
+            say::out(),
+            "{signed} by {}; the file has {}",
+            user.identity,
+            counted(count, "endorsement")
+        )?;
         Ok(())
     }
 
     fn present(&self, draft: &Draft, user: &UserSettings) -> io::Result<()> {
-        let open = || -> Result<_, ClientError> { Session::open(&self.user.directory()?, None, &[], say::notices()) };
+        let open = || -> Result<_, ClientError> {
+            Session::open(&self.user.directory()?, None, &[], say::notices())
+        };
         let connect = async || -> Result<_, ClientError> { open()?.own_node().await };
         let mut keys = Keys::of_genesis(&user.genesis);
-        let is_kept = draft.body.operation.private_records().iter().any(|record| record.consent.is_some());
+        let is_kept =
+            draft.body.operation.private_records().iter().any(|record| record.consent.is_some());
         if is_kept || draft.body.operation.edits().iter().any(|edit| edit.consent.is_some()) {
             match block_on(async { current_types(draft, open()?).await }) {
                 Ok(current) => keys = current,
                 Err(_) => note_first_authorities(draft, user, &keys),
             }
         }
-        let moves = is_kept.then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
+        let moves = is_kept
+            .then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
         show((draft, &moves.flatten().unwrap_or_default()), &user.identity.organisation, &keys)?;
         // A machine with a token may reach no node.
-        if matches!(&draft.body.operation, Operation::Change(change) if change.definitions().is_some()) {
+        if matches!(
+            &draft.body.operation,
+            Operation::Change(change) if change.definitions().is_some()
+        ) {
             block_on(async {
-                let Ok((node, _)) = (async { open()?.first_alive().await }).await else { return Ok(()) };
+                let Ok((node, _)) = (async { open()?.first_alive().await }).await else {
+                    return Ok(());
+                };
                 comparison::show(&node, &draft.body.operation).await
             })?;
         }
         block_on(impact::show(&draft.body.operation, open));
-        block_on(amendments::describe(draft, connect)).iter().try_for_each(|line| writeln!(say::out(), "{line}"))
+        block_on(amendments::describe(draft, connect))
+            .iter()
+            .try_for_each(|line| writeln!(say::out(), "{line}"))
     }
 
     /// Refuses a signature that is not the user's on this transaction.
-    fn check(&self, signature: &Signature, draft: &Draft, user: &UserSettings) -> Result<(), Failure> {
+    fn check(
+        &self,
+        signature: &Signature,
+        draft: &Draft,
+        user: &UserSettings,
+    ) -> Result<(), Failure> {
         let holds_for = |key: PublicKey| {
             // Tokens also make signatures with a high S, which `send` lowers.
             let lowered = Signature::normalise(key.kind(), signature.as_bytes());
@@ -138,11 +170,12 @@ impl Endorse {
             (None, Some(key)) if holds_for(key) => key,
             (None, _) => match (block_on(self.enrolled_key()), in_file) {
                 (Ok(key), _) | (Err(_), Some(key)) => key,
-                // The key may have been replaced since the genesis, and a machine with a token may reach no node.
+                // The key may have been replaced since the genesis, and a machine with a token may
+                // reach no node.
                 (Err(error), None) => {
                     say::warn(format_args!(
-                        "the signature may be wrong: it matches no key in your files, and no node provided your \
-                         public key ({error}); to check it, use --key"
+                        "the signature may be wrong: it matches no key in your files, and no node \
+                         provided your public key ({error}); to check it, use --key"
                     ));
                     return Ok(());
                 }
@@ -158,7 +191,8 @@ impl Endorse {
     /// The user's key, as the ledger has it now.
     async fn enrolled_key(&self) -> Result<PublicKey, ClientError> {
         let session = Session::open(&self.user.directory()?, None, &[], say::notices())?;
-        let (node, key) = (session.first_alive().await?.0, EntryKey::User(session.user.identity.clone()));
+        let (node, key) =
+            (session.first_alive().await?.0, EntryKey::User(session.user.identity.clone()));
         let found = node.user(&session.user.identity).await?.map(|user| user.public_key);
         found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
     }
@@ -168,22 +202,24 @@ impl Endorse {
 async fn current_types(draft: &Draft, session: Session) -> Result<Keys, ClientError> {
     let (node, _) = session.first_alive().await?;
     let types = node.type_catalog().await?;
-    node.note_authorities(types.books_of(&draft.body.operation), &AuthorityNotices::default()).await?;
+    node.note_authorities(types.books_of(&draft.body.operation), &AuthorityNotices::default())
+        .await?;
     Ok(Keys::of_catalog(types))
 }
 
 /// Offline, only those of the genesis are known.
 fn note_first_authorities(draft: &Draft, user: &UserSettings, keys: &Keys) {
     let books = &user.genesis.at(Height::GENESIS).books;
-    let of_book = |name: &Name| notice(name, books.get(name)?.authority()?, &user.identity.organisation);
+    let of_book =
+        |name: &Name| notice(name, books.get(name)?.authority()?, &user.identity.organisation);
     keys.catalog().books_of(&draft.body.operation).iter().filter_map(of_book).for_each(say::note);
 }
 
 #[derive(Debug, Error)]
 #[error(
-    "--signature is not valid for this transaction and the key of {signer}, {key}; the file is unchanged. Have the \
-     token sign the output of --message with this key. If your key was replaced and no node reports that, specify the \
-     new public key with --key"
+    "--signature is not valid for this transaction and the key of {signer}, {key}; the file is \
+     unchanged. Have the token sign the output of --message with this key. If your key was \
+     replaced and no node reports that, specify the new public key with --key"
 )]
 struct WrongSignature {
     signer: Identity,
@@ -194,20 +230,32 @@ struct WrongSignature {
 #[error("nothing is signed, because the transaction could not be shown: {0}")]
 struct Unseen(io::Error);
 
-/// This is a failure also if the reader left, as `head` does: otherwise it would look as if it was signed.
+/// This is a failure also if the reader left, as `head` does: otherwise it would look as if it was
+/// signed.
 pub fn unseen(reason: io::Error) -> Failure {
     Failure::failed(Unseen(reason))
 }
 
 /// Prints what a transaction does, by whom and until when.
-pub fn show((draft, moves): (&Draft, &[Option<Edit>]), signer: &Name, keys: &Keys) -> io::Result<()> {
+pub fn show(
+    (draft, moves): (&Draft, &[Option<Edit>]),
+    signer: &Name,
+    keys: &Keys,
+) -> io::Result<()> {
     let mut out = say::lines();
     writeln!(out, "{:#}", draft.operation())?;
     if let Some(record) = draft.record() {
         writeln!(out, "private record: {record:#}")?;
     }
-    let edits = draft.body.operation.edits().iter().map(|edit| keys.tell(edit, &draft.body.author.organisation));
-    edits.chain(Audiences::of(&draft.body.operation).lines()).try_for_each(|line| writeln!(say::out(), "{line}"))?;
+    let edits = draft
+        .body
+        .operation
+        .edits()
+        .iter()
+        .map(|edit| keys.tell(edit, &draft.body.author.organisation));
+    edits
+        .chain(Audiences::of(&draft.body.operation).lines())
+        .try_for_each(|line| writeln!(say::out(), "{line}"))?;
     payments((draft, moves), signer, keys).iter().try_for_each(|line| writeln!(out, "{line}"))?;
     writeln!(out, "author   {}", draft.body.author)?;
     writeln!(out, "expires  {}", rfc3339(draft.body.expires))?;

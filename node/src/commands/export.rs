@@ -34,33 +34,64 @@ pub struct ExportCommand {
     what: What,
     #[command(flatten)]
     connect: ConnectNode,
-    /// The output file, which must not exist; an incomplete export is kept in FILE.part and FILE.part.json
+    /// The output file, which must not exist; an incomplete export is kept in FILE.part and
+    /// FILE.part.json
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     /// The format of the output file
     #[arg(long, default_value = "jsonl", value_parser = export::format())]
     format: Format,
     /// Start at this height
-    #[arg(long, value_name = "HEIGHT", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Filters")]
+    #[arg(
+        long,
+        value_name = "HEIGHT",
+        default_value_t = 1,
+        value_parser = clap::value_parser!(u64).range(1..),
+        help_heading = "Filters"
+    )]
     from: u64,
     /// End at this height [default: the latest block when the export starts]
-    #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Filters")]
+    #[arg(
+        long,
+        value_name = "HEIGHT",
+        value_parser = clap::value_parser!(u64).range(1..),
+        help_heading = "Filters"
+    )]
     to: Option<u64>,
-    /// Start at this time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since 1970
-    #[arg(long, value_name = "TIME", value_parser = time, conflicts_with = "from", help_heading = "Filters")]
+    /// Start at this time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since
+    /// 1970
+    #[arg(
+        long,
+        value_name = "TIME",
+        value_parser = time,
+        conflicts_with = "from",
+        help_heading = "Filters"
+    )]
     since: Option<Timestamp>,
     /// End at this time, in the same format as --since; a date means the start of that day
-    #[arg(long, value_name = "TIME", value_parser = given_time, conflicts_with = "to", help_heading = "Filters")]
+    #[arg(
+        long,
+        value_name = "TIME",
+        value_parser = given_time,
+        conflicts_with = "to",
+        help_heading = "Filters"
+    )]
     until: Option<Given<Timestamp>>,
     /// Export only records of this type
     #[arg(long = "type", value_name = "NAME", help_heading = "Filters")]
     record_type: Option<Name>,
-    /// Record fields to export as columns, by name or dotted path [default: a content column with the record as JSON;
-    /// with --type, also the type's fields]
+    /// Record fields to export as columns, by name or dotted path [default: a content column with
+    /// the record as JSON; with --type, also the type's fields]
     #[arg(long, value_name = "FIELD,…", value_parser = trimmed)]
     columns: Vec<Names>,
     /// Write a row for each item of this list [default FIELD: the only list of objects]
-    #[arg(long, value_name = "FIELD", num_args = 0..=1, default_missing_value = "", requires = "record_type")]
+    #[arg(
+        long,
+        value_name = "FIELD",
+        num_args = 0..=1,
+        default_missing_value = "",
+        requires = "record_type"
+    )]
     lines: Option<String>,
     /// Skip and report private records that the node cannot provide; they may be permanently lost
     #[arg(long = "skip-missing", alias = "without-lost")]
@@ -81,7 +112,8 @@ enum NotExported {
 
 impl ExportCommand {
     pub fn run(self) -> Result<(), Failure> {
-        if !self.columns.is_empty() && (self.what != What::Records || self.format == Format::Jsonl) {
+        if !self.columns.is_empty() && (self.what != What::Records || self.format == Format::Jsonl)
+        {
             return Err(Failure::usage(NotExported::Columns));
         }
         if self.record_type.is_some() && self.what != What::Records {
@@ -103,7 +135,9 @@ impl ExportCommand {
         let exporting = async {
             let (node, status) = session.first_alive().await?;
             let (since, until) = blocks_between(&node, self.since, end, status.height).await?;
-            if let Some(lack) = lag(&node, &status).filter(|_| self.to.is_none() && self.until.is_none()) {
+            if let Some(lack) =
+                lag(&node, &status).filter(|_| self.to.is_none() && self.until.is_none())
+            {
                 say::warn(format_args!("{lack}: export the rest later, or use another --node"));
             }
             let record_type = match &self.record_type {
@@ -139,14 +173,17 @@ impl ExportCommand {
         let what = if self.lines.is_some() { "rows".into() } else { self.what.to_string() };
         writeln!(say::out(), "{rows} {what} of blocks {from} to {to} in {out}")?;
         if private > 0 {
-            let (count, are) = if private == 1 { ("one".to_owned(), "is") } else { (private.to_string(), "are") };
-            say::note(format_args!("{count} of them {are} private: only the holders may have the file"));
+            let (count, are) =
+                if private == 1 { ("one".to_owned(), "is") } else { (private.to_string(), "are") };
+            say::note(format_args!(
+                "{count} of them {are} private: only the holders may have the file"
+            ));
         }
         if !empty.is_empty() {
             let fields = empty.join(", ");
             say::warn(format_args!(
-                "--columns: no exported record has a value for {fields}; names are case-sensitive, and a comma in a \
-                 name is written as \\,"
+                "--columns: no exported record has a value for {fields}; names are case-sensitive, \
+                 and a comma in a name is written as \\,"
             ));
         }
         Ok(())
@@ -161,7 +198,16 @@ mod tests {
 
     #[test]
     fn spaces_around_names_of_columns_are_removed() {
-        let words = ["it", "records", "--as", "x", "--out", "x", "--columns", r"Preis\, EUR, unit price ,Menge"];
+        let words = [
+            "it",
+            "records",
+            "--as",
+            "x",
+            "--out",
+            "x",
+            "--columns",
+            r"Preis\, EUR, unit price ,Menge",
+        ];
         let given = ExportCommand::augment_args(clap::Command::new("it")).get_matches_from(words);
         assert_eq!(
             ExportCommand::from_arg_matches(&given).unwrap().columns.concat(),

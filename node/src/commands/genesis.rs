@@ -35,24 +35,37 @@ impl GenesisCommand {
     pub fn run(self) -> Result<(), Failure> {
         let network = Network::load(&self.network, None, DEFAULT_BASE_PORT)?;
         let network = Network { rules: self.rules.unwrap_or(network.rules), ..network };
-        let founders = self.founders.iter().map(|file| Founder::load(file)).collect::<Result<Vec<_>, _>>()?;
+        let founders =
+            self.founders.iter().map(|file| Founder::load(file)).collect::<Result<Vec<_>, _>>()?;
         for founder in &founders {
             let own = self.dir.join(format!("{}.yaml", founder.organisation));
-            // The files of others may lie here, too. The directory has the keys of its own organisation alone.
-            let has_keys = self.dir.join("organisations").join(founder.organisation.as_str()).exists();
+            // The files of others may lie here, too. The directory has the keys of its own
+            // organisation alone.
+            let has_keys =
+                self.dir.join("organisations").join(founder.organisation.as_str()).exists();
             if has_keys && own.exists() && Founder::load(&own)? != *founder {
                 let (name, own) = (&founder.organisation, own.display());
                 let other = format!(
-                    "the file of {name} differs from {own}, which has its keys; send that one to all other \
-                         founders"
+                    "the file of {name} differs from {own}, which has its keys; send that one to \
+                     all other founders"
                 );
                 return Err(ClientError::Usage(other).into());
             }
         }
         let genesis = found(&network, &founders, &self.dir)?;
         let mut out = say::out();
-        writeln!(out, "network {} in {}, genesis {}", genesis.network, self.dir.display(), genesis.id())?;
-        writeln!(out, "begin once the others have come to the same: minidlt start {}", typed(&self.dir.join("NODE")))?;
+        writeln!(
+            out,
+            "network {} in {}, genesis {}",
+            genesis.network,
+            self.dir.display(),
+            genesis.id()
+        )?;
+        writeln!(
+            out,
+            "begin once the others have come to the same: minidlt start {}",
+            typed(&self.dir.join("NODE"))
+        )?;
         Ok(())
     }
 }

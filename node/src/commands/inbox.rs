@@ -15,7 +15,8 @@ use crate::{
 
 /// List the proposals, breaks and steps that wait for you
 ///
-/// Answer proposals and breaks with `minidlt proposals`. Take a step for several records with `minidlt record step`.
+/// Answer proposals and breaks with `minidlt proposals`. Take a step for several records with
+/// `minidlt record step`.
 #[derive(Debug, clap::Args)]
 pub struct InboxCommand {
     #[command(flatten)]
@@ -55,7 +56,9 @@ impl InboxCommand {
         node.set_mail(if address == "off" { "" } else { address }, self.daily).await?;
         let what = match node.mail().await? {
             MailStatus { address, .. } if address.is_empty() => "you no mail".into(),
-            MailStatus { address, daily: true, .. } => format!("mail to {address} once a day, while anything waits"),
+            MailStatus { address, daily: true, .. } => {
+                format!("mail to {address} once a day, while anything waits")
+            }
             MailStatus { address, .. } => format!("mail to {address} when something arrives"),
         };
         Ok(writeln!(say::out(), "{} sends {what}", node.url())?)
@@ -73,15 +76,31 @@ impl InboxCommand {
         proposals.iter().try_for_each(|entry| writeln!(say::lines(), "{entry}"))?;
         for WaitingStep { record, next, .. } in &inbox.steps {
             let since = rfc3339(record.created);
-            writeln!(say::out(), "{} {}  since {since}  next: {}", record.record_type, record.name, next.join(" or "))?;
+            writeln!(
+                say::out(),
+                "{} {}  since {since}  next: {}",
+                record.record_type,
+                record.name,
+                next.join(" or ")
+            )?;
         }
         let least = if inbox.more { "at least " } else { "" };
-        writeln!(say::out(), "{least}{} waiting for you", counted(proposals.len() + inbox.step_count, "item"))?;
+        writeln!(
+            say::out(),
+            "{least}{} waiting for you",
+            counted(proposals.len() + inbox.step_count, "item")
+        )?;
         if inbox.step_count > 0 {
-            say::note("to take a step: minidlt record step TYPE STATE, with --where FIELD:eq:VALUE to choose records");
+            say::note(
+                "to take a step: minidlt record step TYPE STATE, with --where FIELD:eq:VALUE to \
+                 choose records",
+            );
         }
         if node.mail().await?.failing {
-            say::warn("the last mail to you could not be sent; check your address, or ask the node's operator");
+            say::warn(
+                "the last mail to you could not be sent; check your address, or ask the node's \
+                 operator",
+            );
         }
         Ok(())
     }

@@ -32,35 +32,45 @@ use crate::{
 
 /// Create the files for a new network or a joining organisation
 ///
-/// DIR will contain the public files genesis.yaml and ca.crt; each CA in organisations/NAME; a directory per node with
-/// config.yaml, the signing key node.key, tls.crt, tls.key and the vote log; and users/NAME with user.yaml, user.key,
-/// tls.crt, tls.key and, for browsers, tls.p12. The password of tls.p12 is minidlt, so only file permissions protect
-/// it. TLS keys use P-256. All keys are PKCS#8 PEM files with mode 0600. CAs are valid for 10 years, other certificates
-/// for up to 825 days.
+/// DIR will contain the public files genesis.yaml and ca.crt; each CA in organisations/NAME; a
+/// directory per node with config.yaml, the signing key node.key, tls.crt, tls.key and the vote
+/// log; and users/NAME with user.yaml, user.key, tls.crt, tls.key and, for browsers, tls.p12. The
+/// password of tls.p12 is minidlt, so only file permissions protect it. TLS keys use P-256. All
+/// keys are PKCS#8 PEM files with mode 0600. CAs are valid for 10 years, other certificates for up
+/// to 825 days.
 ///
-/// With --nodes, each node is a validator and endorsing peer in its own organisation: Org01, Org02 and so on. Their
-/// admins are admin, admin-Org02 and so on. Each may administer all nodes, or with --network only their own
-/// organisation's. The user trader may only submit records, through any node. Changes to validators, organisations and
-/// policies require the admins of a majority of organisations.
+/// With --nodes, each node is a validator and endorsing peer in its own organisation: Org01, Org02
+/// and so on. Their admins are admin, admin-Org02 and so on. Each may administer all nodes, or with
+/// --network only their own organisation's. The user trader may only submit records, through any
+/// node. Changes to validators, organisations and policies require the admins of a majority of
+/// organisations.
 ///
-/// The directory is created atomically, and an existing network is never overwritten. SIGKILL or a power failure can
-/// leave .DIR.init-PID next to it. Remove that directory, because it contains private keys.
+/// The directory is created atomically, and an existing network is never overwritten. SIGKILL or a
+/// power failure can leave .DIR.init-PID next to it. Remove that directory, because it contains
+/// private keys.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("of").args(["join", "network"])))]
 pub struct Init {
     /// Number of nodes, one per organisation, all on this machine
     #[arg(long, value_name = "N", default_value_t = 4, conflicts_with = "network")]
     nodes: usize,
-    /// Create the organisations, nodes and users listed in this YAML file; see settings.md in the manual
+    /// Create the organisations, nodes and users listed in this YAML file; see settings.md in the
+    /// manual
     #[arg(long, value_name = "FILE")]
     network: Option<PathBuf>,
-    /// Prepare to join the network with this genesis file, if its rules are older than version 4; otherwise use `minidlt join`
-    #[arg(long, value_name = "FILE", requires = "organisation", conflicts_with_all = ["network", "nodes", "consensus"])]
+    /// Prepare to join the network with this genesis file, if its rules are older than version 4;
+    /// otherwise use `minidlt join`
+    #[arg(
+        long,
+        value_name = "FILE",
+        requires = "organisation",
+        conflicts_with_all = ["network", "nodes", "consensus"]
+    )]
     join: Option<PathBuf>,
     /// The joining organisation or, with --network, one of the organisations in the file
     ///
-    /// With --network, only this organisation's CA and members are created, so that each founder generates its own
-    /// keys. Continue with `minidlt genesis`.
+    /// With --network, only this organisation's CA and members are created, so that each founder
+    /// generates its own keys. Continue with `minidlt genesis`.
     #[arg(long, value_name = "NAME", requires = "of")]
     organisation: Option<Name>,
     /// Host name or IP address at which peers reach the joining node
@@ -69,17 +79,19 @@ pub struct Init {
     /// The output directory, which must be empty or not exist
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Consensus mode: bft requires more than two thirds of the validators, full-consent requires all [default: from
-    /// the network file, or bft]
+    /// Consensus mode: bft requires more than two thirds of the validators, full-consent requires
+    /// all [default: from the network file, or bft]
     #[arg(long, value_name = "MODE")]
     consensus: Option<Consensus>,
-    /// API port of the first node; the next two are its peer and health ports, and each further node starts 10 higher
+    /// API port of the first node; the next two are its peer and health ports, and each further
+    /// node starts 10 higher
     #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT)]
     base_port: u16,
     /// Signing key algorithm: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
-    /// Initial rules version; an older one lets nodes of earlier releases take part [default: the newest]
+    /// Initial rules version; an older one lets nodes of earlier releases take part [default: the
+    /// newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules, conflicts_with = "join")]
     rules: Option<RulesVersion>,
 }
@@ -109,7 +121,8 @@ impl Init {
 
     fn own_members(&self, organisation: &Name) -> Result<(), Failure> {
         if self.consensus.is_some() || self.base_port != DEFAULT_BASE_PORT {
-            let shared = "--consensus and --base-port apply to all organisations: set them in the network file";
+            let shared = "--consensus and --base-port apply to all organisations: set them in the \
+                          network file";
             return Err(ClientError::Usage(shared.to_owned()).into());
         }
         if self.rules.is_some() {
@@ -119,12 +132,15 @@ impl Init {
         let (network, name, at) = (self.network()?, organisation.clone(), self.dir.clone());
         if let Some(node) = network.nodes.iter().find(|node| node.is_local()) {
             say::warn(format_args!(
-                "{} has the host {} in the network file, so only nodes on the same machine can reach it",
+                "{} has the host {} in the network file, so only nodes on the same machine can \
+                 reach it",
                 node.name, node.host
             ));
         }
         let lay_out = move |stop: &Stop| lay_out_own(&network, &name, &at, stop);
-        block_on(async { unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from) })?;
+        block_on(async {
+            unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
+        })?;
         let dir = self.dir.display();
         let mut out = say::lines();
         writeln!(out, "organisation {organisation} in {dir}")?;
@@ -146,7 +162,9 @@ impl Init {
     fn join(&self, path: &Path, organisation: &Name) -> Result<(), Failure> {
         let genesis = load_genesis(path)?;
         if genesis.organisations.iter().any(|other| other.name == *organisation) {
-            let known = format!("{organisation} is already an organisation of this network; choose another name");
+            let known = format!(
+                "{organisation} is already an organisation of this network; choose another name"
+            );
             return Err(ClientError::Usage(known).into());
         }
         let network = Network::joining(Newcomer {
@@ -161,39 +179,49 @@ impl Init {
         let (name, id) = (genesis.network.clone(), genesis.id());
         let at = self.dir.clone();
         let lay_out = move |stop: &Stop| lay_out_joining(&network, &genesis, &at, stop);
-        let keys =
-            block_on(async { unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from) })?;
+        let keys = block_on(async {
+            unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
+        })?;
         let (dir, (node_key, admin_key)) = (self.dir.display(), (&keys.nodes[0], &keys.users[0]));
         let (address, node) = (node.at(node.peers_port()), &node.name);
         let mut out = say::lines();
-        writeln!(out, "organisation {organisation} in {dir}, to join network {name}, genesis {id}")?;
-        let own = format!("--as {} --node URL", typed(&self.dir.join("users").join(admin.as_str())));
         writeln!(
             out,
-            "1. give the others {dir}/organisations/{organisation}/ca.crt; their admins add the organisation:\n   \
-             minidlt organisation add {organisation} --ca ca.crt --admin {admin} --admin-key {admin_key} \
-             --admin-gateways NODE@ORGANISATION --out add.json --as DIR/users/NAME\n   \
-             minidlt endorse add.json --as DIR/users/NAME      # admins of more than half of the organisations\n   \
-             minidlt send add.json --as DIR/users/NAME"
+            "organisation {organisation} in {dir}, to join network {name}, genesis {id}"
+        )?;
+        let own =
+            format!("--as {} --node URL", typed(&self.dir.join("users").join(admin.as_str())));
+        writeln!(
+            out,
+            "1. give the others {dir}/organisations/{organisation}/ca.crt; their admins add the \
+             organisation:\n   minidlt organisation add {organisation} --ca ca.crt --admin {admin} \
+             --admin-key {admin_key} --admin-gateways NODE@ORGANISATION --out add.json --as \
+             DIR/users/NAME\n   minidlt endorse add.json --as DIR/users/NAME      # admins of more \
+             than half of the organisations\n   minidlt send add.json --as DIR/users/NAME"
         )?;
         writeln!(
             out,
-            "2. enrol the node, and submit through it from now on; URL is that of the node that --admin-gateways names:\n   \
-             minidlt node enrol {node}@{organisation} --key {node_key} --address {address} --roles peer {own}\n   \
-             minidlt user change {admin}@{organisation} --gateways {node}@{organisation} {own}"
+            "2. enrol the node, and submit through it from now on; URL is that of the node that \
+             --admin-gateways names:\n   minidlt node enrol {node}@{organisation} --key {node_key} \
+             --address {address} --roles peer {own}\n   minidlt user change {admin}@{organisation} \
+             --gateways {node}@{organisation} {own}"
         )?;
         writeln!(out, "3. start it: minidlt start {}", typed(&self.dir.join(node.as_str())))?;
         writeln!(
             out,
-            "4. to let it vote, have this endorsed and sent, as in 1:\n   \
-             minidlt node change {node}@{organisation} --roles peer,orderer --out vote.json {own}"
+            "4. to let it vote, have this endorsed and sent, as in 1:\n   minidlt node change \
+             {node}@{organisation} --roles peer,orderer --out vote.json {own}"
         )?;
         Ok(())
     }
 }
 
 /// Lays out a new network, unless a signal ends this.
-pub async fn lay_out_new(network: Network, dir: &Path, interrupts: &mut Interrupts) -> Result<Genesis, LayoutError> {
+pub async fn lay_out_new(
+    network: Network,
+    dir: &Path,
+    interrupts: &mut Interrupts,
+) -> Result<Genesis, LayoutError> {
     let at = dir.to_owned();
     unless_told_to_end(interrupts, move |stop| lay_out(&network, &at, stop)).await
 }
@@ -213,8 +241,8 @@ pub fn warn_of_leftovers(dir: &Path) {
     leftovers(dir).into_iter().for_each(|left| say::warn(LayoutError::Leftover(left)));
 }
 
-/// Lays out files on a thread of its own, because this blocks, and a signal must be noticed meanwhile. If the files
-/// were complete when the signal came, they stay.
+/// Lays out files on a thread of its own, because this blocks, and a signal must be noticed
+/// meanwhile. If the files were complete when the signal came, they stay.
 pub async fn unless_told_to_end<T: Send + 'static>(
     interrupts: &mut Interrupts,
     lay_out: impl FnOnce(&Stop) -> Result<T, LayoutError> + Send + 'static,

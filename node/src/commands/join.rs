@@ -1,4 +1,5 @@
-//! `minidlt join`: writes the files and the request of an organisation that joins a network, or leaves its host.
+//! `minidlt join`: writes the files and the request of an organisation that joins a network, or
+//! leaves its host.
 
 use std::{io::Write as _, path::PathBuf};
 
@@ -19,8 +20,8 @@ use crate::{failure::Failure, say};
 
 /// Ask to join a network, or to move from your host
 ///
-/// This creates your keys and DIR/request.json, without connecting to anything. Send that file to a member, who runs
-/// `minidlt organisation admit`. It has no secrets, and is valid for 30 days.
+/// This creates your keys and DIR/request.json, without connecting to anything. Send that file to a
+/// member, who runs `minidlt organisation admit`. It has no secrets, and is valid for 30 days.
 #[derive(Debug, clap::Args)]
 pub struct Join {
     /// The network's genesis file
@@ -32,19 +33,32 @@ pub struct Join {
     /// The output directory, which must be empty or not exist
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Whether majorities count your organisation [default: true with your own node, false with a host]
-    #[arg(long, value_name = "true|false", conflicts_with = "recovery_key", hide_possible_values = true)]
+    /// Whether majorities count your organisation [default: true with your own node, false with a
+    /// host]
+    #[arg(
+        long,
+        value_name = "true|false",
+        conflicts_with = "recovery_key",
+        hide_possible_values = true
+    )]
     vote: Option<bool>,
-    /// Move a hosted member, with the key that it saved when it joined or last moved; all its users but the new admin are suspended
+    /// Move a hosted member, with the key that it saved when it joined or last moved; all its users
+    /// but the new admin are suspended
     #[arg(long, value_name = "FILE")]
     recovery_key: Option<PathBuf>,
     /// Signing key algorithm: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
     /// Host name or IP address at which your users and other nodes reach the node
-    #[arg(long, value_name = "HOST", required_unless_present_any = ["dial_out", "hosted_by"], help_heading = "Own node")]
+    #[arg(
+        long,
+        value_name = "HOST",
+        required_unless_present_any = ["dial_out", "hosted_by"],
+        help_heading = "Own node"
+    )]
     host: Option<String>,
-    /// Other nodes cannot reach the node, so it only connects to them, through HTTPS_PROXY if necessary
+    /// Other nodes cannot reach the node, so it only connects to them, through HTTPS_PROXY if
+    /// necessary
     ///
     /// Two such nodes cannot exchange private records, or both be validators.
     #[arg(long, help_heading = "Own node")]
@@ -53,10 +67,21 @@ pub struct Join {
     #[arg(long, help_heading = "Own node")]
     validator: bool,
     /// The node's API port; the next two are its peer and health ports
-    #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT, help_heading = "Own node")]
+    #[arg(
+        long,
+        value_name = "PORT",
+        default_value_t = DEFAULT_BASE_PORT,
+        help_heading = "Own node"
+    )]
     base_port: u16,
     /// Use this member's nodes instead of your own; it can read your private records
-    #[arg(long, value_name = "NAME", requires = "node", conflicts_with_all = ["host", "dial_out", "validator", "base_port"], help_heading = "Hosted")]
+    #[arg(
+        long,
+        value_name = "NAME",
+        requires = "node",
+        conflicts_with_all = ["host", "dial_out", "validator", "base_port"],
+        help_heading = "Hosted"
+    )]
     hosted_by: Option<Name>,
     /// A node of that member, https://HOST:PORT; can be repeated
     #[arg(long, value_name = "URL", requires = "hosted_by", help_heading = "Hosted")]
@@ -86,32 +111,47 @@ impl Join {
             None => Seat::OwnNode { has_address: !self.dial_out, validator: self.validator },
         };
         let (applicant, dir) = (
-            Applicant { network: Network { keys: self.keys, ..network }, seat, votes, recovery_key },
+            Applicant {
+                network: Network { keys: self.keys, ..network },
+                seat,
+                votes,
+                recovery_key,
+            },
             self.dir.clone(),
         );
         let lay_out = move |stop: &Stop| lay_out_applicant(applicant, &genesis, &dir, stop);
-        let request =
-            block_on(async { unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from) })?;
+        let request = block_on(async {
+            unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
+        })?;
 
         let (path, mut out) = (|name: &str| typed(&self.dir.join(name)), say::lines());
-        let (member, admin) =
-            (request.host.as_ref().map_or("any member", Name::as_str), path(&format!("users/{}", request.admin)));
+        let (member, admin) = (
+            request.host.as_ref().map_or("any member", Name::as_str),
+            path(&format!("users/{}", request.admin)),
+        );
         let propose = if request.moves && !self.validator { "" } else { " --propose" };
         writeln!(
             out,
-            "1. send {} to an admin of {member}, who runs: minidlt organisation admit {REQUEST_FILE}{propose}",
+            "1. send {} to an admin of {member}, who runs: minidlt organisation admit \
+             {REQUEST_FILE}{propose}",
             path(REQUEST_FILE)
         )?;
-        writeln!(out, "2. tell those who approve it your fingerprint, by phone: {}", request.fingerprint())?;
+        writeln!(
+            out,
+            "2. tell those who approve it your fingerprint, by phone: {}",
+            request.fingerprint()
+        )?;
         match &request.first_node {
             Some(node) => writeln!(
                 out,
                 "3. start your node, which connects once you are admitted: minidlt start {}",
                 path(node.name.as_str())
             )?,
-            None => {
-                writeln!(out, "3. ask {member} for your admin's certificate: minidlt renew {admin} --csr admin.csr")?
-            }
+            None => writeln!(
+                out,
+                "3. ask {member} for your admin's certificate: minidlt renew {admin} --csr \
+                 admin.csr"
+            )?,
         }
         if request.host.is_some() {
             writeln!(

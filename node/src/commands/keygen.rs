@@ -18,7 +18,8 @@ use crate::{failure::Failure, say};
 
 /// Generate a signing key and print its public key
 ///
-/// The key is written as PKCS#8 PEM, readable only by its owner. The directory is created if necessary.
+/// The key is written as PKCS#8 PEM, readable only by its owner. The directory is created if
+/// necessary.
 #[derive(Debug, Args)]
 pub struct Keygen {
     /// Write the key to this file, which must not exist
@@ -32,8 +33,8 @@ pub struct Keygen {
     encrypt: bool,
     /// Generate the key in a smart card or HSM, and write only this URI to the file
     ///
-    /// For example: pkcs11:token=LABEL;object=LABEL?module-path=FILE&pin-source=FILE. A relative pin-source starts at the
-    /// directory of the key file.
+    /// For example: pkcs11:token=LABEL;object=LABEL?module-path=FILE&pin-source=FILE. A relative
+    /// pin-source starts at the directory of the key file.
     #[arg(long, value_name = "URI", conflicts_with = "encrypt")]
     token: Option<String>,
 }
@@ -54,12 +55,15 @@ impl Keygen {
             return Err(Failure::usage(KeyFileError::Exists { path: self.out }));
         }
         let (content, public_key) = self.generate()?;
-        let written = make_directory_of(&self.out).and_then(|()| write_private(&self.out, &content));
+        let written =
+            make_directory_of(&self.out).and_then(|()| write_private(&self.out, &content));
         let path = self.out;
         // It is a usage error only if another file name would help.
         written.map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => Failure::usage(KeyFileError::Exists { path }),
-            ErrorKind::NotFound | ErrorKind::PermissionDenied => Failure::usage(KeyFileError::Io { path, error }),
+            ErrorKind::NotFound | ErrorKind::PermissionDenied => {
+                Failure::usage(KeyFileError::Io { path, error })
+            }
             _ => Failure::failed(KeyFileError::Io { path, error }),
         })?;
         writeln!(say::out(), "{}", public_key)?;
@@ -68,20 +72,27 @@ impl Keygen {
 
     fn generate(&self) -> Result<(Vec<u8>, PublicKey), Failure> {
         if let Some(uri) = &self.token {
-            let key =
-                token::generate(uri, self.out.parent().unwrap_or(Path::new("")), self.kind).map_err(Failure::usage)?;
+            let key = token::generate(uri, self.out.parent().unwrap_or(Path::new("")), self.kind)
+                .map_err(Failure::usage)?;
             return Ok((format!("{uri}\n").into(), key));
         }
-        let passphrase = self.encrypt.then(|| pkcs8::new_passphrase(None)).transpose().map_err(Failure::usage)?;
+        let passphrase = self
+            .encrypt
+            .then(|| pkcs8::new_passphrase(None))
+            .transpose()
+            .map_err(Failure::usage)?;
         let key = generate_key_of(self.kind).map_err(Failure::failed)?;
-        let pem = PKey::private_key_from_pem(&key.pem).and_then(|key| pkcs8::encode(&key, passphrase.as_ref()));
+        let pem = PKey::private_key_from_pem(&key.pem)
+            .and_then(|key| pkcs8::encode(&key, passphrase.as_ref()));
         Ok((pem.map_err(Failure::failed)?, key.public_key))
     }
 }
 
 fn make_directory_of(file: &Path) -> io::Result<()> {
     match file.parent() {
-        Some(parent) if !parent.exists() => DirBuilder::new().recursive(true).mode(PRIVATE_DIRECTORY).create(parent),
+        Some(parent) if !parent.exists() => {
+            DirBuilder::new().recursive(true).mode(PRIVATE_DIRECTORY).create(parent)
+        }
         _ => Ok(()),
     }
 }
@@ -98,8 +109,10 @@ mod tests {
     fn keygen_makes_a_missing_directory_for_the_owner_alone() {
         let parent = tempfile::tempdir().unwrap();
         let made = parent.path().join("users/clerk");
-        let keygen =
-            |out: &Path| Keygen { out: out.to_owned(), kind: KeyKind::default(), encrypt: false, token: None }.run();
+        let keygen = |out: &Path| {
+            Keygen { out: out.to_owned(), kind: KeyKind::default(), encrypt: false, token: None }
+                .run()
+        };
         keygen(&made.join("user.key")).unwrap_or_else(|failure| panic!("{failure}"));
         assert_eq!(fs::metadata(&made).unwrap().permissions().mode() & 0o777, PRIVATE_DIRECTORY);
         let said = keygen(&made.join("user.key")).unwrap_err().to_string();

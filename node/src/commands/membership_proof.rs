@@ -1,4 +1,5 @@
-//! `minidlt membership-proof`: fetches a membership proof, which lets a node that was away for long accept today's members.
+//! `minidlt membership-proof`: fetches a membership proof, which lets a node that was away for long
+//! accept today's members.
 
 use minidlt_client::proofs::membership::fetch;
 
@@ -6,8 +7,8 @@ use crate::{failure::Failure, flags::proof::ProofFlags};
 
 /// Fetch and verify a proof of the current membership
 ///
-/// A node needs this if the members it knows were replaced while it was offline. Start that node with
-/// --membership-proof FILE.
+/// A node needs this if the members it knows were replaced while it was offline. Start that node
+/// with --membership-proof FILE.
 #[derive(Debug, clap::Args)]
 #[command(alias = "introduction")]
 pub struct MembershipProofCommand {

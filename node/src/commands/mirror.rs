@@ -19,15 +19,15 @@ use crate::{
 
 /// Replicate the ledger to PostgreSQL or SQLite
 ///
-/// Runs until interrupted. Every block is verified, starting from the genesis, so no node has to be trusted. Each
-/// record type gets views with typed columns. If the database or the nodes become unavailable, the command reports it
-/// and waits.
+/// Runs until interrupted. Every block is verified, starting from the genesis, so no node has to be
+/// trusted. Each record type gets views with typed columns. If the database or the nodes become
+/// unavailable, the command reports it and waits.
 #[derive(Debug, clap::Args)]
 pub struct MirrorCommand {
     /// The target: postgresql://USER@HOST/DATABASE, or the path of an SQLite file
     ///
-    /// Parameters omitted from the URL are taken from ~/.pgpass and from PGHOST, PGUSER, PGPASSWORD, PGSSLMODE and so
-    /// on. Tables are created in the first schema of the search_path.
+    /// Parameters omitted from the URL are taken from ~/.pgpass and from PGHOST, PGUSER,
+    /// PGPASSWORD, PGSSLMODE and so on. Tables are created in the first schema of the search_path.
     // No parser: its error would repeat a password.
     #[arg(long, value_name = "DATABASE")]
     to: String,
@@ -44,7 +44,8 @@ pub struct MirrorCommand {
     /// Later runs delete purged and expired records from the copy, even without this flag.
     #[arg(long)]
     private: bool,
-    /// With --once and --private: exit with 1 if the copy lacks private records that are not written off
+    /// With --once and --private: exit with 1 if the copy lacks private records that are not
+    /// written off
     #[arg(long, requires_all = ["once", "private"])]
     complete: bool,
     /// Compare every row with the ledger instead of writing; exit with 1 if any differs
@@ -76,10 +77,15 @@ impl MirrorCommand {
             if self.verify {
                 return self.check(&session, &target).await;
             }
-            let mut mirror = Mirror::new(session, target.clone(), self.private.then_some(PrivateStorage::Database));
+            let mut mirror = Mirror::new(
+                session,
+                target.clone(),
+                self.private.then_some(PrivateStorage::Database),
+            );
             self.redo_from.into_iter().for_each(|height| mirror.redo_from(Height::new(height)));
             let ended = Interrupts::listen()?.unless_told(self.keep_up(&mut mirror, &target)).await;
-            let interruption = |signal| MirrorFailure::Interruption(signal, mirror.coverage().height);
+            let interruption =
+                |signal| MirrorFailure::Interruption(signal, mirror.coverage().height);
             ended.unwrap_or_else(|signal| Err(Failure::interrupted(signal, interruption(signal))))
         })
     }
@@ -127,10 +133,17 @@ impl MirrorCommand {
             return Err(Failure::failed(MirrorFailure::Difference(target.to_string(), from)));
         }
         if unchecked > 0 {
-            let why = if self.private { "the copy or your nodes lack them" } else { "add --private" };
-            say::warn(format_args!("not compared: {}; {why}", counted(unchecked, "private record")));
+            let why =
+                if self.private { "the copy or your nodes lack them" } else { "add --private" };
+            say::warn(format_args!(
+                "not compared: {}; {why}",
+                counted(unchecked, "private record")
+            ));
         }
-        Ok(writeln!(say::out(), "ok: all {rows} rows up to block {height} are what the ledger says")?)
+        Ok(writeln!(
+            say::out(),
+            "ok: all {rows} rows up to block {height} are what the ledger says"
+        )?)
     }
 }
 
@@ -144,9 +157,18 @@ fn report((coverage, trouble): (Coverage, Option<String>)) -> Report {
             "Blocks that nodes have told of, and that it lacks.",
             head.get().saturating_sub(height.get()),
         ),
-        gauge("mirror_last_success_timestamp_seconds", "When it last had all that the network had.", seconds),
-        gauge("mirror_private_lacking", "Private records that no node of the organisation gave.", lacking),
+        gauge(
+            "mirror_last_success_timestamp_seconds",
+            "When it last had all that the network had.",
+            seconds,
+        ),
+        gauge(
+            "mirror_private_lacking",
+            "Private records that no node of the organisation gave.",
+            lacking,
+        ),
     ];
-    let catches_up = || complete_at.is_none().then(|| format!("catching up, at block {height} of {head}"));
+    let catches_up =
+        || complete_at.is_none().then(|| format!("catching up, at block {height} of {head}"));
     Report { metrics: metrics.concat(), trouble: trouble.or_else(catches_up) }
 }

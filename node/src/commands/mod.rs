@@ -1,5 +1,6 @@
-//! The commands, one file or folder each: the arguments as a `clap::Args`, with a `run` that returns how it ended. To add a
-//! command, add its file, its `mod` line, and its line in [`commands!`].
+//! The commands, one file or folder each: the arguments as a `clap::Args`, with a `run` that
+//! returns how it ended. To add a command, add its file, its `mod` line, and its line in
+//! [`commands!`].
 
 mod app;
 mod archive;

@@ -32,7 +32,8 @@ const APPROVAL_DAYS: u16 = 30;
 
 /// Ask for a new admin, with your CA's approval, after your last admin's key was lost or stolen
 ///
-/// Any user can run this, without a signing key. Another member then submits the request with replace-admin.
+/// Any user can run this, without a signing key. Another member then submits the request with
+/// replace-admin.
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("approval").required(true).args(["issuer", "csr", "issued"])))]
 pub struct RequestAdmin {
@@ -60,7 +61,8 @@ pub struct RequestAdmin {
 
 /// Approve another organisation's request for a new admin
 ///
-/// Its other admins are suspended. Confirm the request with the organisation first, for example by phone.
+/// Its other admins are suspended. Confirm the request with the organisation first, for example by
+/// phone.
 #[derive(Debug, clap::Args)]
 pub struct SubmitRequest {
     #[command(flatten)]
@@ -83,8 +85,16 @@ impl RequestAdmin {
                 "{own} is not a member with a CA; a hosted one uses minidlt join --recovery-key"
             ))
         };
-        let organisation = all.into_iter().find(|one| one.name == *own && one.host().is_none()).ok_or_else(no_ca)?;
-        let request = AdminRequest { network, revision: organisation.revision, admin: self.admin.clone(), public_key };
+        let organisation = all
+            .into_iter()
+            .find(|one| one.name == *own && one.host().is_none())
+            .ok_or_else(no_ca)?;
+        let request = AdminRequest {
+            network,
+            revision: organisation.revision,
+            admin: self.admin.clone(),
+            public_key,
+        };
         let name = request.common_name();
         let csr = request_named(&name, own).map_err(RenewError::from)?;
         if let Some(path) = &self.csr {
@@ -104,19 +114,27 @@ impl RequestAdmin {
                         .map_err(RenewError::from)?,
                 )
             }
-            (_, Some(path)) => Chain::from_pem(&delivery::to_pem(&read(path, MAX_TRANSACTION_BYTES)?)),
+            (_, Some(path)) => {
+                Chain::from_pem(&delivery::to_pem(&read(path, MAX_TRANSACTION_BYTES)?))
+            }
             (None, None) => None,
         };
         let pem = approval.and_then(|chain| chain.leaf.to_pem().ok()).unwrap_or_default();
         let replace = ReplaceAdmin { request, certificate: String::from_utf8_lossy(&pem).into() };
         replace.check(&organisation.ca, now()).map_err(Failure::usage)?;
         if let Err(ApprovalRefusal::OtherCa(_)) = replace.check_by(&organisation.ca, now(), rules) {
-            let what =
-                format!("the CA of {own} signs in a way that needs version 5 of the rules; upgrade the network first");
+            let what = format!(
+                "the CA of {own} signs in a way that needs version 5 of the rules; upgrade the \
+                 network first"
+            );
             return Err(ClientError::Usage(what).into());
         }
         write_file(&self.out, format!("{:#}\n", json!(replace)))?;
-        writeln!(say::out(), "{}: tell the other members the key {public_key}", self.out.display())?;
+        writeln!(
+            say::out(),
+            "{}: tell the other members the key {public_key}",
+            self.out.display()
+        )?;
         say::note(format_args!(
             "one of their admins runs: minidlt organisation replace-admin {} --out FILE",
             typed(&self.out)
@@ -124,7 +142,8 @@ impl RequestAdmin {
         say::note(if rules >= JoinRequest::REPLACEMENT_SINCE {
             "that revokes your admins' certificates; afterwards, get a new one with minidlt renew"
         } else {
-            "afterwards, revoke your admins' certificates with minidlt user revoke-certificates, and renew yours"
+            "afterwards, revoke your admins' certificates with minidlt user revoke-certificates, \
+             and renew yours"
         });
         Ok(())
     }

@@ -73,7 +73,8 @@ struct Add {
     /// The node's API port; the next two are its peer and health ports
     #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT)]
     base_port: u16,
-    /// The directory with your CA's ca.crt and ca.key [default: organisations/NAME beside your genesis file]
+    /// The directory with your CA's ca.crt and ca.key [default: organisations/NAME beside your
+    /// genesis file]
     #[arg(long, value_name = "DIR")]
     issuer: Option<PathBuf>,
 }
@@ -85,21 +86,29 @@ struct Add {
 struct Enrol {
     #[command(flatten)]
     member: Member,
-    /// The public signing key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is
-    /// used
+    /// The public signing key, as hexadecimal, a key file or a pkcs11: URI; if the file has a
+    /// private key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
     /// The address at which peers reach the node
     #[arg(long, value_name = "HOST:PORT")]
     address: String,
     /// The node's roles: peer, orderer
-    #[arg(long, value_name = "ROLE,…", value_delimiter = ',', value_parser = node_role, required = true)]
+    #[arg(
+        long,
+        value_name = "ROLE,…",
+        value_delimiter = ',',
+        value_parser = node_role,
+        required = true
+    )]
     roles: Vec<NodeRole>,
 }
 
 /// Change a node's address or roles; omitted settings are kept
 #[derive(Debug, clap::Args)]
-#[command(group(clap::ArgGroup::new("what").required(true).multiple(true).args(["address", "roles"])))]
+#[command(
+    group(clap::ArgGroup::new("what").required(true).multiple(true).args(["address", "roles"]))
+)]
 struct ChangeCommand {
     #[command(flatten)]
     member: Member,
@@ -113,19 +122,20 @@ struct ChangeCommand {
 
 /// Replace a node's signing key
 ///
-/// First save the new key as node.key.next, next to the current key. After this command, the node switches to it
-/// automatically.
+/// First save the new key as node.key.next, next to the current key. After this command, the node
+/// switches to it automatically.
 #[derive(Debug, clap::Args)]
 struct RotateKey {
     #[command(flatten)]
     member: Member,
-    /// The new public key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is used
+    /// The new public key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private
+    /// key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
     /// How long the old key remains valid for peer messages other than votes
     ///
-    /// Lagging peers do not know the new key yet. Use 0s if the old key is compromised. With --out or --propose,
-    /// --lifetime is added to this time.
+    /// Lagging peers do not know the new key yet. Use 0s if the old key is compromised. With --out
+    /// or --propose, --lifetime is added to this time.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "1h")]
     former_key_for: Duration,
 }
@@ -142,7 +152,11 @@ impl NodeCommand {
             Action::RotateKey(RotateKey { member, key, former_key_for }) => {
                 let public_key = Some(node_key(&key)?);
                 let Author { connect, how } = &member.author;
-                let waits = if how.asks_others() { block_on(how.lifetime_millis(&connect.session()?))? } else { 0 };
+                let waits = if how.asks_others() {
+                    block_on(how.lifetime_millis(&connect.session()?))?
+                } else {
+                    0
+                };
                 let former_key = former_key(now(), former_key_for, waits);
                 member.change(|change| ChangeNode { public_key, former_key, ..change })
             }
@@ -153,11 +167,12 @@ impl NodeCommand {
     }
 }
 
-/// Until when the former key is accepted in messages. While others sign the change, the key is still in use, and its time
-/// begins only with the block.
+/// Until when the former key is accepted in messages. While others sign the change, the key is
+/// still in use, and its time begins only with the block.
 fn former_key(now: Timestamp, accepted_for: Duration, waits_millis: u64) -> Option<FormerKeyFor> {
     let millis = u64::try_from(accepted_for.as_millis()).unwrap_or(u64::MAX);
-    (millis > 0).then(|| FormerKeyFor { until: now.plus_millis(millis.saturating_add(waits_millis)) })
+    (millis > 0)
+        .then(|| FormerKeyFor { until: now.plus_millis(millis.saturating_add(waits_millis)) })
 }
 
 impl Add {
@@ -168,13 +183,24 @@ impl Add {
         if *user.home() != own {
             return Err(Failure::usage(JoinRefusal::Hosted(own)));
         }
-        let issuer = issuer.unwrap_or_else(|| user.genesis_path.with_file_name("organisations").join(own.as_str()));
+        let issuer = issuer.unwrap_or_else(|| {
+            user.genesis_path.with_file_name("organisations").join(own.as_str())
+        });
         let ((ca, pem), node) = (read_ca(&issuer, &own)?, Identity::new(name.clone(), own.clone()));
-        let newcomer =
-            Newcomer { network: user.genesis.network.clone(), nodes: 0, organisation: own.clone(), host, base_port };
+        let newcomer = Newcomer {
+            network: user.genesis.network.clone(),
+            nodes: 0,
+            organisation: own.clone(),
+            host,
+            base_port,
+        };
         let mut network = Network::joining(newcomer)?;
         network.nodes[0].name = name;
-        let address = if dial_out { String::new() } else { network.nodes[0].at(network.nodes[0].peers_port()) };
+        let address = if dial_out {
+            String::new()
+        } else {
+            network.nodes[0].at(network.nodes[0].peers_port())
+        };
         let mut is_written = false;
         let enrolled = author.make(async |asked| {
             let certificate = |pem: &str| sole_certificate(pem.as_bytes()).ok();
@@ -190,7 +216,10 @@ impl Add {
                 )));
             }
             let is_in_the_way = |one: &&Node| {
-                one.identity() == node || (!dial_out && one.address == address && one.standing != MemberStatus::Revoked)
+                one.identity() == node
+                    || (!dial_out
+                        && one.address == address
+                        && one.standing != MemberStatus::Revoked)
             };
             if let Some(other) = asked.nodes().await?.iter().find(is_in_the_way) {
                 return Err(ClientError::Usage(format!(
@@ -201,14 +230,25 @@ impl Add {
             let public_key = lay_out_node(&network, &ca, &user.genesis, &dir)
                 .map_err(|error| ClientError::Usage(error.to_string()))?;
             is_written = true;
-            Ok(Change::EnrolNode(EnrolNode { node, public_key, roles: [NodeRole::Peer].into(), address }))
+            Ok(Change::EnrolNode(EnrolNode {
+                node,
+                public_key,
+                roles: [NodeRole::Peer].into(),
+                address,
+            }))
         });
         // The enrolment may still be committed, so its key is not removed here.
         if enrolled.is_err() && is_written {
-            say::note(format_args!("unless minidlt node list shows the node, remove {} and try again", dir.display()));
+            say::note(format_args!(
+                "unless minidlt node list shows the node, remove {} and try again",
+                dir.display()
+            ));
         }
         enrolled?;
-        say::note("copy your other node's settings sign_in, private and endorse to its config.yaml, if you have any");
+        say::note(
+            "copy your other node's settings sign_in, private and endorse to its config.yaml, if \
+             you have any",
+        );
         Ok(writeln!(say::out(), "start it with: minidlt start {}", typed(&dir))?)
     }
 }
@@ -223,8 +263,8 @@ impl Enrol {
         };
         if enrol.roles.contains(&NodeRole::Orderer) {
             say::note(
-                "an orderer votes, so the network may stall while it is not running: consider enrolling it as a peer, \
-                 and adding the role when it has caught up",
+                "an orderer votes, so the network may stall while it is not running: consider \
+                 enrolling it as a peer, and adding the role when it has caught up",
             );
         }
         self.member.author.make(async |_| Ok(Change::EnrolNode(enrol)))

@@ -27,7 +27,10 @@ impl<'a> OfflineFormulas<'a> {
         let mut record = content.to_json()?;
         calculator.fill(&mut record)?;
         let unknown = Vec::from_iter(calculator.unknown_fields(&record).into_iter().cloned());
-        record.as_object_mut().into_iter().for_each(|fields| fields.retain(|field, _| !unknown.contains(field)));
+        record
+            .as_object_mut()
+            .into_iter()
+            .for_each(|fields| fields.retain(|field, _| !unknown.contains(field)));
         *content = Content::from_json(&record);
         if unknown.is_empty() {
             return Ok(self.record_type);

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use minidlt_client::{ClientError, changes::certificate, files::read_text, time::now};
 use minidlt_protocol::{
     governance::{
-        AddOrganisation, Change, ChangeOrganisation, FirstAdmin, Join, JoinRequest, RemoveOrganisation, SetVote,
+        AddOrganisation, Change, ChangeOrganisation, FirstAdmin, Join, JoinRequest,
+        RemoveOrganisation, SetVote,
     },
     limits::MAX_TRANSACTION_BYTES,
     registry::{EntryKey, Role},
@@ -57,7 +58,8 @@ enum Action {
 
 /// Approve a request that `minidlt join` has written
 ///
-/// Compare its fingerprint with the organisation, for example by phone. If it names a host, an admin of the host runs this.
+/// Compare its fingerprint with the organisation, for example by phone. If it names a host, an
+/// admin of the host runs this.
 #[derive(Debug, clap::Args)]
 struct Admit {
     #[command(flatten)]
@@ -81,8 +83,8 @@ struct Add {
     /// The first admin's name, without the organisation
     #[arg(long, value_name = "NAME")]
     admin: Name,
-    /// The first admin's public signing key, as hexadecimal or a PEM file; if the file has a private key, only its
-    /// public part is used
+    /// The first admin's public signing key, as hexadecimal or a PEM file; if the file has a
+    /// private key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     admin_key: String,
     /// The first admin's roles in addition to admin
@@ -112,7 +114,8 @@ struct ChangeCa {
     ca: PathBuf,
     /// Work offline, using this as the organisation's current revision; requires --out
     ///
-    /// Use this if no node trusts your certificate any more. Another member can look up the revision for you.
+    /// Use this if no node trusts your certificate any more. Another member can look up the
+    /// revision for you.
     #[arg(long, value_name = "N", requires = "out")]
     revision: Option<u64>,
 }
@@ -171,19 +174,25 @@ impl Admit {
     fn run(self) -> Result<(), Failure> {
         let wrong = |what| ClientError::Content { path: self.request.clone(), what };
         let read = serde_json::from_str(&read_text(&self.request, MAX_TRANSACTION_BYTES)?);
-        let join: Join = read.map_err(|error| wrong(format!("is not a request of minidlt join: {error}")))?;
+        let join: Join =
+            read.map_err(|error| wrong(format!("is not a request of minidlt join: {error}")))?;
         join.check(now()).map_err(|refusal| wrong(refusal.to_string()))?;
         if join.request.network != self.author.connect.session()?.user.network {
             return Err(wrong(
-                "was made with another genesis file; send the organisation yours, for a new request".into(),
+                "was made with another genesis file; send the organisation yours, for a new request"
+                    .into(),
             )
             .into());
         }
         self.author.make(async |node| {
             let (all, JoinRequest { organisation, host, moves, created, .. }) =
                 (node.organisations().await?, &join.request);
-            if let Some(host) = host.as_ref().filter(|host| all.iter().all(|one| one.name != **host)) {
-                return Err(wrong(format!("names the host {host}, which is not a member; ask for a new request")));
+            if let Some(host) =
+                host.as_ref().filter(|host| all.iter().all(|one| one.name != **host))
+            {
+                return Err(wrong(format!(
+                    "names the host {host}, which is not a member; ask for a new request"
+                )));
             }
             let hosting = all
                 .iter()
@@ -191,7 +200,8 @@ impl Admit {
                 .and_then(|one| one.hosting.as_ref());
             if !moves && hosting.is_some_and(|hosting| hosting.requested < *created) {
                 return Err(wrong(format!(
-                    "{organisation} is a member already; to move, it runs minidlt join with --recovery-key"
+                    "{organisation} is a member already; to move, it runs minidlt join with \
+                     --recovery-key"
                 )));
             }
             Ok(Change::Join(join.into()))
@@ -207,7 +217,8 @@ impl Add {
             roles: self.admin_roles.into_iter().collect(),
             gateways: self.admin_gateways.into_iter().collect(),
         };
-        let add = AddOrganisation { organisation: self.organisation, ca: certificate(&self.ca)?, admin };
+        let add =
+            AddOrganisation { organisation: self.organisation, ca: certificate(&self.ca)?, admin };
         self.author.make(async |_| Ok(Change::AddOrganisation(add)))
     }
 }
@@ -216,7 +227,9 @@ impl ChangeCa {
     fn run(self) -> Result<(), Failure> {
         let Self { author, organisation, ca, revision } = self;
         let (key, ca) = (EntryKey::Organisation(organisation.clone()), Some(certificate(&ca)?));
-        let change = |revision| Change::ChangeOrganisation(ChangeOrganisation { organisation, revision, ca });
+        let change = |revision| {
+            Change::ChangeOrganisation(ChangeOrganisation { organisation, revision, ca })
+        };
         match revision {
             Some(revision) => author.change_unasked(change(revision)),
             None => author.change(key, change),
@@ -226,11 +239,15 @@ impl ChangeCa {
 
 impl OfOne {
     fn set_vote(self, votes: bool) -> Result<(), Failure> {
-        self.change(|organisation, revision| Change::SetVote(SetVote { organisation, revision, votes }))
+        self.change(|organisation, revision| {
+            Change::SetVote(SetVote { organisation, revision, votes })
+        })
     }
 
     fn change(self, change: impl FnOnce(Name, u64) -> Change) -> Result<(), Failure> {
         let Self { author, organisation } = self;
-        author.change(EntryKey::Organisation(organisation.clone()), |revision| change(organisation, revision))
+        author.change(EntryKey::Organisation(organisation.clone()), |revision| {
+            change(organisation, revision)
+        })
     }
 }

@@ -44,7 +44,8 @@ enum Action {
 
 /// Set a policy
 ///
-/// Examples are '{"majority": "admin"}' and '{"at_least": 2, "of": [{"organisation": "Org01", "role": "admin"}, …]}'.
+/// Examples are '{"majority": "admin"}' and '{"at_least": 2, "of": [{"organisation": "Org01",
+/// "role": "admin"}, …]}'.
 #[derive(Debug, clap::Args)]
 struct Set {
     #[command(flatten)]
@@ -92,13 +93,15 @@ impl Set {
         if !is_used(&name) {
             let known = policies::ALL.join(", ");
             say::warn(format_args!(
-                "nothing uses a policy '{name}', so it has no effect; the policies in use are {known} and {}",
+                "nothing uses a policy '{name}', so it has no effect; the policies in use are \
+                 {known} and {}",
                 policies::PURGE
             ));
         }
         if name.as_str() == policies::PURGE {
             say::note(format_args!(
-                "from rules version 5 on, it replaces a holder's admin only after that has run: minidlt policy accept {name}"
+                "from rules version 5 on, it replaces a holder's admin only after that has run: \
+                 minidlt policy accept {name}"
             ));
         }
         self.author.make(async |node| {
@@ -136,7 +139,10 @@ impl Explain {
 }
 
 /// Prints a policy as a tree of its parts.
-pub fn show(out: &mut impl Write, NeededPolicy { policy, explanation: part }: &NeededPolicy) -> io::Result<()> {
+pub fn show(
+    out: &mut impl Write,
+    NeededPolicy { policy, explanation: part }: &NeededPolicy,
+) -> io::Result<()> {
     // A record type's policy has no name of its own.
     let of = if policy.contains(' ') { "of " } else { "" };
     writeln!(out, "policy {of}{policy}: {}", if part.met { "met" } else { "not met" })?;
@@ -170,8 +176,17 @@ mod tests {
             "met": false,
             "rule": "2 of these 2",
             "parts": [
-                {"met": true, "rule": "admin of Org01", "by": [{"name": "admin", "organisation": "Org01"}]},
-                {"met": false, "rule": "…", "organisation_in": "/to", "parts": [{"met": false, "rule": "admin of Org02"}]}
+                {
+                    "met": true,
+                    "rule": "admin of Org01",
+                    "by": [{"name": "admin", "organisation": "Org01"}],
+                },
+                {
+                    "met": false,
+                    "rule": "…",
+                    "organisation_in": "/to",
+                    "parts": [{"met": false, "rule": "admin of Org02"}],
+                }
             ]
         }))
         .unwrap();
@@ -179,8 +194,8 @@ mod tests {
         show(&mut out, &needed).unwrap();
         assert_eq!(
             String::from_utf8(out).unwrap(),
-            "policy policies: not met\n  missing 2 of these 2\n    met     admin of Org01: admin@Org01\n    \
-             missing admin of Org02\n"
+            "policy policies: not met\n  missing 2 of these 2\n    met     admin of Org01: \
+             admin@Org01\n    missing admin of Org02\n"
         );
     }
 }

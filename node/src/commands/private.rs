@@ -38,7 +38,8 @@ enum What {
 
 #[derive(Debug, clap::Args)]
 struct Target {
-    /// The record's private id, which outside a batch is its transaction's id; or its type, followed by KEY
+    /// The record's private id, which outside a batch is its transaction's id; or its type,
+    /// followed by KEY
     #[arg(value_name = "ID|TYPE")]
     id: String,
     /// The record's key, or KEY@OWNER; selects its latest revision
@@ -50,12 +51,22 @@ struct Target {
 
 impl Target {
     async fn id(&self, session: &mut Session) -> Result<Hash, ClientError> {
-        let invalid = || ClientError::Usage(format!("{:?}: expected 64 hexadecimal digits, or TYPE KEY", self.id));
+        let invalid = || {
+            ClientError::Usage(format!(
+                "{:?}: expected 64 hexadecimal digits, or TYPE KEY",
+                self.id
+            ))
+        };
         let Some(key) = &self.key else { return self.id.parse().map_err(|_| invalid()) };
-        let (name, query): (Name, _) = (self.id.parse().map_err(|_| invalid())?, self.holders.query(session));
+        let (name, query): (Name, _) =
+            (self.id.parse().map_err(|_| invalid())?, self.holders.query(session));
         let record = session.own_node().await?.held_record(&name, key, &query).await?;
         super::record::warn_of_other_owners(&record);
-        let public = || ClientError::Usage(format!("{name} {key} is public; select a private one with --private-to"));
+        let public = || {
+            ClientError::Usage(format!(
+                "{name} {key} is public; select a private one with --private-to"
+            ))
+        };
         // Nodes of release 0.3 have no batches, and give no private id.
         record.private_id.or(query.holders.map(|_| record.transaction)).ok_or_else(public)
     }
@@ -67,14 +78,22 @@ impl Target {
     ) -> Result<(), Failure> {
         block_on(async {
             let mut session = author.connect.session()?;
-            let (id, (node, _)) = (self.id(&mut session).await?, session.first_to_sign_for().await?);
-            let change = make(&node, &session.user.identity.organisation, id, node.private_record(&id).await?).await;
+            let (id, (node, _)) =
+                (self.id(&mut session).await?, session.first_to_sign_for().await?);
+            let change = make(
+                &node,
+                &session.user.identity.organisation,
+                id,
+                node.private_record(&id).await?,
+            )
+            .await;
             author.how.carry_out(session, &node, change.operation()).await
         })
     }
 }
 
-/// The latest revision of a record whose holders may have changed. `None` if the user cannot read it at this node.
+/// The latest revision of a record whose holders may have changed. `None` if the user cannot read
+/// it at this node.
 async fn latest(node: &NodeClient, id: &Hash, private: &PrivateRecord) -> Option<Record> {
     let (name, types) = (private.record_type.as_ref()?, node.keyed_types().await.ok()?);
     let rules = types.get(name).filter(|rules| rules.private.is_some())?;
@@ -98,9 +117,9 @@ struct ShareCommand {
 
 /// Delete a private record from the nodes of its holders
 ///
-/// An admin of each current holder must sign. The ledger still shows that the record existed, its author and its holders.
-/// For a keyed record, they delete all revisions and the key cannot be reused. From rules version 5 on, a former holder
-/// keeps its revisions until it runs this, too.
+/// An admin of each current holder must sign. The ledger still shows that the record existed, its
+/// author and its holders. For a keyed record, they delete all revisions and the key cannot be
+/// reused. From rules version 5 on, a former holder keeps its revisions until it runs this, too.
 #[derive(Debug, clap::Args)]
 struct PurgeCommand {
     #[command(flatten)]
@@ -133,23 +152,31 @@ impl PrivateCommand {
                 }
                 // An attachment that is not complete is removed when this is dropped.
                 let shown = Interrupts::listen()?.unless_told(show.show()).await;
-                shown.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
+                shown.unwrap_or_else(|signal| {
+                    Err(Failure::interrupted(signal, Interruption(signal)))
+                })
             }),
-            What::Share(ShareCommand { author, target, with }) => target
-                .change(author, async |_, _, record, private| {
+            What::Share(ShareCommand { author, target, with }) => {
+                target.change(author, async |_, _, record, private| {
                     CustodyChange::Share(Share { record, root: private.root, with })
-                }),
+                })
+            }
             What::Purge(PurgeCommand { author, target }) => {
                 target.change(author, async |node, own, record, private| {
                     let latest = latest(node, &record, &private).await;
-                    let holders =
-                        latest.as_ref().map_or_else(|| private.holders_after(), |latest| latest.holders.clone());
+                    let holders = latest
+                        .as_ref()
+                        .map_or_else(|| private.holders_after(), |latest| latest.holders.clone());
                     if !holders.contains(own) {
-                        say::note(format_args!("{own} is no current holder; a former one can purge after those have"));
+                        say::note(format_args!(
+                            "{own} is no current holder; a former one can purge after those have"
+                        ));
                         return CustodyChange::Purge(Purge { record, holders: vec![own.clone()] });
                     }
                     // The holders must see that the current revision reserves nothing.
-                    let current = latest.and_then(|latest| latest.private_id).filter(|_| private.consent.is_some());
+                    let current = latest
+                        .and_then(|latest| latest.private_id)
+                        .filter(|_| private.consent.is_some());
                     CustodyChange::Purge(Purge { record: current.unwrap_or(record), holders })
                 })
             }
@@ -174,17 +201,24 @@ impl Show {
         say::note(format_args!("its author named these holders: {holders}{until}"));
         if let Some(keyed) = &private.keyed {
             let revision = keyed.revision();
-            say::note(format_args!("this is revision {revision}; minidlt record show tells whether it is superseded"));
+            say::note(format_args!(
+                "this is revision {revision}; minidlt record show tells whether it is superseded"
+            ));
         }
         if self.save.is_some() && content.attachments.is_empty() {
             say::warn("nothing is saved: this revision has no attachments");
             let latest = latest(&node, &id, &private).await;
-            for Document { name, transaction, .. } in latest.iter().flat_map(|record| &record.documents) {
-                say::note(format_args!("another revision has {name}: minidlt private show {transaction} --save DIR"));
+            for Document { name, transaction, .. } in
+                latest.iter().flat_map(|record| &record.documents)
+            {
+                say::note(format_args!(
+                    "another revision has {name}: minidlt private show {transaction} --save DIR"
+                ));
             }
         }
         if let Some(directory) = &self.save {
-            let failed = |reason| ClientError::File { path: directory.clone(), action: "be made", reason };
+            let failed =
+                |reason| ClientError::File { path: directory.clone(), action: "be made", reason };
             fs::create_dir_all(directory).map_err(failed)?;
         }
         for attachment in &content.attachments {
@@ -195,7 +229,9 @@ impl Show {
                 }
                 None => {
                     let (name, bytes) = (&attachment.name, attachment.bytes);
-                    say::note(format_args!("attachment {name}, {bytes} bytes; --save DIR writes it to a file"));
+                    say::note(format_args!(
+                        "attachment {name}, {bytes} bytes; --save DIR writes it to a file"
+                    ));
                 }
             }
         }

@@ -16,7 +16,10 @@ use minidlt_protocol::{
 use minidlt_wire::InventoryItem;
 use thiserror::Error;
 
-use crate::{failure::Failure, flags::connect::ConnectNode, from_archive::private::copies, progress::Meter, say};
+use crate::{
+    failure::Failure, flags::connect::ConnectNode, from_archive::private::copies, progress::Meter,
+    say,
+};
 
 /// How many single copies are listed. The rest are counted.
 const LISTED: usize = 20;
@@ -26,26 +29,27 @@ enum Finding {
     #[error("{node} is still {stage}, so the list is not final; run this again when it is ready")]
     Recovering { node: Identity, stage: String },
     #[error(
-        "{node} lacks {}; start the nodes that are named above, or restore an archive with --private-key",
+        "{node} lacks {}; start the nodes that are named above, or restore an archive with \
+         --private-key",
         counted(*count, "item")
     )]
     Missing { node: Identity, count: usize },
     #[error(
-        "do not wipe {node}: it has the only safe copy of {}; run minidlt archive --private, and name that archive with \
-         --archive, or another of your nodes with --other-node",
+        "do not wipe {node}: it has the only safe copy of {}; run minidlt archive --private, and \
+         name that archive with --archive, or another of your nodes with --other-node",
         counted(*count, "item")
     )]
     SingleCopies { node: Identity, count: usize },
     #[error(
-        "do not wipe {node}: it may have the only copy of {} of members that have moved away; once minidlt private missing \
-         succeeds for them at their new nodes, add --ignore-former-members",
+        "do not wipe {node}: it may have the only copy of {} of members that have moved away; once \
+         minidlt private missing succeeds for them at their new nodes, add --ignore-former-members",
         counted(*count, "item")
     )]
     FormerMembers { node: Identity, count: usize },
 }
 
-/// List the private records and files that a node lacks, and who should have them; exits with 1 if any is not
-/// written off
+/// List the private records and files that a node lacks, and who should have them; exits with 1 if
+/// any is not written off
 #[derive(Debug, clap::Args)]
 pub struct Missing {
     #[command(flatten)]
@@ -89,13 +93,15 @@ impl Missing {
 
 /// Check that a node can be wiped without losing a private record; exits with 1 if not
 ///
-/// Each record and attachment on it must also be on another node of your organisation, or in a verified archive. Other
-/// members' copies do not count, because you cannot check them. Needs an admin of the node's organisation.
+/// Each record and attachment on it must also be on another node of your organisation, or in a
+/// verified archive. Other members' copies do not count, because you cannot check them. Needs an
+/// admin of the node's organisation.
 #[derive(Debug, clap::Args)]
 pub struct CheckCopies {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Look for copies at this node; can be repeated [default: your organisation's nodes in user.yaml]
+    /// Look for copies at this node; can be repeated [default: your organisation's nodes in
+    /// user.yaml]
     #[arg(long, value_name = "URL")]
     other_node: Vec<String>,
     /// Look for copies in this archive, which is verified first
@@ -114,7 +120,12 @@ impl CheckCopies {
         let mut archived = BTreeSet::new();
         if let (Some(archive), Some(key)) = (&self.archive, &self.private_key) {
             let user = block_on(async { self.connect.session().map(|session| session.user) })?;
-            archived = copies(archive, &user.genesis, &RecipientKey::load(key)?, &user.identity.organisation)?;
+            archived = copies(
+                archive,
+                &user.genesis,
+                &RecipientKey::load(key)?,
+                &user.identity.organisation,
+            )?;
         }
         block_on(self.compare(&archived))
     }
@@ -152,7 +163,10 @@ impl CheckCopies {
             return Err(Failure::failed(Finding::FormerMembers { node, count: of_former_members }));
         }
         let (safe, height) = (counted(safe, "private item"), stored.height);
-        Ok(writeln!(say::out(), "ok: {node} can be wiped as of block {height}: {safe}, each with another safe copy")?)
+        Ok(writeln!(
+            say::out(),
+            "ok: {node} can be wiped as of block {height}: {safe}, each with another safe copy"
+        )?)
     }
 
     async fn other_nodes(&self, checked: &Identity) -> Result<Vec<StoredContents>, ClientError> {
@@ -161,11 +175,17 @@ impl CheckCopies {
             let open = async {
                 // The checked node may also be known under another address.
                 let is_other = client.is_own().await? && client.status().await?.node != *checked;
-                if is_other { StoredContents::open(client.clone()).await.map(Some) } else { Ok(None) }
+                if is_other {
+                    StoredContents::open(client.clone()).await.map(Some)
+                } else {
+                    Ok(None)
+                }
             };
             match open.await {
                 Ok(other) => all.extend(other),
-                Err(error) => say::warn(format_args!("copies at {} do not count: {error}", client.url())),
+                Err(error) => {
+                    say::warn(format_args!("copies at {} do not count: {error}", client.url()))
+                }
             }
         }
         Ok(all)
@@ -178,7 +198,10 @@ async fn one_node(connect: &ConnectNode) -> Result<NodeClient, ClientError> {
     connect.connect.session(&[url])?.own_node().await
 }
 
-async fn is_at_any(nodes: &mut [StoredContents], item: &InventoryItem) -> Result<bool, ClientError> {
+async fn is_at_any(
+    nodes: &mut [StoredContents],
+    item: &InventoryItem,
+) -> Result<bool, ClientError> {
     for node in nodes {
         if node.skip_to(content_id(item)).await? {
             return Ok(true);
@@ -244,7 +267,8 @@ fn line(item: &InventoryItem) -> String {
         Some(ContentKind::Extract) => "extract",
         Some(_) => "record",
     };
-    let of_type = item.record_type.as_ref().map(|name| format!(" of type {name}")).unwrap_or_default();
+    let of_type =
+        item.record_type.as_ref().map(|name| format!(" of type {name}")).unwrap_or_default();
     let sources = match item.sources.as_slice() {
         _ if item.written_off => "written off".into(),
         [] => "no other organisation's node should have it".into(),

@@ -35,7 +35,8 @@ const MAX_ENTRIES: usize = 1_000;
 
 #[derive(Debug, Default, clap::Args)]
 pub struct Production {
-    /// Also list what a security review would find on this node, each with its remedy; exits with 1 if there is any
+    /// Also list what a security review would find on this node, each with its remedy; exits with 1
+    /// if there is any
     #[arg(long)]
     pub production: bool,
     /// Check that this archive is less than a day behind
@@ -56,7 +57,9 @@ fn finding(is_found: bool, what: impl Into<String>, remedy: impl Into<String>) -
 impl Production {
     pub fn run(&self, node: &Settings) -> Result<(), Failure> {
         let ledger = local_ledger::open(node);
-        let registry = ledger.as_ref().map_or_else(|| node.genesis.registry().into(), |ledger| ledger.registry());
+        let registry = ledger
+            .as_ref()
+            .map_or_else(|| node.genesis.registry().into(), |ledger| ledger.registry());
         let (nearby, mut found) = (nearby(node), Vec::new());
         found.extend(members(node, &registry));
         found.extend(nearby.iter().filter_map(|directory| foreign_key(directory, &registry)));
@@ -64,13 +67,16 @@ impl Production {
         found.extend(self.archive_fault(node, ledger.as_ref()).map(|fault| {
             (
                 format!("no recent archive: {fault}"),
-                "run minidlt archive DIR --follow on another machine, and check it with --archive DIR".into(),
+                "run minidlt archive DIR --follow on another machine, and check it with --archive \
+                 DIR"
+                .into(),
             )
         }));
         found.extend(self.single_copy(node, &registry));
         found.extend(settings(node));
         let printed = found.iter().try_for_each(|(what, remedy)| {
-            writeln!(say::out(), "finding: {what}").and_then(|()| writeln!(say::out(), "  remedy: {remedy}"))
+            writeln!(say::out(), "finding: {what}")
+                .and_then(|()| writeln!(say::out(), "  remedy: {remedy}"))
         });
         match found.len() {
             0 => Ok(printed?),
@@ -88,14 +94,20 @@ impl Production {
         nearby: &[PathBuf],
     ) -> Result<BTreeMap<Identity, Timestamp>, ClientError> {
         let (cas, _) = Authority::of_those_that_hold(registry.organisations.values());
-        let chains = nearby.iter().filter_map(|directory| Chain::from_pem(&fs::read(directory.join("tls.crt")).ok()?));
+        let chains = nearby
+            .iter()
+            .filter_map(|directory| Chain::from_pem(&fs::read(directory.join("tls.crt")).ok()?));
         let expiry = |chain| {
-            Some((cas.check_undated(&chain, Purpose::Server).ok()?, Validity::of_chain(&chain).ok()?.timestamp()))
+            Some((
+                cas.check_undated(&chain, Purpose::Server).ok()?,
+                Validity::of_chain(&chain).ok()?.timestamp(),
+            ))
         };
         let mut all = BTreeMap::from_iter(chains.chain([node.tls.chain()]).filter_map(expiry));
         if let Some(user) = &self.user {
-            let (_, status) =
-                block_on(async { Session::open(user, None, &[], say::notices())?.first_answering().await })?;
+            let (_, status) = block_on(async {
+                Session::open(user, None, &[], say::notices())?.first_answering().await
+            })?;
             let known = status
                 .peers
                 .into_iter()
@@ -106,7 +118,10 @@ impl Production {
         let validators = registry.orderers();
         all.retain(|node, _| validators.get(node).is_some());
         if all.len() < validators.as_slice().len() {
-            say::note("not checked: the certificates of some validators; add --as USER_DIR while they run");
+            say::note(
+                "not checked: the certificates of some validators; add --as USER_DIR while they \
+                 run",
+            );
         }
         // It says nothing about a certificate that is replaced long before.
         Ok(if node.renew_command.is_some() { BTreeMap::new() } else { all })
@@ -114,9 +129,12 @@ impl Production {
 
     fn single_copy(&self, node: &Settings, registry: &Registry) -> Option<Finding> {
         let own = &node.identity.organisation;
-        let has_private_types = registry.record_types.keys().any(|name| registry.privacy(name).is_some());
-        let may_hold = has_private_types || Vault::was_used(&node.data_dir, &node.wrapping).unwrap_or(false);
-        let has_archive = self.archive.iter().any(|archive| PrivateReader::exists(archive, own).unwrap_or(false));
+        let has_private_types =
+            registry.record_types.keys().any(|name| registry.privacy(name).is_some());
+        let may_hold =
+            has_private_types || Vault::was_used(&node.data_dir, &node.wrapping).unwrap_or(false);
+        let has_archive =
+            self.archive.iter().any(|archive| PrivateReader::exists(archive, own).unwrap_or(false));
         // Without that setting, an archive gets neither secrets nor the records of hosted members.
         let is_archived = has_archive && node.private.archive_to.is_some();
         finding(
@@ -138,21 +156,28 @@ impl Production {
             Ok(missing) => missing?.header.created,
             Err(error) => return Some(error.to_string()),
         };
-        (created.plus_millis(DAY_MILLIS) < now())
-            .then(|| format!("{} lacks block {next}, which is older than a day", directory.display()))
+        (created.plus_millis(DAY_MILLIS) < now()).then(|| {
+            format!("{} lacks block {next}, which is older than a day", directory.display())
+        })
     }
 }
 
 fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding> {
     let (own, validators) = (&node.identity.organisation, registry.orderers());
-    let (count, spare) = (validators.as_slice().len(), validators.as_slice().len() - validators.quorum());
-    let runs = |name: &&Name| validators.as_slice().iter().filter(|one| one.identity.organisation == **name).count();
+    let (count, spare) =
+        (validators.as_slice().len(), validators.as_slice().len() - validators.quorum());
+    let runs = |name: &&Name| {
+        validators.as_slice().iter().filter(|one| one.identity.organisation == **name).count()
+    };
     let largest = registry.active_organisations().max_by_key(runs).unwrap_or(own);
     [
         finding(
             registry.holders(own, Role::Admin.into()) == 1,
             format!("{own} has only one admin"),
-            format!("minidlt user enrol NAME@{own} --new DIR --roles admin --gateways {}", node.identity),
+            format!(
+                "minidlt user enrol NAME@{own} --new DIR --roles admin --gateways {}",
+                node.identity
+            ),
         ),
         finding(
             spare == 0,
@@ -161,7 +186,10 @@ fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding
         ),
         finding(
             spare > 0 && runs(&largest) > spare,
-            format!("{largest} runs {} of {count} validators, and can stop the network alone", runs(&largest)),
+            format!(
+                "{largest} runs {} of {count} validators, and can stop the network alone",
+                runs(&largest)
+            ),
             "add validators of other organisations",
         ),
         finding(
@@ -175,16 +203,28 @@ fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding
 }
 
 fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
-    let files =
-        [node.key_files.current().into(), node.key_files.next(), node.key_files.former(), node.tls.files.key.clone()];
-    let is_plain = |pem: Vec<u8>| String::from_utf8_lossy(&pem).contains("-----BEGIN") && !is_encrypted(&pem);
+    let files = [
+        node.key_files.current().into(),
+        node.key_files.next(),
+        node.key_files.former(),
+        node.tls.files.key.clone(),
+    ];
+    let is_plain =
+        |pem: Vec<u8>| String::from_utf8_lossy(&pem).contains("-----BEGIN") && !is_encrypted(&pem);
     let plain = Vec::from_iter(
-        files.iter().filter(|file| fs::read(file).is_ok_and(is_plain)).map(|file| typed(file).to_string()),
+        files
+            .iter()
+            .filter(|file| fs::read(file).is_ok_and(is_plain))
+            .map(|file| typed(file).to_string()),
     )
     .join(" ");
     let is_applied = Vault::check_wrapping(&node.data_dir, &node.wrapping).unwrap_or(false);
     [
-        finding(!plain.is_empty(), "key files are not encrypted", format!("minidlt encrypt-key {plain}")),
+        finding(
+            !plain.is_empty(),
+            "key files are not encrypted",
+            format!("minidlt encrypt-key {plain}"),
+        ),
         finding(
             node.wrapping.current.is_none(),
             "the keys of private records lie beside the data",
@@ -201,7 +241,11 @@ fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
             "other organisations' admins can stop this node",
             "set administrators: own",
         ),
-        finding(node.core_dumps, "a core dump would hold keys and private records", "set core_dumps: false"),
+        finding(
+            node.core_dumps,
+            "a core dump would hold keys and private records",
+            "set core_dumps: false",
+        ),
     ]
     .into_iter()
     .flatten()
@@ -210,11 +254,17 @@ fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
 /// The directories where `init` and `join` leave keys, and those in and beside the node's.
 fn nearby(node: &Settings) -> Vec<PathBuf> {
     let network = node.genesis_path.with_file_name(".");
-    let parents = [network.join("organisations"), network.join("users"), node.directory.join("."), network];
-    let children =
-        parents.iter().filter_map(|parent| fs::read_dir(parent).ok()).flat_map(|all| all.take(MAX_ENTRIES).flatten());
+    let parents =
+        [network.join("organisations"), network.join("users"), node.directory.join("."), network];
+    let children = parents
+        .iter()
+        .filter_map(|parent| fs::read_dir(parent).ok())
+        .flat_map(|all| all.take(MAX_ENTRIES).flatten());
     let mut all = Vec::from_iter(
-        children.map(|entry| entry.path()).chain(parents.clone()).filter_map(|path| path.canonicalize().ok()),
+        children
+            .map(|entry| entry.path())
+            .chain(parents.clone())
+            .filter_map(|path| path.canonicalize().ok()),
     );
     all.sort();
     all.dedup();
@@ -224,8 +274,10 @@ fn nearby(node: &Settings) -> Vec<PathBuf> {
 /// A key that gives whoever takes over the machine more than the node.
 fn foreign_key(directory: &Path, registry: &Registry) -> Option<Finding> {
     let [ca, signing] = ["ca.key", "user.key"].map(|name| directory.join(name));
-    let is_admin =
-        || user::tls_files(directory).is_ok_and(|user| registry.has_role(&user.identity, Role::Admin.into()));
+    let is_admin = || {
+        user::tls_files(directory)
+            .is_ok_and(|user| registry.has_role(&user.identity, Role::Admin.into()))
+    };
     finding(
         ca.exists(),
         format!("a CA key is on the node: {}", ca.display()),
@@ -240,18 +292,23 @@ fn foreign_key(directory: &Path, registry: &Registry) -> Option<Finding> {
     })
 }
 
-fn expiring_together(expiries: &BTreeMap<Identity, Timestamp>, registry: &Registry) -> Option<Finding> {
+fn expiring_together(
+    expiries: &BTreeMap<Identity, Timestamp>,
+    registry: &Registry,
+) -> Option<Finding> {
     let validators = registry.orderers();
     let from = |first: &Timestamp| {
-        let within =
-            expiries.iter().filter(|(_, end)| (*first..first.plus_millis(TOGETHER_DAYS * DAY_MILLIS)).contains(end));
+        let within = expiries.iter().filter(|(_, end)| {
+            (*first..first.plus_millis(TOGETHER_DAYS * DAY_MILLIS)).contains(end)
+        });
         Vec::from_iter(within.map(|(node, _)| node.to_string()))
     };
     let most = expiries.values().map(from).max_by_key(Vec::len)?;
     finding(
         most.len() > (validators.as_slice().len() - validators.quorum()).max(1),
         format!(
-            "the certificates of {} expire together, within {TOGETHER_DAYS} days, which would stop the network",
+            "the certificates of {} expire together, within {TOGETHER_DAYS} days, which would stop \
+             the network",
             most.join(", ")
         ),
         "set tls.renew_command, or spread them with minidlt renew --days N",

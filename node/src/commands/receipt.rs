@@ -55,7 +55,8 @@ impl ReceiptCommand {
                 return Ok(receipt);
             }
             let content = node.private(&self.id).await?.content;
-            let disclosed = disclose(&receipt, (self.id, &content), &self.disclose.concat(), genesis);
+            let disclosed =
+                disclose(&receipt, (self.id, &content), &self.disclose.concat(), genesis);
             disclosed.map_err(|error| ClientError::Usage(format!("--disclose: {error}")))
         })
     }
@@ -74,7 +75,13 @@ async fn note_if_proposed(node: &NodeClient, id: &Hash) {
 async fn warn_if_superseded(node: &NodeClient, id: &Hash) {
     let Ok(TransactionOutcome::Committed(committed)) = node.transaction(id).await else { return };
     let told = committed.revisions.iter().filter_map(|one| {
-        Some(format!("revision {} of {} {} is {}", one.revision, one.record_type, one.name, superseded(one)?))
+        Some(format!(
+            "revision {} of {} {} is {}",
+            one.revision,
+            one.record_type,
+            one.name,
+            superseded(one)?
+        ))
     });
     listed(told.collect::<Vec<_>>().into_iter(), TOLD_REVISIONS).iter().for_each(say::warn);
 }

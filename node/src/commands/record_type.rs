@@ -41,7 +41,8 @@ pub struct RecordTypeCommand {
 #[derive(Debug, clap::Subcommand)]
 enum Action {
     Set(Set),
-    /// Accept the holders and readers that were added to a private type, as an admin of your organisation
+    /// Accept the holders and readers that were added to a private type, as an admin of your
+    /// organisation
     Accept(Accept),
     /// Suspend a type: its records are refused until it is resumed
     ///
@@ -72,8 +73,9 @@ struct Show {
 
 /// Create or replace a record type
 ///
-/// When a type is replaced, omitted settings are removed, including its policy, unless you use --keep.
-/// The command reports the open records that would no longer fit. To see that before anything changes, use --out.
+/// When a type is replaced, omitted settings are removed, including its policy, unless you use
+/// --keep. The command reports the open records that would no longer fit. To see that before
+/// anything changes, use --out.
 #[derive(Debug, clap::Args)]
 struct Set {
     #[command(flatten)]
@@ -81,8 +83,8 @@ struct Set {
     /// The record type's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Read the schema, key, policies, references, indexes, states, moves and checks from this YAML file; see
-    /// settings.md in the manual
+    /// Read the schema, key, policies, references, indexes, states, moves and checks from this YAML
+    /// file; see settings.md in the manual
     #[arg(long, value_name = "FILE", conflicts_with_all = ["schema", "policy"])]
     from: Option<PathBuf>,
     /// The JSON Schema file (2020-12 or draft-07) that records must match
@@ -90,16 +92,18 @@ struct Set {
     schema: Option<PathBuf>,
     /// Who must sign each record, as JSON or a JSON file [default: only its author]
     ///
-    /// The author's signature counts towards the policy, so if two parties must agree, list both: '{"all":
-    /// [{"organisation": "Org01", "role": "submitter"}, {"organisation": "Org02", "role": "submitter"}]}'. An
-    /// organisation can also come from a field of the record: '{"organisation_in": "/seller", "role": "submitter"}'.
+    /// The author's signature counts towards the policy, so if two parties must agree, list both:
+    /// '{"all": [{"organisation": "Org01", "role": "submitter"}, {"organisation": "Org02", "role":
+    /// "submitter"}]}'. An organisation can also come from a field of the record:
+    /// '{"organisation_in": "/seller", "role": "submitter"}'.
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
-    /// Keep a tally of future records, which lets `minidlt statement` prove completeness; cannot be turned off
+    /// Keep a tally of future records, which lets `minidlt statement` prove completeness; cannot be
+    /// turned off
     #[arg(long)]
     tally: bool,
-    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes, states, moves, checks and
-    /// suspension
+    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes,
+    /// states, moves, checks and suspension
     #[arg(long)]
     keep: bool,
 }
@@ -144,9 +148,13 @@ impl RecordTypeCommand {
 
 impl Show {
     fn run(self) -> Result<(), Failure> {
-        let Some(version) = self.version else { return EntryAction::Show(self.entry).run(Kind::RecordType) };
+        let Some(version) = self.version else {
+            return EntryAction::Show(self.entry).run(Kind::RecordType);
+        };
         let name: Name = self.entry.name.parse().map_err(Failure::usage)?;
-        let found = block_on(async { type_version(&self.entry.connect.node().await?, &name, version).await })?;
+        let found = block_on(async {
+            type_version(&self.entry.connect.node().await?, &name, version).await
+        })?;
         Ok(writeln!(say::lines(), "{:#}", json!(found))?)
     }
 }
@@ -161,10 +169,11 @@ impl Set {
         };
         let policy = policy.as_deref().map(policy::parse).transpose()?;
         // If it is no valid schema, the node refuses it.
-        let inexact = from.clone().or(path.clone()).zip(schema.as_ref()).and_then(|(path, schema)| {
-            let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
-            Some(ClientError::Content { path, what: error.to_string() })
-        });
+        let inexact =
+            from.clone().or(path.clone()).zip(schema.as_ref()).and_then(|(path, schema)| {
+                let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
+                Some(ClientError::Content { path, what: error.to_string() })
+            });
         author.make(async |node| {
             let rules = node.status().await?.rules.version;
             let given = |schema| {
@@ -175,7 +184,9 @@ impl Set {
                 SetRecordType { tally: tally || set.tally, ..set }
             };
             let set = match schema.map(|schema| schema.under(rules)) {
-                Some(schema) if !keep => replacing(given(schema), node.listed_type(&name).await?.as_ref())?,
+                Some(schema) if !keep => {
+                    replacing(given(schema), node.listed_type(&name).await?.as_ref())?
+                }
                 schema => {
                     let now = whole(node, &name).await?;
                     kept(given(schema.unwrap_or_else(|| now.schema.clone())), now)
@@ -183,15 +194,20 @@ impl Set {
             };
             if let Some(error) = inexact
                 && rules.is_first()
-                && record_type(node, &name).await?.is_none_or(|(known, _)| *known.schema.content() != set.schema)
+                && record_type(node, &name)
+                    .await?
+                    .is_none_or(|(known, _)| *known.schema.content() != set.schema)
             {
                 return Err(error);
             }
-            if let Some((path, compiled)) = from.as_ref().or(path.as_ref()).zip(set.compile().ok()) {
+            if let Some((path, compiled)) = from.as_ref().or(path.as_ref()).zip(set.compile().ok())
+            {
                 check_conditions(path, &compiled)?;
             }
             // A new schema can break the checks that are kept.
-            if let Some(path) = from.or(path.filter(|_| set.compile().is_ok_and(|of| of.has_checks()))) {
+            if let Some(path) =
+                from.or(path.filter(|_| set.compile().is_ok_and(|of| of.has_checks())))
+            {
                 let content = |error: ClientError| match error {
                     ClientError::Refused { problem, .. } if problem.status == UNPROCESSABLE => {
                         ClientError::Content { path, what: problem.detail }
@@ -208,7 +224,8 @@ impl Set {
 /// The status with which a node refuses what a transaction says.
 const UNPROCESSABLE: u16 = 422;
 
-/// The options that are given, and the present ones for those that are not. An unused option is not serialised.
+/// The options that are given, and the present ones for those that are not. An unused option is not
+/// serialised.
 fn overlay<T: Serialize + DeserializeOwned>(given: &T, now: &T) -> T {
     let mut options = json!(now);
     for (name, value) in json!(given).as_object().into_iter().flatten() {
@@ -247,30 +264,41 @@ fn kept_moves(given: Vec<Move>, mut now: Vec<Move>) -> Vec<Move> {
 fn kept_states(given: Option<States>, now: Option<States>) -> Option<States> {
     let Some((mut given, now)) = given.clone().zip(now.clone()) else { return given.or(now) };
     for step in &mut given.steps {
-        let Some(same) = now.steps.iter().find(|other| other.name() == step.name()) else { continue };
-        *step = overlay(step, &Step { policy: None, fields: Vec::new(), documents: None, ..same.clone() });
+        let Some(same) = now.steps.iter().find(|other| other.name() == step.name()) else {
+            continue;
+        };
+        *step = overlay(
+            step,
+            &Step { policy: None, fields: Vec::new(), documents: None, ..same.clone() },
+        );
     }
     Some(overlay(&given, &now))
 }
 
 /// A change that replaces the present type, if there is one. Warns of what that loses.
-fn replacing(set: SetRecordType, now: Option<&ListedRecordType>) -> Result<SetRecordType, ClientError> {
+fn replacing(
+    set: SetRecordType,
+    now: Option<&ListedRecordType>,
+) -> Result<SetRecordType, ClientError> {
     let (Some(now), name) = (now, &set.name) else { return Ok(set) };
     if now.keyed.is_some() && set.keyed.is_none() {
         let what = format!(
-            "record type {name} has a key, which cannot be removed; add --keep, or specify the whole type with \
-                 --from"
+            "record type {name} has a key, which cannot be removed; add --keep, or specify the \
+             whole type with --from"
         );
         return Err(ClientError::Usage(what));
     }
     if privacy(&now.keyed).is_some() && privacy(&set.keyed).is_none() {
-        let what = format!("record type {name} is private, which cannot be undone; specify `private`, or add --keep");
+        let what = format!(
+            "record type {name} is private, which cannot be undone; specify `private`, or add \
+             --keep"
+        );
         return Err(ClientError::Usage(what));
     }
     if set.policy.is_none() && now.policy.is_some() {
         say::warn(format_args!(
-            "this removes the policy {} of record type {name}, so that only its author signs a record; to keep it, add \
-             --keep",
+            "this removes the policy {} of record type {name}, so that only its author signs a \
+             record; to keep it, add --keep",
             json!(now.policy)
         ));
     }
@@ -280,8 +308,12 @@ fn replacing(set: SetRecordType, now: Option<&ListedRecordType>) -> Result<SetRe
         parts
     };
     let staying = parts(&set.keyed, &set.indexes);
-    for (part, value) in parts(&now.keyed, &now.indexes).iter().filter(|(part, _)| !staying.contains_key(*part)) {
-        say::warn(format_args!("this removes `{part}: {value}` of record type {name}; to keep it, add --keep"));
+    for (part, value) in
+        parts(&now.keyed, &now.indexes).iter().filter(|(part, _)| !staying.contains_key(*part))
+    {
+        say::warn(format_args!(
+            "this removes `{part}: {value}` of record type {name}; to keep it, add --keep"
+        ));
     }
     if now.standing == MemberStatus::Suspended {
         say::warn(format_args!(
@@ -305,24 +337,39 @@ impl Accept {
         let Self { of: OfOne { author, name }, holder, reader } = self;
         block_on(async {
             let session = author.connect.session()?;
-            let ((node, _), own) = (session.first_to_sign_for().await?, session.user.identity.organisation.clone());
+            let ((node, _), own) =
+                (session.first_to_sign_for().await?, session.user.identity.organisation.clone());
             let found = existing_type(&node, &name).await?;
             let mut privacy = found.privacy().cloned();
-            if let Some(privacy) = privacy.as_mut().filter(|_| !holder.is_empty() || !reader.is_empty()) {
-                let holders = holder.iter().filter(|it| !privacy.holders.contains(it)).map(|it| format!("holder {it}"));
-                let readers = reader.iter().filter(|it| !privacy.readers.contains(it)).map(|it| format!("reader {it}"));
+            if let Some(privacy) =
+                privacy.as_mut().filter(|_| !holder.is_empty() || !reader.is_empty())
+            {
+                let holders = holder
+                    .iter()
+                    .filter(|it| !privacy.holders.contains(it))
+                    .map(|it| format!("holder {it}"));
+                let readers = reader
+                    .iter()
+                    .filter(|it| !privacy.readers.contains(it))
+                    .map(|it| format!("reader {it}"));
                 if let Some(entry) = holders.chain(readers).next() {
-                    let what = format!("record type {name} has no {entry}; see minidlt record-type show {name}");
+                    let what = format!(
+                        "record type {name} has no {entry}; see minidlt record-type show {name}"
+                    );
                     return Err(ClientError::Usage(what).into());
                 }
                 privacy.holders.retain(|entry| holder.contains(entry));
                 privacy.readers.retain(|entry| reader.contains(entry));
             }
-            let Some(accept) = privacy.and_then(|privacy| AcceptRecordType::pending(name, own, &privacy)) else {
+            let Some(accept) =
+                privacy.and_then(|privacy| AcceptRecordType::pending(name, own, &privacy))
+            else {
                 return Ok(writeln!(say::out(), "nothing to accept; nothing was signed")?);
             };
             let holders = accept.holders.iter().map(|entry| format!("holder {entry}"));
-            let entries = Vec::from_iter(holders.chain(accept.readers.iter().map(|entry| format!("reader {entry}"))));
+            let entries = Vec::from_iter(
+                holders.chain(accept.readers.iter().map(|entry| format!("reader {entry}"))),
+            );
             writeln!(say::out(), "accepts {}", entries.join(", ")).map_err(Failure::failed)?;
             author.how.carry_out(session, &node, Change::AcceptRecordType(accept).operation()).await
         })
@@ -334,7 +381,10 @@ impl OfOne {
     fn stand(self, standing: MemberStatus) -> Result<(), Failure> {
         let Self { author, name } = self;
         author.make(async |node| {
-            Ok(Change::SetRecordType(SetRecordType { standing: Some(standing), ..whole(node, &name).await? }))
+            Ok(Change::SetRecordType(SetRecordType {
+                standing: Some(standing),
+                ..whole(node, &name).await?
+            }))
         })
     }
 }
@@ -347,7 +397,8 @@ mod tests {
 
     #[test]
     fn generated_schema_of_type_files_is_up_to_date() {
-        expect_test::expect_file!["../../docs/reference/type-file.schema.json"].assert_eq(&TypeFile::json_schema());
+        expect_test::expect_file!["../../docs/reference/type-file.schema.json"]
+            .assert_eq(&TypeFile::json_schema());
     }
 
     #[test]
@@ -355,7 +406,10 @@ mod tests {
         let samples = crate::change::samples::changes();
         let now = samples.iter().flat_map(Change::types_set).next().unwrap();
         let keyed = KeyRules { key: now.keyed.clone().unwrap().key, ..KeyRules::default() };
-        let given = SetRecordType { keyed: Some(keyed), ..SetRecordType::new(now.name.clone(), now.schema.clone()) };
+        let given = SetRecordType {
+            keyed: Some(keyed),
+            ..SetRecordType::new(now.name.clone(), now.schema.clone())
+        };
         assert_eq!(kept(given, now.clone()), *now);
     }
 
@@ -363,17 +417,21 @@ mod tests {
     fn meaning_of_states_is_kept() {
         let given = json!({"field": "status", "first": ["a"], "steps": [{"from": "a", "to": "b"}]});
         let mut now = given.clone();
-        (now["pending"], now["posted"], now["steps"][0]["match"]) = (json!(["a"]), json!(["b"]), json!(true));
-        let [given, now] = [given, now].map(|states| serde_json::from_value::<Option<States>>(states).unwrap());
+        (now["pending"], now["posted"], now["steps"][0]["match"]) =
+            (json!(["a"]), json!(["b"]), json!(true));
+        let [given, now] =
+            [given, now].map(|states| serde_json::from_value::<Option<States>>(states).unwrap());
         assert_eq!(kept_states(given, now.clone()), now);
     }
 
     #[test]
     fn checks_of_steps_are_kept_unless_others_are_given() {
         let states = |step: Value| -> Option<States> {
-            serde_json::from_value(json!({"field": "status", "first": ["a"], "steps": [step]})).unwrap()
+            serde_json::from_value(json!({"field": "status", "first": ["a"], "steps": [step]}))
+                .unwrap()
         };
-        let [old, new] = ["x", "y"].map(|rule| states(json!({"from": "a", "to": "b", "checks": [{"rule": rule}]})));
+        let [old, new] = ["x", "y"]
+            .map(|rule| states(json!({"from": "a", "to": "b", "checks": [{"rule": rule}]})));
         assert_eq!(kept_states(states(json!({"from": "a", "to": "b"})), old.clone()), old);
         assert_eq!(kept_states(new.clone(), old), new);
     }

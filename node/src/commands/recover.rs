@@ -1,6 +1,6 @@
-//! `minidlt recover`: makes a recovery genesis, offline, for a network that can no longer decide blocks. It is made from
-//! a copy of the chain and signed by members. Then it replaces the genesis file. In the program, it is called the
-//! *successor* of that genesis.
+//! `minidlt recover`: makes a recovery genesis, offline, for a network that can no longer decide
+//! blocks. It is made from a copy of the chain and signed by members. Then it replaces the genesis
+//! file. In the program, it is called the *successor* of that genesis.
 
 use std::{
     cmp::Ordering,
@@ -30,7 +30,10 @@ use minidlt_config::{
     user::{self, UserSettings},
 };
 use minidlt_protocol::{
-    genesis::{self, Consent, Genesis, GenesisError, Predecessor, RecoveryGenesisError, make_recovery_genesis},
+    genesis::{
+        self, Consent, Genesis, GenesisError, Predecessor, RecoveryGenesisError,
+        make_recovery_genesis,
+    },
     limits::{CLOCK_WINDOW_MILLIS, MAX_GENESIS_BYTES},
     state::ExecutionResult,
     types::{Hash, Height, Identity, Timestamp},
@@ -71,7 +74,8 @@ enum Step {
 /// Members must sign it before nodes accept it.
 #[derive(Debug, Args)]
 struct Create {
-    /// The longest available copy of the chain: a backup, or a stopped node's ledger, such as network/node0/data/ledger
+    /// The longest available copy of the chain: a backup, or a stopped node's ledger, such as
+    /// network/node0/data/ledger
     #[arg(long, value_name = "COPY")]
     from: PathBuf,
     /// The network's current genesis file
@@ -109,13 +113,19 @@ enum RecoverError {
     InUse(OpenError),
     #[error(transparent)]
     Open(OpenError),
-    #[error("{} is an archive; restore a node from it, and give that node's data/ledger", .0.display())]
+    #[error(
+        "{} is an archive; restore a node from it, and give that node's data/ledger",
+        .0.display()
+    )]
     Archive(PathBuf),
     #[error("{}: {error}", path.display())]
     Copy { path: PathBuf, error: VerifyError },
     #[error("{}: {error}", path.display())]
     Read { path: PathBuf, error: ReadError },
-    #[error("{}: it has no committed blocks, so there is nothing to recover: create a new network", .0.display())]
+    #[error(
+        "{}: it has no committed blocks, so there is nothing to recover: create a new network",
+        .0.display()
+    )]
     NoBlock(PathBuf),
     #[error("this network cannot be recovered in this way: {0}")]
     RecoveryGenesis(#[from] RecoveryGenesisError),
@@ -128,23 +138,27 @@ enum RecoverError {
     #[error("{user} belongs to network {found}, but the recovery genesis continues {expected}")]
     OtherNetwork { user: Identity, found: Hash, expected: Hash },
     #[error(
-        "{}: it has block {found}, and the recovery genesis would discard all blocks after {last}: do not sign; \
-         create a new one from this copy", path.display()
+        "{}: it has block {found}, and the recovery genesis would discard all blocks after {last}: \
+         do not sign; create a new one from this copy", path.display()
     )]
     Longer { path: PathBuf, found: Height, last: Height },
-    #[error("{}: its block {height} differs from the one in the recovery genesis: do not sign; find out who signed both \
-         blocks", path.display())]
+    #[error("{}: its block {height} differs from the one in the recovery genesis: do not sign; \
+             find out who signed both blocks", path.display())]
     Fork { path: PathBuf, height: Height },
-    #[error("{}: the recovery genesis does not match this chain ({error}): do not sign; create a new one from this copy", path.display())]
+    #[error("{}: the recovery genesis does not match this chain ({error}): do not sign; create a \
+             new one from this copy", path.display())]
     Untrue { path: PathBuf, error: Box<RecoveryGenesisError> },
     #[error(
-        "{}: created {}, more than {} s ahead of this machine's clock ({}): do not sign until both clocks are correct",
+        "{}: created {}, more than {} s ahead of this machine's clock ({}): do not sign until both \
+         clocks are correct",
         path.display(), rfc3339(*created), CLOCK_WINDOW_MILLIS / 1000, rfc3339(*now)
     )]
     Ahead { path: PathBuf, created: Timestamp, now: Timestamp },
-    #[error("{}: the file was replaced by another recovery genesis during the check: review it, and sign again", .0.display())]
+    #[error("{}: the file was replaced by another recovery genesis during the check: review it, \
+             and sign again", .0.display())]
     Replaced(PathBuf),
-    #[error("{}: it cannot be signed while another program has locked its directory: {error}; try again", path.display())]
+    #[error("{}: it cannot be signed while another program has locked its directory: {error}; try \
+             again", path.display())]
     Busy { path: PathBuf, error: io::Error },
     #[error("the signature of {user} is refused: {error}")]
     Refused { user: Identity, error: GenesisError },
@@ -181,11 +195,13 @@ impl Create {
         let genesis = load_genesis(&self.genesis)?;
         let from = || self.from.clone();
         verify(&self.from, &genesis)?;
-        let reader = open_copy(&self.from, genesis.clone().into()).map_err(|error| copy(&self.from, error.into()))?;
+        let reader = open_copy(&self.from, genesis.clone().into())
+            .map_err(|error| copy(&self.from, error.into()))?;
         let end = reader.end().map_err(|error| RecoverError::Read { path: from(), error })?;
         let end = end.ok_or_else(|| RecoverError::NoBlock(from()))?;
         let without: BTreeSet<Identity> = self.without.into_iter().collect();
-        let successor = make_recovery_genesis(&genesis, end, without, clock::now()).map_err(RecoverError::from)?;
+        let successor = make_recovery_genesis(&genesis, end, without, clock::now())
+            .map_err(RecoverError::from)?;
         write(&self.out, &successor)?;
         show(&self.out, &successor)
     }
@@ -213,7 +229,8 @@ impl Sign {
         show(&self.file, &signed)
     }
 
-    /// Signs the successor as the file has it now: during the comparison, which may take long, others may have signed it.
+    /// Signs the successor as the file has it now: during the comparison, which may take long,
+    /// others may have signed it.
     fn add_signature(&self, compared: &Hash, user: &UserSettings) -> Result<Genesis, Failure> {
         let _turn = take_turn(&self.file)?;
         let mut successor = load_unsigned_genesis(&self.file)?;
@@ -235,32 +252,41 @@ impl Sign {
         let path = || self.from.clone();
         let summary = verify(&self.from, &predecessor.genesis)?;
         let (head, last) = (summary.head, &predecessor.last);
-        if let Some(fork) = self.from.parent().map(|data| data.join(FORK_FILE)).filter(|fork| fork.exists()) {
+        if let Some(fork) =
+            self.from.parent().map(|data| data.join(FORK_FILE)).filter(|fork| fork.exists())
+        {
             say::warn(format_args!(
-                "{} proves that the chain forked: agree with the others which branch to continue before you sign",
+                "{} proves that the chain forked: agree with the others which branch to continue \
+                 before you sign",
                 fork.display()
             ));
         }
         match head.height.cmp(&last.header.height) {
-            Ordering::Greater => {
-                Err(RecoverError::Longer { path: path(), found: head.height, last: last.header.height }.into())
+            Ordering::Greater => Err(RecoverError::Longer {
+                path: path(),
+                found: head.height,
+                last: last.header.height,
             }
+            .into()),
             Ordering::Equal if head.hash != last.hash => {
                 Err(RecoverError::Fork { path: path(), height: head.height }.into())
             }
             Ordering::Equal => {
                 let genesis = Arc::from(predecessor.genesis.clone());
-                let reader = open_copy(&self.from, genesis).map_err(|error| copy(&self.from, error.into()))?;
+                let reader = open_copy(&self.from, genesis)
+                    .map_err(|error| copy(&self.from, error.into()))?;
                 if successor.restarted().is_some() {
                     return tell_changed(&self.from, &reader, predecessor);
                 }
                 let fits = genesis::succeed(successor, &head, &reader.registry()).map(drop);
-                Ok(fits.map_err(|error| RecoverError::Untrue { path: path(), error: error.into() })?)
+                Ok(fits
+                    .map_err(|error| RecoverError::Untrue { path: path(), error: error.into() })?)
             }
             Ordering::Less => {
                 say::warn(format_args!(
-                    "{} ends at block {}, before the file's last block {}: whether that chain has all blocks of this copy, \
-                     and led to the file's members, was not checked. To check it, sign with a copy that has the last block",
+                    "{} ends at block {}, before the file's last block {}: whether that chain has \
+                     all blocks of this copy, and led to the file's members, was not checked. To \
+                     check it, sign with a copy that has the last block",
                     self.from.display(),
                     head.height,
                     last.header.height
@@ -271,7 +297,8 @@ impl Sign {
     }
 }
 
-/// Locks the directory of a file that several may sign at the same time. Each needs it only for a moment.
+/// Locks the directory of a file that several may sign at the same time. Each needs it only for a
+/// moment.
 fn take_turn(file: &Path) -> Result<File, RecoverError> {
     let busy = |error| RecoverError::Busy { path: file.to_owned(), error };
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -287,18 +314,28 @@ fn take_turn(file: &Path) -> Result<File, RecoverError> {
     }
 }
 
-/// Executes the last block again on the state that a restart carries, which has no records. Warns of each call
-/// whose result changes by this.
+/// Executes the last block again on the state that a restart carries, which has no records. Warns
+/// of each call whose result changes by this.
 fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Result<(), Failure> {
     let anew = genesis::outcomes(predecessor).map_err(RecoverError::from)?;
     let ids: Vec<Hash> = anew.iter().map(|(id, _)| *id).collect();
-    let before = reader.outcomes(&ids).map_err(|error| RecoverError::Read { path: from.to_owned(), error })?;
-    let differ = |anew: &ExecutionResult, before: &ExecutionResult| anew != before && (anew.is_ok() || before.is_ok());
-    for ((id, anew), before) in anew.iter().zip(&before).filter(|((_, anew), before)| differ(anew, before)) {
+    let before = reader
+        .outcomes(&ids)
+        .map_err(|error| RecoverError::Read { path: from.to_owned(), error })?;
+    let differ = |anew: &ExecutionResult, before: &ExecutionResult| {
+        anew != before && (anew.is_ok() || before.is_ok())
+    };
+    for ((id, anew), before) in
+        anew.iter().zip(&before).filter(|((_, anew), before)| differ(anew, before))
+    {
         let advice = match anew.is_ok() {
-            // Perhaps it only used other fuel: contracts pay for removed keys, which are not carried over.
+            // Perhaps it only used other fuel: contracts pay for removed keys, which are not
+            // carried over.
             true => "tell its author to check its effect there, and not to submit it again",
-            false => "records of the old chain are not available there; tell its author to submit it again",
+            false => {
+                "records of the old chain are not available there; tell its author to submit it \
+                 again"
+            }
         };
         let said = |outcome: &ExecutionResult| match outcome.clone().readable() {
             ExecutionResult::Failed { reason } => format!("failed ({reason})"),
@@ -322,14 +359,17 @@ fn copy(path: &Path, error: VerifyError) -> RecoverError {
     let path = path.to_owned();
     match error {
         VerifyError::Open(error @ OpenError::Locked(_)) => RecoverError::InUse(error),
-        VerifyError::Open(OpenError::Missing(_)) if Archive::is_at(&path) => RecoverError::Archive(path),
+        VerifyError::Open(OpenError::Missing(_)) if Archive::is_at(&path) => {
+            RecoverError::Archive(path)
+        }
         VerifyError::Open(error) => RecoverError::Open(error),
         error => RecoverError::Copy { path, error },
     }
 }
 
 fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
-    let head = "# A recovery genesis. The network's id is the hash of everything except the signatures.\n";
+    let head =
+        "# A recovery genesis. The network's id is the hash of everything except the signatures.\n";
     let text = [head, &yaml_serde::to_string(successor).map_err(RecoverError::from)?].concat();
     if text.len() > MAX_GENESIS_BYTES {
         return Err(RecoverError::TooLarge(text.len()).into());
@@ -347,8 +387,16 @@ fn show(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     writeln!(out, "without    {}", list(&predecessor.without))?;
     let validators = successor.registry().orderers();
     // Release 0.1.0 calls validators so, and scripts read it.
-    writeln!(out, "voters     {}", list(validators.as_slice().iter().map(|voter| &voter.identity)))?;
-    writeln!(out, "signed by  {}", list(predecessor.signatures.iter().map(|consent| &consent.user)))?;
+    writeln!(
+        out,
+        "voters     {}",
+        list(validators.as_slice().iter().map(|voter| &voter.identity))
+    )?;
+    writeln!(
+        out,
+        "signed by  {}",
+        list(predecessor.signatures.iter().map(|consent| &consent.user))
+    )?;
     match genesis::check(successor) {
         Ok(()) => writeln!(out, "{} may take the place of the genesis file", path.display())?,
         Err(error) => writeln!(out, "not enough yet: {error}")?,

@@ -27,13 +27,19 @@ impl ReplaceRecoveryKey {
         let own = &user.identity.organisation;
         self.author.make(async |node| {
             if node.status().await?.rules.version < JoinRequest::REPLACEMENT_SINCE {
-                return Err(ClientError::Usage("this needs version 5 of the rules; see minidlt rules adopt".into()));
+                return Err(ClientError::Usage(
+                    "this needs version 5 of the rules; see minidlt rules adopt".into(),
+                ));
             }
-            let organisation = node.organisations().await?.into_iter().find(|entry| entry.name == *own);
+            let organisation =
+                node.organisations().await?.into_iter().find(|entry| entry.name == *own);
             let host = organisation.and_then(|entry| entry.hosting?.host);
-            let admin = node.users().await?.into_iter().find(|entry| entry.identity() == user.identity);
+            let admin =
+                node.users().await?.into_iter().find(|entry| entry.identity() == user.identity);
             let Some((host, admin)) = host.zip(admin) else {
-                return Err(ClientError::Usage(format!("{own} is not hosted, so it has no recovery key")));
+                return Err(ClientError::Usage(format!(
+                    "{own} is not hosted, so it has no recovery key"
+                )));
             };
             let request = JoinRequest {
                 network: user.network,
@@ -48,8 +54,9 @@ impl ReplaceRecoveryKey {
                 moves: true,
                 next_recovery_key: Some(key.public_key()),
             };
-            let signature =
-                key.try_sign(&request.statement()).map_err(|error| ClientError::Usage(error.to_string()))?;
+            let signature = key
+                .try_sign(&request.statement())
+                .map_err(|error| ClientError::Usage(error.to_string()))?;
             Ok(Change::Join(Join { request, signature }.into()))
         })
     }

@@ -1,5 +1,5 @@
-//! `minidlt renew`: gives a node or user a new certificate with a new key, before or after the old one expires. A
-//! running node changes to it by itself.
+//! `minidlt renew`: gives a node or user a new certificate with a new key, before or after the old
+//! one expires. A running node changes to it by itself.
 
 use std::{
     fs,
@@ -42,17 +42,20 @@ const P12_FILE: &str = "tls.p12";
 
 /// Renew the TLS certificate and key of a node or user
 ///
-/// Also creates a new user's first certificate. A running node loads the new certificate automatically.
+/// Also creates a new user's first certificate. A running node loads the new certificate
+/// automatically.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("how").required(true).args(["ca", "csr", "issued"])))]
 pub struct Renew {
     /// The node or user directory, such as network/node0 or network/users/admin
     #[arg(value_name = "DIR")]
     path: PathBuf,
-    /// Issue the certificate with the ca.crt and ca.key in this directory, such as network/organisations/Org01
+    /// Issue the certificate with the ca.crt and ca.key in this directory, such as
+    /// network/organisations/Org01
     #[arg(long, value_name = "ORG_DIR")]
     ca: Option<PathBuf>,
-    /// Answer this member's signing request, which is given instead of DIR (- for standard input), and print the certificate
+    /// Answer this member's signing request, which is given instead of DIR (- for standard input),
+    /// and print the certificate
     #[arg(long = "for", value_name = "NAME@ORGANISATION", requires = "ca")]
     user: Option<Identity>,
     /// With --for a node: its host names and IP addresses
@@ -62,10 +65,12 @@ pub struct Renew {
     #[arg(long, value_name = "N", default_value_t = LEAF_DAYS, requires = "ca",
         value_parser = value_parser!(u16).range(1..=i64::from(LEAF_DAYS)))]
     days: u16,
-    /// Write a certificate signing request (PKCS#10, PEM) for an external CA to this file, and keep its key
+    /// Write a certificate signing request (PKCS#10, PEM) for an external CA to this file, and keep
+    /// its key
     #[arg(long, value_name = "FILE")]
     csr: Option<PathBuf>,
-    /// Install this certificate, issued for the latest request, with any intermediate CAs (PEM, DER or PKCS#7)
+    /// Install this certificate, issued for the latest request, with any intermediate CAs (PEM, DER
+    /// or PKCS#7)
     #[arg(long, value_name = "FILE")]
     issued: Option<PathBuf>,
 }
@@ -85,13 +90,20 @@ pub enum RenewError {
     Useless { dir: PathBuf, unfit: Unfit },
     #[error("{} is not installed: {unfit}", path.display())]
     Unfit { path: PathBuf, unfit: Unfit },
-    #[error("{} holds no certificate to copy the subject and names from; have one issued by other means", .0.display())]
+    #[error("{} holds no certificate to copy the subject and names from; have one issued by other \
+             means", .0.display())]
     NoCertificate(PathBuf),
     #[error("{0}")]
     Credential(#[from] TlsFault),
-    #[error("there is no pending certificate request: {} is missing; create one with --csr", .0.display())]
+    #[error(
+        "there is no pending certificate request: {} is missing; create one with --csr",
+        .0.display()
+    )]
     NoRequest(PathBuf),
-    #[error("{} is not a valid signing request; the user makes one with minidlt renew DIR --csr FILE", .0.display())]
+    #[error(
+        "{} is not a valid signing request; the user makes one with minidlt renew DIR --csr FILE",
+        .0.display()
+    )]
     BadRequest(PathBuf),
     #[error(transparent)]
     Replace(#[from] ReplaceError),
@@ -123,7 +135,13 @@ impl Renew {
     pub fn run(self) -> Result<(), Failure> {
         // The name is the operator's, because a request could name anybody.
         if let Some((user, ca)) = self.user.as_ref().zip(self.ca.as_ref()) {
-            return Ok(say::lines().write_all(&answer(&self.path, user, &self.hosts, ca, self.days)?)?);
+            return Ok(say::lines().write_all(&answer(
+                &self.path,
+                user,
+                &self.hosts,
+                ca,
+                self.days,
+            )?)?);
         }
         let member = Member::of(&self.path)?;
         let certificate = match (self.ca, self.csr, self.issued) {
@@ -140,29 +158,51 @@ impl Renew {
         writeln!(out, "{what}: {path} of {}, until {until}", member.files.identity)?;
         if member.is_node {
             let seconds = LOOK_EVERY.as_secs();
-            writeln!(out, "the node takes it up within {seconds} seconds, if it runs, and at once on SIGHUP")?;
+            writeln!(
+                out,
+                "the node takes it up within {seconds} seconds, if it runs, and at once on SIGHUP"
+            )?;
         }
         if !member.is_first {
-            let (kind, who) = (if member.is_node { "node" } else { "user" }, &member.files.identity);
+            let (kind, who) =
+                (if member.is_node { "node" } else { "user" }, &member.files.identity);
             let file = typed(&member.files.certificate);
             say::note(format_args!(
-                "the old certificate stays valid; to revoke it: minidlt {kind} revoke-certificates {who} --older-than {file}"
+                "the old certificate stays valid; to revoke it: minidlt {kind} revoke-certificates \
+                 {who} --older-than {file}"
             ));
         }
         Ok(())
     }
 }
 
-fn answer(path: &Path, user: &Identity, hosts: &[String], ca: &Path, days: u16) -> Result<Vec<u8>, RenewError> {
+fn answer(
+    path: &Path,
+    user: &Identity,
+    hosts: &[String],
+    ca: &Path,
+    days: u16,
+) -> Result<Vec<u8>, RenewError> {
     let path = if path == "-" { Path::new("/dev/stdin") } else { path };
-    let signed_key = |request: X509Req| request.public_key().ok().filter(|key| request.verify(key).unwrap_or(false));
-    let key =
-        X509Req::from_pem(&read(path)?).ok().and_then(signed_key).ok_or_else(|| RenewError::BadRequest(path.into()))?;
-    Ok(read_ca(ca, &user.organisation)?.0.answer(user.name.as_str(), hosts, &key, days)?.to_pem()?)
+    let signed_key = |request: X509Req| {
+        request.public_key().ok().filter(|key| request.verify(key).unwrap_or(false))
+    };
+    let key = X509Req::from_pem(&read(path)?)
+        .ok()
+        .and_then(signed_key)
+        .ok_or_else(|| RenewError::BadRequest(path.into()))?;
+    Ok(read_ca(ca, &user.organisation)?
+        .0
+        .answer(user.name.as_str(), hosts, &key, days)?
+        .to_pem()?)
 }
 
-/// The CA in a directory, and its certificate in PEM. In `ca.crt`, the intermediate CAs above it may follow.
-pub fn read_ca(dir: &Path, organisation: &Name) -> Result<(certificates::Authority, String), RenewError> {
+/// The CA in a directory, and its certificate in PEM. In `ca.crt`, the intermediate CAs above it
+/// may follow.
+pub fn read_ca(
+    dir: &Path,
+    organisation: &Name,
+) -> Result<(certificates::Authority, String), RenewError> {
     let [certificate_path, key_path] = ["ca.crt", "ca.key"].map(|name| dir.join(name));
     let pem = read(&certificate_path)?;
     let key = match read_private(&key_path) {
@@ -173,27 +213,34 @@ pub fn read_ca(dir: &Path, organisation: &Name) -> Result<(certificates::Authori
         key => key.map_err(RenewError::Key)?,
     };
     let not_a_ca = |path: &Path, what| RenewError::NotACa { path: path.to_owned(), what };
-    let chain = Chain::from_pem(&pem).ok_or_else(|| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
+    let chain = Chain::from_pem(&pem)
+        .ok_or_else(|| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
     let (certificate, key) = (chain.leaf, pkcs8::decode(&key, &key_path).map_err(RenewError::Key)?);
     let key = key.ok_or_else(|| not_a_ca(&key_path, "holds no private key in PEM"))?.key;
     if !certificate.public_key()?.public_eq(&key) {
         return Err(not_a_ca(&key_path, "is not the key of the ca.crt beside it"));
     }
     let pem = String::from_utf8_lossy(&certificate.to_pem()?).into_owned();
-    Ok((certificates::Authority::of(organisation.clone(), certificate, key).below(chain.intermediates), pem))
+    Ok((
+        certificates::Authority::of(organisation.clone(), certificate, key)
+            .below(chain.intermediates),
+        pem,
+    ))
 }
 
 impl Member {
     fn of(path: &Path) -> Result<Self, Failure> {
         let is_node = !path.join(USER_FILE).exists();
         let files = if is_node { minidlt_config::tls_files(path)? } else { user::tls_files(path)? };
-        // A new user has no certificate yet. A temporary one stands in for it, because the new one needs only the
-        // user's own name.
+        // A new user has no certificate yet. A temporary one stands in for it, because the new one
+        // needs only the user's own name.
         let is_first = !is_node && !files.certificate.exists();
         let old = match is_first {
             true => {
                 certificates::Authority::new(&files.identity.organisation)
-                    .and_then(|stand_in| stand_in.issue(&files.identity, &certificates::Purpose::User))
+                    .and_then(|stand_in| {
+                        stand_in.issue(&files.identity, &certificates::Purpose::User)
+                    })
                     .map_err(RenewError::from)?
                     .chain
             }
@@ -207,19 +254,22 @@ impl Member {
     fn renew(&self, ca: &Path, days: u16) -> Result<X509, RenewError> {
         let turn = self.files.turn()?;
         let issued = self.issue(ca, days)?;
-        let in_genesis = |one: &Chain| self.genesis.as_ref().is_some_and(|genesis| genesis.issuer(one).is_some());
+        let in_genesis = |one: &Chain| {
+            self.genesis.as_ref().is_some_and(|genesis| genesis.issuer(one).is_some())
+        };
         if self.is_node && in_genesis(&issued.chain) && !in_genesis(&self.old) {
             say::warn(format_args!(
-                "{} has the CA of the genesis file, and the certificate before came from another one. If the organisation \
-                 replaced its CA, renew again with the new one before the node restarts",
+                "{} has the CA of the genesis file, and the certificate before came from another \
+                 one. If the organisation replaced its CA, renew again with the new one before the \
+                 node restarts",
                 ca.display()
             ));
         }
         if issued.ends_with_its_ca() {
             let organisation = &self.files.identity.organisation;
             say::warn(format_args!(
-                "the CA of {organisation} also expires then: replace it beforehand with minidlt organisation \
-                 change-ca"
+                "the CA of {organisation} also expires then: replace it beforehand with minidlt \
+                 organisation change-ca"
             ));
         }
         self.install(&turn, &issued)
@@ -229,28 +279,32 @@ impl Member {
         self.files.replace(turn, &issued.chain, issued.key())?;
         let p12 = self.files.directory.join(P12_FILE);
         // Its password is public, so it would undo a passphrase.
-        if (self.is_first || p12.exists()) && self.files.passphrase().map_err(RenewError::Key)?.is_none() {
+        if (self.is_first || p12.exists())
+            && self.files.passphrase().map_err(RenewError::Key)?.is_none()
+        {
             let name = self.files.identity.to_string();
             self.files.replace_private(turn, &p12, issued.pkcs12(&name, P12_PASSWORD)?)?;
         }
         Ok(issued.certificate().to_owned())
     }
 
-    /// Issues a certificate, and checks it against its own CA, so that a useless one replaces nothing.
+    /// Issues a certificate, and checks it against its own CA, so that a useless one replaces
+    /// nothing.
     fn issue(&self, dir: &Path, days: u16) -> Result<Credential, RenewError> {
         let identity = &self.files.identity;
         let (authority, ca) = read_ca(dir, &identity.organisation)?;
         let issued = authority.renew(&self.old.leaf, self.is_node, days)?;
 
         let organisation = Organisation::new(identity.organisation.clone(), ca);
-        let authority =
-            Authority::new([&organisation]).map_err(|error| RenewError::BadCa { dir: dir.to_owned(), error })?;
+        let authority = Authority::new([&organisation])
+            .map_err(|error| RenewError::BadCa { dir: dir.to_owned(), error })?;
         let checked = self.purposes().iter().try_for_each(|purpose| {
             authority.check(&issued.chain, *purpose)?;
             Ok(())
         });
         let checked = checked.and_then(|()| self.check_issuer(&issued.chain));
-        let checked = checked.and_then(|()| self.check_complete(&issued.chain, &dir.join("ca.crt")));
+        let checked =
+            checked.and_then(|()| self.check_complete(&issued.chain, &dir.join("ca.crt")));
         checked.map_err(|unfit| RenewError::Useless { dir: dir.to_owned(), unfit })?;
         Ok(issued)
     }
@@ -261,7 +315,9 @@ impl Member {
 
     fn check_issuer(&self, certificate: &Chain) -> Result<(), Unfit> {
         let genesis = self.genesis.as_ref();
-        genesis.map_or(Ok(()), |genesis| fitness::check_issuer(certificate, genesis, &self.files.identity))
+        genesis.map_or(Ok(()), |genesis| {
+            fitness::check_issuer(certificate, genesis, &self.files.identity)
+        })
     }
 
     fn request(&self, to: &Path) -> Result<(), RenewError> {
@@ -269,19 +325,25 @@ impl Member {
         let (request, key) = certificates::request(&self.old.leaf)?;
         let write_error = |error| ReplaceError::Io { path: to.to_owned(), error };
         fs::write(to, request.to_pem()?).map_err(write_error)?;
-        // This replaces the key of an earlier request, whose certificate is then refused. So it comes last.
+        // This replaces the key of an earlier request, whose certificate is then refused. So it
+        // comes last.
         self.files.replace_private(
             &turn,
             &self.next_key(),
             pkcs8::encode(&key, self.files.passphrase().map_err(RenewError::Key)?.as_ref())?,
         )?;
         let (user, own) = (&self.files.identity, &self.files.identity.organisation);
-        let issuer = match self.genesis.as_ref().map(|known| known.host_of(own)).filter(|host| *host != own) {
-            Some(host) => format!("{host}, which runs minidlt renew FILE --for {user} --ca ORG_DIR"),
-            None => own.to_string(),
-        };
+        let issuer =
+            match self.genesis.as_ref().map(|known| known.host_of(own)).filter(|host| *host != own)
+            {
+                Some(host) => {
+                    format!("{host}, which runs minidlt renew FILE --for {user} --ca ORG_DIR")
+                }
+                None => own.to_string(),
+            };
         say::note(format_args!(
-            "send {} to the CA of {issuer}; when it has issued a certificate: minidlt renew {} --issued FILE",
+            "send {} to the CA of {issuer}; when it has issued a certificate: minidlt renew {} \
+             --issued FILE",
             to.display(),
             typed(&self.files.directory)
         ));
@@ -300,10 +362,13 @@ impl Member {
         bytes.certificate = delivery::to_pem(&bytes.certificate);
         thread::sleep(delivery::time_until_valid(&bytes.certificate));
         let new = files.parse(&bytes)?;
-        let lost = self.check(&new).map_err(|unfit| RenewError::Unfit { path: path.clone(), unfit })?;
+        let lost =
+            self.check(&new).map_err(|unfit| RenewError::Unfit { path: path.clone(), unfit })?;
         if !lost.is_empty() {
             let (path, lost) = (path.display(), lost.join(", "));
-            say::warn(format_args!("{path} does not name {lost}, as the old certificate did: clients refuse it there"));
+            say::warn(format_args!(
+                "{path} does not name {lost}, as the old certificate did: clients refuse it there"
+            ));
         }
         let certificate = self.install(&turn, &Credential::elsewhere(new.chain(), new.key))?;
         fs::remove_file(&key).map_err(|error| ReplaceError::Io { path: key, error })?;
@@ -316,11 +381,15 @@ impl Member {
         self.check_complete(&new.chain(), &new.files.certificate)?;
 
         fitness::check_use(new, self.purposes())?;
-        if self.is_node { fitness::lost_hosts(hosts(&self.old.leaf), &hosts(&new.certificate)) } else { Ok(Vec::new()) }
+        if self.is_node {
+            fitness::lost_hosts(hosts(&self.old.leaf), &hosts(&new.certificate))
+        } else {
+            Ok(Vec::new())
+        }
     }
 
-    /// The chain must lead to a CA that the member knows. The ledger may have a newer one, so a root in `file` will do, too,
-    /// and so will the issuer of the old chain.
+    /// The chain must lead to a CA that the member knows. The ledger may have a newer one, so a
+    /// root in `file` will do, too, and so will the issuer of the old chain.
     fn check_complete(&self, new: &Chain, file: &Path) -> Result<(), Unfit> {
         let Some(genesis) = &self.genesis else { return Ok(()) };
         let check = |cas: &Authority| {
@@ -329,16 +398,30 @@ impl Member {
         };
         let by_ledger = || {
             let node = minidlt_config::load(&self.path, NodeFlags::default().into()).ok()?;
-            check(&Authority::of_those_that_hold(local_ledger::open(&node)?.registry().organisations.values()).0)
+            check(
+                &Authority::of_those_that_hold(
+                    local_ledger::open(&node)?.registry().organisations.values(),
+                )
+                .0,
+            )
         };
         if let Some(checked) = check(genesis).or_else(by_ledger) {
             // Otherwise, only its uses can be wrong, and those have a message of their own.
             return if new.intermediates.is_empty() { Ok(()) } else { Ok(checked.map(drop)?) };
         }
-        let issuer = |chain: &Chain| format!("{:?}", chain.intermediates.last().unwrap_or(&chain.leaf).issuer_name());
-        let in_file = X509::stack_from_pem(&delivery::to_pem(&fs::read(file).unwrap_or_default())).unwrap_or_default();
-        let has_root = in_file.iter().any(|root| Chain::from(root).descends_from(root) && new.descends_from(root));
-        if has_root || issuer(new) == issuer(&self.old) { Ok(()) } else { Err(Unfit::Incomplete(issuer(new))) }
+        let issuer = |chain: &Chain| {
+            format!("{:?}", chain.intermediates.last().unwrap_or(&chain.leaf).issuer_name())
+        };
+        let in_file = X509::stack_from_pem(&delivery::to_pem(&fs::read(file).unwrap_or_default()))
+            .unwrap_or_default();
+        let has_root = in_file
+            .iter()
+            .any(|root| Chain::from(root).descends_from(root) && new.descends_from(root));
+        if has_root || issuer(new) == issuer(&self.old) {
+            Ok(())
+        } else {
+            Err(Unfit::Incomplete(issuer(new)))
+        }
     }
 
     /// The key of the last request, until its certificate is installed.
@@ -348,13 +431,16 @@ impl Member {
         path.into()
     }
 
-    /// Warns if the certificate does not fit the genesis, provided that the rest of the directory can be read.
+    /// Warns if the certificate does not fit the genesis, provided that the rest of the directory
+    /// can be read.
     fn say_warnings(&self, path: &Path) {
         let warnings = if self.is_node {
             minidlt_config::load(path, NodeFlags::default().into())
                 .map(|node| node.warnings.into_iter().chain(node.tls.without_hosts()).collect())
         } else {
-            user::load(path).map(|user| user.former_issuer().into_iter().chain(user.warnings).collect::<Vec<_>>())
+            user::load(path).map(|user| {
+                user.former_issuer().into_iter().chain(user.warnings).collect::<Vec<_>>()
+            })
         };
         match warnings {
             Ok(warnings) => warnings.into_iter().for_each(say::warn),

@@ -29,20 +29,23 @@ use crate::{
 
 /// Restore a node from an archive, a backup or another node
 ///
-/// The copy is fully verified, as by `minidlt verify`, before it is installed. To resume after an interruption, run the
-/// same command again. An archive also restores documents, even if the node still has its ledger.
+/// The copy is fully verified, as by `minidlt verify`, before it is installed. To resume after an
+/// interruption, run the same command again. An archive also restores documents, even if the node
+/// still has its ledger.
 #[derive(Debug, Args)]
 pub struct Restore {
     /// The directory of a stopped node that has its keys but no ledger
     #[arg(value_name = "DIR")]
     node: PathBuf,
-    /// An archive, a backup, or a stopped node's ledger, such as network/node0/data/ledger; it is not modified
+    /// An archive, a backup, or a stopped node's ledger, such as network/node0/data/ledger; it is
+    /// not modified
     #[arg(long, value_name = "COPY")]
     from: PathBuf,
     /// Use this genesis file [default: from the node's config.yaml]
     #[arg(long, value_name = "FILE")]
     genesis: Option<String>,
-    /// Also restore private records and logins from the archive, including those of hosted members, with this key
+    /// Also restore private records and logins from the archive, including those of hosted members,
+    /// with this key
     ///
     /// The node keeps its ledger if that already has all the archive's blocks.
     #[arg(long, value_name = "FILE")]
@@ -59,7 +62,10 @@ struct InUse(OpenError);
 
 impl Restore {
     pub fn run(self) -> Result<(), Failure> {
-        let settings = minidlt_config::load(&self.node, Flags { genesis: self.genesis.clone(), ..Flags::default() })?;
+        let settings = minidlt_config::load(
+            &self.node,
+            Flags { genesis: self.genesis.clone(), ..Flags::default() },
+        )?;
         settings.warnings.iter().for_each(say::warn);
         if Archive::is_at(&self.from) {
             return self.restore_archive(&settings);
@@ -67,16 +73,21 @@ impl Restore {
         if self.private_key.is_some() {
             return Err(Failure::usage(NoArchive));
         }
-        let (Settings { data_dir, genesis, identity, .. }, scratch) = (&settings, || Options::default().scratch);
-        let take_over = |options: &Options<'_>| take_over(data_dir, genesis, identity, &self.from, options);
+        let (Settings { data_dir, genesis, identity, .. }, scratch) =
+            (&settings, || Options::default().scratch);
+        let take_over =
+            |options: &Options<'_>| take_over(data_dir, genesis, identity, &self.from, options);
         if let Some(succession) = check::run(scratch(), take_over, failure)? {
             return go_on(&settings, &self.node, &succession);
         }
-        let keep = |options: &Options<'_>| keep_predecessor(data_dir, genesis, identity, &self.from, options);
+        let keep = |options: &Options<'_>| {
+            keep_predecessor(data_dir, genesis, identity, &self.from, options)
+        };
         if let Some(former) = check::run(scratch(), keep, failure)? {
             return begin(&settings, &self.node, &former);
         }
-        let restore = |options: &Options<'_>| restore_with(data_dir, genesis, identity, &self.from, options);
+        let restore =
+            |options: &Options<'_>| restore_with(data_dir, genesis, identity, &self.from, options);
         self.report(&settings, check::run(scratch(), restore, failure)?)
     }
 
@@ -86,40 +97,51 @@ impl Restore {
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
         source.0.check_network(&settings.genesis)?;
         if key.is_none() && PrivateReader::exists(&self.from, own)? {
-            say::warn("the archive also has private records; run this again with --private-key to restore them");
+            say::warn(
+                "the archive also has private records; run this again with --private-key to \
+                 restore them",
+            );
         }
         let has_documents = source.0.has_documents();
-        let kept = if key.is_some() || has_documents { kept_registry(settings, &source.0)? } else { None };
-        let open = |key| PrivateBackup::open(&self.from, &source.0, key, own, kept.as_deref(), self.skip_damaged);
+        let kept =
+            if key.is_some() || has_documents { kept_registry(settings, &source.0)? } else { None };
+        let open = |key| {
+            PrivateBackup::open(&self.from, &source.0, key, own, kept.as_deref(), self.skip_damaged)
+        };
         let records = key.as_ref().map(open).transpose()?;
         if kept.is_none() {
             self.report(settings, source.restore(settings, failure)?)?;
         }
         let ledger = || open_ledger(settings).map_err(Failure::failed);
-        let documents = if has_documents { documents::restore(&source.0, settings, ledger()?) } else { Ok(()) };
+        let documents =
+            if has_documents { documents::restore(&source.0, settings, ledger()?) } else { Ok(()) };
         records.map_or(Ok(()), |records| records.restore(settings, &ledger()?)).and(documents)
     }
 
     fn report(&self, settings: &Settings, restoration: Restoration) -> Result<(), Failure> {
         let Restoration { summary, forgot_votes } = restoration;
         let (me, head, node) = (&settings.identity, summary.head.height, typed(&self.node));
-        if settings.genesis.at(Height::GENESIS).restarted().is_some() && !settings.data_dir.join(PREDECESSORS).exists()
+        if settings.genesis.at(Height::GENESIS).restarted().is_some()
+            && !settings.data_dir.join(PREDECESSORS).exists()
         {
             say::note(format_args!(
-                "blocks from before the recovery genesis are in no backup: copy {PREDECESSORS}/ from the data directory of \
-                 another node to {}",
+                "blocks from before the recovery genesis are in no backup: copy {PREDECESSORS}/ \
+                 from the data directory of another node to {}",
                 settings.data_dir.display()
             ));
         }
         let mut out = say::out();
         if forgot_votes {
-            say::note("removed the existing vote log, which is not known to match this ledger's last block");
+            say::note(
+                "removed the existing vote log, which is not known to match this ledger's last \
+                 block",
+            );
         }
         if has_other_key(settings) {
             say::warn(format_args!(
-                "as of block {head}, the ledger has a signing key for this node that differs from node.key. If no \
-                 node has a later block, restore that key, usually from node.key.former: it is the only one that \
-                 peers accept"
+                "as of block {head}, the ledger has a signing key for this node that differs from \
+                 node.key. If no node has a later block, restore that key, usually from \
+                 node.key.former: it is the only one that peers accept"
             ));
         }
         writeln!(out, "restored {me}: {summary}")?;
@@ -131,7 +153,8 @@ impl Restore {
     }
 }
 
-/// The registry of the node's ledger, if it keeps that. A shorter ledger would not know of the last purges.
+/// The registry of the node's ledger, if it keeps that. A shorter ledger would not know of the last
+/// purges.
 fn kept_registry(settings: &Settings, archive: &Archive) -> Result<Option<Arc<Registry>>, Failure> {
     match open_ledger(settings) {
         Ok(ledger) => Ok((ledger.head().height >= archive.height()).then(|| ledger.registry())),
@@ -147,7 +170,8 @@ fn open_ledger(settings: &Settings) -> Result<Reader, OpenError> {
 /// Whether the restored ledger has another signing key for this node than the one in use.
 fn has_other_key(settings: &Settings) -> bool {
     let ledger = open_ledger(settings).ok();
-    let key = ledger.and_then(|one| one.registry().nodes.get(&settings.identity).map(|node| node.public_key));
+    let key = ledger
+        .and_then(|one| one.registry().nodes.get(&settings.identity).map(|node| node.public_key));
     key.is_some_and(|key| key != settings.key.public_key())
 }
 
@@ -159,7 +183,10 @@ fn go_on(
 ) -> Result<(), Failure> {
     if let Some(kept) = kept {
         let (me, kept) = (&settings.identity, kept.display());
-        writeln!(say::out(), "{me} keeps the network before in {kept}, for earlier releases; it may be removed")?;
+        writeln!(
+            say::out(),
+            "{me} keeps the network before in {kept}, for earlier releases; it may be removed"
+        )?;
     }
     writeln!(say::out(), "{} has the chain up to block {height}", settings.identity)?;
     tell_start(settings, node, *votes, fork.as_deref())
@@ -172,14 +199,26 @@ fn begin(
     FormerChain { summary, forgot_votes, chain, fork, votes }: &FormerChain,
 ) -> Result<(), Failure> {
     if *forgot_votes {
-        say::note("removed the existing vote log, which is not known to belong to the recovered network");
+        say::note(
+            "removed the existing vote log, which is not known to belong to the recovered network",
+        );
     }
-    writeln!(say::out(), "{} keeps the network before in {}: {summary}", settings.identity, chain.display())?;
+    writeln!(
+        say::out(),
+        "{} keeps the network before in {}: {summary}",
+        settings.identity,
+        chain.display()
+    )?;
     tell_start(settings, node, *votes, fork.as_deref())
 }
 
 /// Prints what to do for a node's first start with a recovery genesis.
-fn tell_start(settings: &Settings, node: &Path, votes: bool, fork: Option<&Path>) -> Result<(), Failure> {
+fn tell_start(
+    settings: &Settings,
+    node: &Path,
+    votes: bool,
+    fork: Option<&Path>,
+) -> Result<(), Failure> {
     if let Some(fork) = fork {
         say::note(format!("the proof that the previous network forked is now {}", fork.display()));
     }
@@ -189,7 +228,8 @@ fn tell_start(settings: &Settings, node: &Path, votes: bool, fork: Option<&Path>
         writeln!(out, "  minidlt start {node} --vote-from 1")?;
         writeln!(
             out,
-            "if it has never run in the successor, as that promises; else it votes once it knows from where on:"
+            "if it has never run in the successor, as that promises; else it votes once it knows \
+             from where on:"
         )?;
     }
     writeln!(out, "  minidlt start {node}")?;
@@ -206,7 +246,9 @@ fn failure(error: RestoreError) -> Failure {
         {
             Failure::usage(error)
         }
-        RestoreError::Exists(_) | RestoreError::Busy(_) | RestoreError::Running(_) => Failure::usage(error),
+        RestoreError::Exists(_) | RestoreError::Busy(_) | RestoreError::Running(_) => {
+            Failure::usage(error)
+        }
         error => Failure::failed(error),
     }
 }
@@ -218,11 +260,17 @@ mod tests {
     #[test]
     fn exit_code_of_restore_tells_a_missing_copy_from_a_bad_one() {
         let directory = tempfile::tempdir().unwrap();
-        let errors: [fn(PathBuf) -> RestoreError; 2] =
-            [|copy| CopyError::from(OpenError::Missing(copy)).into(), |copy| OpenError::Missing(copy).into()];
+        let errors: [fn(PathBuf) -> RestoreError; 2] = [
+            |copy| CopyError::from(OpenError::Missing(copy)).into(),
+            |copy| OpenError::Missing(copy).into(),
+        ];
         for error in errors {
             assert_eq!(failure(error(directory.path().join("nowhere"))).code(), 2);
-            assert_eq!(failure(error(directory.path().into())).code(), 1, "there is something, but no ledger");
+            assert_eq!(
+                failure(error(directory.path().into())).code(),
+                1,
+                "there is something, but no ledger"
+            );
         }
         assert_eq!(failure(RestoreError::Running("data".into())).code(), 2);
     }

@@ -25,9 +25,9 @@ enum Action {
 
 /// Adopt a rules version
 ///
-/// The version takes effect once all validators support it. This cannot be undone, and earlier releases can no longer
-/// follow the ledger. `minidlt status` lists the nodes that need an upgrade. Adopting a version that is already in
-/// effect is not an error.
+/// The version takes effect once all validators support it. This cannot be undone, and earlier
+/// releases can no longer follow the ledger. `minidlt status` lists the nodes that need an upgrade.
+/// Adopting a version that is already in effect is not an error.
 #[derive(Debug, clap::Args)]
 struct Adopt {
     #[command(flatten)]
@@ -61,7 +61,8 @@ impl RulesCommand {
 
 impl Adopt {
     fn run(self) -> Result<(), Failure> {
-        let agreed = Agreement { version: RulesVersion::new(self.version), from: Height::new(self.from) };
+        let agreed =
+            Agreement { version: RulesVersion::new(self.version), from: Height::new(self.from) };
         let asks_others = self.author.asks_others();
         self.author.make_if_needed(async |node| {
             let Status { height, rules, .. } = node.status().await?;
@@ -72,16 +73,22 @@ impl Adopt {
                     "version {version} of the rules is in force already: this changes nothing{rest}"
                 ));
                 // A script goes on to have the file or the proposal signed, so there must be one.
-                return if asks_others { confirm(node, agreed, height).await.map(Some) } else { Ok(None) };
+                return if asks_others {
+                    confirm(node, agreed, height).await.map(Some)
+                } else {
+                    Ok(None)
+                };
             }
             if agreed.version <= version || agreed.version > known {
                 return Err(ClientError::Usage(format!(
-                    "version {version} of the rules is in force, and this node supports up to version {known}"
+                    "version {version} of the rules is in force, and this node supports up to \
+                     version {known}"
                 )));
             }
             if before.iter().any(|one| one.version == agreed.version && one.from <= agreed.from) {
                 let known = format!(
-                    "version {} is already adopted; minidlt status shows which validators it is waiting for",
+                    "version {} is already adopted; minidlt status shows which validators it is \
+                     waiting for",
                     agreed.version
                 );
                 return Err(ClientError::Usage(known));
@@ -100,11 +107,20 @@ impl Withdraw {
             let RulesStatus { version, agreed, .. } = node.status().await?.rules;
             let mut agreed = agreed.into_iter().filter(|agreed| agreed.version == wanted);
             let Some(first) = agreed.next() else {
-                let why = if wanted <= version { "it is permanently in force" } else { "it was not adopted" };
-                return Err(ClientError::Usage(format!("there is no consent to version {wanted} to withdraw: {why}")));
+                let why = if wanted <= version {
+                    "it is permanently in force"
+                } else {
+                    "it was not adopted"
+                };
+                return Err(ClientError::Usage(format!(
+                    "there is no consent to version {wanted} to withdraw: {why}"
+                )));
             };
             if let Some(other) = agreed.next() {
-                say::note(format_args!("it is also adopted from height {}: withdraw that afterwards", other.from));
+                say::note(format_args!(
+                    "it is also adopted from height {}: withdraw that afterwards",
+                    other.from
+                ));
             }
             set(node, first, Agreement::withdrawn()).await
         })
@@ -113,14 +129,19 @@ impl Withdraw {
 
 /// The change that sets the policy of an agreement.
 async fn set(node: &NodeClient, agreed: Agreement, policy: Policy) -> Result<Change, ClientError> {
-    let name: Name = agreed.policy().0.parse().map_err(|error| ClientError::Usage(format!("{error}")))?;
+    let name: Name =
+        agreed.policy().0.parse().map_err(|error| ClientError::Usage(format!("{error}")))?;
     let revision = node.revision(&EntryKey::Policy(name.clone())).await?;
     Ok(Change::SetPolicy(SetPolicy { name, revision, policy }))
 }
 
-/// The consent to a version that is in force. The ledger refuses to set a policy to what it is, so a consent that was
-/// given before is given anew, from this height on.
-async fn confirm(node: &NodeClient, agreed: Agreement, height: Height) -> Result<Change, ClientError> {
+/// The consent to a version that is in force. The ledger refuses to set a policy to what it is, so
+/// a consent that was given before is given anew, from this height on.
+async fn confirm(
+    node: &NodeClient,
+    agreed: Agreement,
+    height: Height,
+) -> Result<Change, ClientError> {
     match set(node, agreed, agreed.policy().1).await? {
         first @ Change::SetPolicy(SetPolicy { revision: None, .. }) => Ok(first),
         _ => set(node, Agreement { from: height, ..agreed }, agreed.policy().1).await,

@@ -20,7 +20,8 @@ use crate::{
 pub struct Send {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Create a proposal, which is submitted once everyone required has signed; see `minidlt proposals`
+    /// Create a proposal, which is submitted once everyone required has signed; see
+    /// `minidlt proposals`
     #[arg(long, help_heading = "Signing")]
     propose: bool,
     /// Replace this earlier proposal of yours; signers are shown what changed
@@ -37,7 +38,9 @@ impl Send {
             let mut session = self.connect.session()?;
             let mut draft = read_draft(&self.file, &session.user.network)?;
             check_signed(&draft, &self.file)?;
-            if let ([private, ..], [_, ..]) = (draft.body.operation.private_records(), draft.contents()) {
+            if let ([private, ..], [_, ..]) =
+                (draft.body.operation.private_records(), draft.contents())
+            {
                 session.only_of(&private.holders).await?;
             }
             let (mut node, _) = session.first_alive().await?;
@@ -52,8 +55,16 @@ impl Send {
             normalise(&mut draft, &node).await?;
             check_ca(&draft.body.operation, &node).await?;
             if self.propose {
-                propose(&Proposer { session: &session, node: &node, attached: &[], replaces: self.replaces }, &draft)
-                    .await
+                propose(
+                    &Proposer {
+                        session: &session,
+                        node: &node,
+                        attached: &[],
+                        replaces: self.replaces,
+                    },
+                    &draft,
+                )
+                .await
             } else {
                 submit(&session.nodes, &draft, &[]).await
             }

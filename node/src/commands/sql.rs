@@ -26,10 +26,10 @@ const MAX_QUERY_BYTES: u64 = 1 << 20;
 
 /// Query the ledger with SQL
 ///
-/// Updates a local SQLite copy, verifying each block, and runs a read-only query on it. Each record type has a view of
-/// its current records, such as lot. Types with a key also have a history view, such as lot_history. "pragma
-/// table_info(lot)" lists the columns. Sums of decimals are exact, and so are decimal_add, decimal_sub, decimal_mul and
-/// decimal_round.
+/// Updates a local SQLite copy, verifying each block, and runs a read-only query on it. Each record
+/// type has a view of its current records, such as lot. Types with a key also have a history view,
+/// such as lot_history. "pragma table_info(lot)" lists the columns. Sums of decimals are exact, and
+/// so are decimal_add, decimal_sub, decimal_mul and decimal_round.
 #[derive(Debug, clap::Args)]
 pub struct SqlCommand {
     /// One SQLite statement, or - to read it from standard input
@@ -48,8 +48,8 @@ pub struct SqlCommand {
     offline: bool,
     /// Include your organisation's private records, in views such as invoice_private
     ///
-    /// They are fetched for each query and kept only in memory. To store them on disk, create a file with `minidlt
-    /// mirror --private` and pass it to --copy.
+    /// They are fetched for each query and kept only in memory. To store them on disk, create a
+    /// file with `minidlt mirror --private` and pass it to --copy.
     #[arg(long, conflicts_with = "offline")]
     private: bool,
     #[command(flatten)]
@@ -61,24 +61,39 @@ pub struct SqlCommand {
 impl SqlCommand {
     pub fn run(self) -> Result<(), Failure> {
         let query = if self.query == "-" { read_query()? } else { self.query.clone() };
-        let with_private =
-            ["_private", "ledger_balances", "ledger_movements", "ledger_postings", "ledger_controls", "ledger_journal"];
+        let with_private = [
+            "_private",
+            "ledger_balances",
+            "ledger_movements",
+            "ledger_postings",
+            "ledger_controls",
+            "ledger_journal",
+        ];
         if self.private && !with_private.iter().any(|name| query.to_lowercase().contains(name)) {
-            say::warn("private records are only in views such as invoice_private, and this query names none");
+            say::warn(
+                "private records are only in views such as invoice_private, and this query names \
+                 none",
+            );
         }
         if let Some(literal) = quoted_bound(&query) {
             say::warn(format!(
-                "a computed value is compared with '{literal}' as text; write a number without quotes, and a time in UTC, as in '2026-01-31 08:00:00.000'"
+                "a computed value is compared with '{literal}' as text; write a number without \
+                 quotes, and a time in UTC, as in '2026-01-31 08:00:00.000'"
             ));
         }
         block_on(async {
             let session = self.connect.session(&self.node)?;
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;
-            let copy = if self.offline { LocalCopy::open(&path).await? } else { self.update(session, &path).await? };
+            let copy = if self.offline {
+                LocalCopy::open(&path).await?
+            } else {
+                self.update(session, &path).await?
+            };
             let mut answer = copy.query(query).await?;
             if let Some((view, has_public)) = answer.private_view() {
                 let what = format!(
-                    "{view} has only public records, but its type is private; query {view}_private with --private"
+                    "{view} has only public records, but its type is private; query {view}_private \
+                     with --private"
                 );
                 if !has_public {
                     return Err(MirrorError::Query(what).into());
@@ -87,26 +102,37 @@ impl SqlCommand {
             }
             let Omissions { gaps, books, named_book } = std::mem::take(&mut answer.omissions);
             if let Some(book) = named_book {
-                return Err(MirrorError::Query(format!("book {book} is private; query it with --private")).into());
+                return Err(MirrorError::Query(format!(
+                    "book {book} is private; query it with --private"
+                ))
+                .into());
             }
             if !books.is_empty() {
-                self.warn_or_fail(format!("private books are left out: {}; add --private", books.join(", ")))?;
+                self.warn_or_fail(format!(
+                    "private books are left out: {}; add --private",
+                    books.join(", ")
+                ))?;
             }
             let mut report = self.completeness.report(self.table.format() == Some(Format::Jsonl));
             report.add(gaps)?;
             let headings = answer.columns.iter().map(|name| (name.clone(), false)).collect();
-            self.table.write(headings, self.private || self.copy.is_some(), async || Ok(answer.next().await?)).await?;
+            self.table
+                .write(headings, self.private || self.copy.is_some(), async || {
+                    Ok(answer.next().await?)
+                })
+                .await?;
             report.finish();
             if answer.is_rounded() {
                 say::warn(
-                    "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of them. For exact \
-                     products, write decimal_mul(price, volume)",
+                    "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of \
+                     them. For exact products, write decimal_mul(price, volume)",
                 );
             }
             if answer.has_text_amounts() {
                 say::warn(
-                    "amounts with more than 15 digits are kept as text. Columns sort exactly, and compare exactly with \
-                     quoted values such as '0.1'. Otherwise compare with decimal_cmp(a, b), and sort by cast(x as real)",
+                    "amounts with more than 15 digits are kept as text. Columns sort exactly, and \
+                     compare exactly with quoted values such as '0.1'. Otherwise compare with \
+                     decimal_cmp(a, b), and sort by cast(x as real)",
                 );
             }
             Ok(())
@@ -122,16 +148,23 @@ impl SqlCommand {
     }
 
     async fn update(&self, session: Session, path: &Path) -> Result<LocalCopy, Failure> {
-        let mut mirror =
-            Mirror::new(session, Target::Sqlite(path.into()), self.private.then_some(PrivateStorage::Memory));
-        let (mut progress, began, mut has_told) = (PacedMeter::new("blocks"), Instant::now(), false);
+        let mut mirror = Mirror::new(
+            session,
+            Target::Sqlite(path.into()),
+            self.private.then_some(PrivateStorage::Memory),
+        );
+        let (mut progress, began, mut has_told) =
+            (PacedMeter::new("blocks"), Instant::now(), false);
         while mirror.coverage().complete_at.is_none() {
             match mirror.advance(&mut progress).await {
                 Ok(()) => {}
-                Err(MirrorError::Database { fault: Fault::Occupied, .. }) if began.elapsed() < PATIENCE => {
+                Err(MirrorError::Database { fault: Fault::Occupied, .. })
+                    if began.elapsed() < PATIENCE =>
+                {
                     if !std::mem::replace(&mut has_told, true) {
                         say::note(format_args!(
-                            "waiting for another command that writes to {}; use --offline to skip the wait",
+                            "waiting for another command that writes to {}; use --offline to skip \
+                             the wait",
                             path.display()
                         ));
                     }
@@ -145,7 +178,9 @@ impl SqlCommand {
                 Err(error) => {
                     if matches!(&error, MirrorError::Follow(error) if error.may_pass()) {
                         let height = mirror.coverage().height;
-                        say::note(format_args!("--offline queries the copy as it is, with the blocks up to {height}"));
+                        say::note(format_args!(
+                            "--offline queries the copy as it is, with the blocks up to {height}"
+                        ));
                     }
                     return Err(error.into());
                 }
@@ -161,8 +196,12 @@ impl SqlCommand {
 
 fn read_query() -> Result<String, ClientError> {
     let unreadable = |reason| ClientError::Unreadable { path: "standard input".into(), reason };
-    match io::read_to_string(io::Read::take(io::stdin(), MAX_QUERY_BYTES + 1)).map_err(unreadable)? {
-        query if query.len() as u64 > MAX_QUERY_BYTES => Err(ClientError::Usage("a query is limited to 1 MiB".into())),
+    match io::read_to_string(io::Read::take(io::stdin(), MAX_QUERY_BYTES + 1))
+        .map_err(unreadable)?
+    {
+        query if query.len() as u64 > MAX_QUERY_BYTES => {
+            Err(ClientError::Usage("a query is limited to 1 MiB".into()))
+        }
         query => Ok(query.trim_start_matches('\u{feff}').into()),
     }
 }
@@ -173,19 +212,30 @@ fn cache(session: &Session) -> Result<PathBuf, ClientError> {
         .ok_or_else(|| ClientError::Usage("HOME is not set; name a file with --copy".into()))?
         .join("sql");
     let made = DirBuilder::new().recursive(true).mode(0o700).create(&directory);
-    made.map_err(|reason| ClientError::File { path: directory.clone(), action: "be made", reason })?;
+    made.map_err(|reason| ClientError::File {
+        path: directory.clone(),
+        action: "be made",
+        reason,
+    })?;
     let founding = session.user.genesis.at(Height::GENESIS);
     Ok(directory.join(format!("{}-{}.sqlite", founding.network, &founding.id().to_string()[..16])))
 }
 
-/// A quoted number or time that bounds an aggregate, as in `sum(kg) > '100'`. SQLite knows only the types of columns.
+/// A quoted number or time that bounds an aggregate, as in `sum(kg) > '100'`. SQLite knows only the
+/// types of columns.
 fn quoted_bound(query: &str) -> Option<&str> {
     let parts: Vec<&str> = query.split('\'').collect();
     let follows_aggregate = |before: &str| {
-        let call = before.trim_end_matches([' ', '<', '>', '=']).strip_suffix(')').and_then(|it| it.rsplit_once('('));
-        call.is_some_and(|(name, _)| ["sum", "avg", "count", "min", "max"].iter().any(|one| name.ends_with(one)))
+        let call = before
+            .trim_end_matches([' ', '<', '>', '='])
+            .strip_suffix(')')
+            .and_then(|it| it.rsplit_once('('));
+        call.is_some_and(|(name, _)| {
+            ["sum", "avg", "count", "min", "max"].iter().any(|one| name.ends_with(one))
+        })
     };
-    let is_typed = |literal: &str| literal.parse::<f64>().is_ok() || literal.get(10..11) == Some("T");
+    let is_typed =
+        |literal: &str| literal.parse::<f64>().is_ok() || literal.get(10..11) == Some("T");
     parts
         .chunks_exact(2)
         .find(|pair| follows_aggregate(&pair[0].to_lowercase()) && is_typed(pair[1]))

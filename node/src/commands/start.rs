@@ -1,5 +1,5 @@
-//! `minidlt start`: runs a node until SIGINT, SIGTERM or the API stops it. On SIGHUP, the node reads its certificate's
-//! files at once.
+//! `minidlt start`: runs a node until SIGINT, SIGTERM or the API stops it. On SIGHUP, the node
+//! reads its certificate's files at once.
 
 use std::{path::PathBuf, pin::pin};
 
@@ -22,10 +22,12 @@ use crate::{build_kind, console, failure::Failure, flags::settings::NodeFlags, l
 
 /// Run a node
 ///
-/// Runs until stopped by Ctrl-C, SIGTERM or an administrator. Logs to standard error. SIGHUP reloads the certificate.
+/// Runs until stopped by Ctrl-C, SIGTERM or an administrator. Logs to standard error. SIGHUP
+/// reloads the certificate.
 ///
-/// Exits with 0 after Ctrl-C or SIGTERM. Exits with 1 if a later attempt may succeed, because the listen address is not
-/// available or the certificate is not yet valid. Exits with 2 on any other startup error.
+/// Exits with 0 after Ctrl-C or SIGTERM. Exits with 1 if a later attempt may succeed, because the
+/// listen address is not available or the certificate is not yet valid. Exits with 2 on any other
+/// startup error.
 #[derive(Debug, Args)]
 pub struct Start {
     /// The node directory, such as network/node0
@@ -33,8 +35,8 @@ pub struct Start {
     path: PathBuf,
     /// Resume voting at this height after losing the vote log
     ///
-    /// Use this only if the network has no quorum without this node. You must be certain that the node has never voted
-    /// at this height or above.
+    /// Use this only if the network has no quorum without this node. You must be certain that the
+    /// node has never voted at this height or above.
     #[arg(long, value_name = "HEIGHT")]
     vote_from: Option<u64>,
     #[command(flatten)]
@@ -43,7 +45,8 @@ pub struct Start {
 
 impl Start {
     pub fn run(self) -> Result<(), Failure> {
-        let settings = minidlt_config::load(&self.path, self.flags.into()).map_err(Failure::of_node)?;
+        let settings =
+            minidlt_config::load(&self.path, self.flags.into()).map_err(Failure::of_node)?;
         minidlt_config::secrets::allow_prompts(false);
         let log_format = settings.log_format;
         logging::to_stderr(settings.log_level, log_format);
@@ -53,14 +56,16 @@ impl Start {
             allow_core_dumps();
         }
         raise_descriptors(wiring::descriptors(&settings));
-        fatal::exit(match System::new().block_on(serve(settings, self.vote_from.map(Height::new))) {
-            Ok(()) => 0,
-            Err(failure) if log_format == LogFormat::Json && log_enabled!(Level::Error) => {
-                error!(error:% = failure; "not started: {failure}");
-                failure.code()
-            }
-            Err(failure) => failure.tell(),
-        })
+        fatal::exit(
+            match System::new().block_on(serve(settings, self.vote_from.map(Height::new))) {
+                Ok(()) => 0,
+                Err(failure) if log_format == LogFormat::Json && log_enabled!(Level::Error) => {
+                    error!(error:% = failure; "not started: {failure}");
+                    failure.code()
+                }
+                Err(failure) => failure.tell(),
+            },
+        )
     }
 }
 
@@ -81,7 +86,11 @@ async fn serve(settings: Settings, vote_from: Option<Height>) -> Result<(), Fail
 }
 
 /// Returns who stopped the node, once somebody does.
-async fn told_to_end(node: &RunningNode, interrupts: &mut Interrupts, hang_up: &mut Signal) -> String {
+async fn told_to_end(
+    node: &RunningNode,
+    interrupts: &mut Interrupts,
+    hang_up: &mut Signal,
+) -> String {
     let mut ready = pin!(service::tell_when_ready(node).fuse());
     loop {
         tokio::select! {
@@ -97,7 +106,10 @@ fn log_build() {
     let version = env!("CARGO_PKG_VERSION");
     let build = build_kind::NAME;
     if build_kind::IS_DEVELOPMENT {
-        info!(version, build; "minidlt {version}, development build; for real load, {}", build_kind::ADVICE);
+        info!(
+            version, build;
+            "minidlt {version}, development build; for real load, {}", build_kind::ADVICE
+        );
     } else {
         info!(version, build; "minidlt {version}, optimised build");
     }
@@ -106,24 +118,31 @@ fn log_build() {
 /// Takes back what `main` has forbidden. The system's settings then decide.
 fn allow_core_dumps() {
     match nix::sys::prctl::set_dumpable(true) {
-        Ok(()) => warn!("core_dumps is on: a dump holds this node's keys and private records, including purged ones"),
+        Ok(()) => warn!(
+            "core_dumps is on: a dump holds this node's keys and private records, including purged \
+             ones"
+        ),
         Err(error) => warn!(error:%; "core dumps cannot be turned on: {error}"),
     }
 }
 
-/// Raises the limit of open files as far as the system allows. Most systems begin with 1,024, and a database that
-/// cannot open a file ends the node.
+/// Raises the limit of open files as far as the system allows. Most systems begin with 1,024, and a
+/// database that cannot open a file ends the node.
 fn raise_descriptors(needed: u64) {
-    let raised = rlimit::Resource::NOFILE.get().and_then(|(soft, hard)| match soft.max(needed.min(hard)) {
-        wanted if wanted > soft => rlimit::Resource::NOFILE.set(wanted, hard).map(|()| wanted),
-        enough => Ok(enough),
-    });
+    let raised =
+        rlimit::Resource::NOFILE.get().and_then(|(soft, hard)| match soft.max(needed.min(hard)) {
+            wanted if wanted > soft => rlimit::Resource::NOFILE.set(wanted, hard).map(|()| wanted),
+            enough => Ok(enough),
+        });
     match raised {
         Ok(limit) if limit >= needed => {}
         Ok(limit) => warn!(
-            "this process may open {limit} files, but its connections may need {needed}: a flood of them can stop \
-             this node. Raise the hard limit (ulimit -Hn, or LimitNOFILE of its service)"
+            "this process may open {limit} files, but its connections may need {needed}: a flood \
+             of them can stop this node. Raise the hard limit (ulimit -Hn, or LimitNOFILE of its \
+             service)"
         ),
-        Err(error) => warn!(error:%; "the limit of open files cannot be raised to {needed}: {error}"),
+        Err(error) => {
+            warn!(error:%; "the limit of open files cannot be raised to {needed}: {error}")
+        }
     }
 }

@@ -6,13 +6,14 @@ use crate::{failure::Failure, flags::proof::ProofFlags};
 
 /// Fetch and verify a proof of an entry in the ledger's state
 ///
-/// Proves the value or the absence of a member, policy, record type, contract or contract state key.
+/// Proves the value or the absence of a member, policy, record type, contract or contract state
+/// key.
 #[derive(Debug, clap::Args)]
 pub struct StateProofCommand {
     #[command(flatten)]
     proof: ProofFlags,
-    /// Prove this entry: user/NAME@ORGANISATION, node/NAME@ORGANISATION, organisation/NAME, policy/NAME,
-    /// record-type/NAME, contract/NAME or state/CONTRACT/KEY
+    /// Prove this entry: user/NAME@ORGANISATION, node/NAME@ORGANISATION, organisation/NAME,
+    /// policy/NAME, record-type/NAME, contract/NAME or state/CONTRACT/KEY
     #[arg(value_name = "ENTRY")]
     key: StateKey,
 }

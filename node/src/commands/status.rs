@@ -10,8 +10,8 @@ use minidlt_protocol::{
     types::{Height, Identity, RulesVersion},
 };
 use minidlt_wire::{
-    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, NextExpiry, Peer, PeerRoute, PrivateBook,
-    RecordedEvidence, RenewalStatus, RulesStatus, Status, Validity,
+    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, NextExpiry, Peer, PeerRoute,
+    PrivateBook, RecordedEvidence, RenewalStatus, RulesStatus, Status, Validity,
 };
 
 use super::book_check::gap_lines;
@@ -24,8 +24,9 @@ use crate::{
 
 /// Most lines on what a book lacks. `book check` has more.
 const GAP_LINES: usize = 5;
-const UNBOUND_TERMS: &str = "under version 4, a majority can change the terms of records that move books, and a party can \
-                             block a private settlement; to prevent both: minidlt rules adopt 5";
+const UNBOUND_TERMS: &str = "under version 4, a majority can change the terms of records that move \
+                             books, and a party can block a private settlement; to prevent both: \
+                             minidlt rules adopt 5";
 
 /// Show the status of a node and its peers
 ///
@@ -96,7 +97,9 @@ fn report(status: &Status) -> String {
         format!("head       {height}, {head}, {}", rfc3339(*created)),
         format!("mempool    {} transactions, {} bytes", mempool.transactions, mempool.bytes),
     ];
-    lines.extend(disk.map(|disk| format!("{}       {disk}", if disk.short { "DISK" } else { "disk" })));
+    lines.extend(
+        disk.map(|disk| format!("{}       {disk}", if disk.short { "DISK" } else { "disk" })),
+    );
     if let Some(Origin { network, height, block }) = predecessor {
         lines.push(format!("carries on {network} from block {height}, {block}"));
     }
@@ -106,14 +109,19 @@ fn report(status: &Status) -> String {
     }
     if let Some(Fork { ours, theirs, shown_by, .. }) = fork {
         let (height, hash) = (ours.header.height, ours.hash);
-        lines.push(format!("FORK       at height {height}: {hash} here, {} shown by {shown_by}", theirs.hash));
+        lines.push(format!(
+            "FORK       at height {height}: {hash} here, {} shown by {shown_by}",
+            theirs.hash
+        ));
     }
     lines.push(rules_line(rules));
     let Certificates { own, ca, former_ca, next, renewal } = certificates;
     let organisation = &node.organisation;
     lines.extend(own.map(|own| format!("expires    its certificate {}", when(own))));
     lines.extend(ca.map(|ca| format!("expires    the CA of {organisation} {}", when(ca))));
-    lines.extend(former_ca.map(|ca| format!("expires    the former CA of {organisation} {}", when(ca))));
+    lines.extend(
+        former_ca.map(|ca| format!("expires    the former CA of {organisation} {}", when(ca))),
+    );
     if let Some(NextExpiry { of, expires, days_left, urgent }) = next.clone() {
         lines.push(format!(
             "{}    next in the network: {of} {}",
@@ -128,7 +136,12 @@ fn report(status: &Status) -> String {
     if indexes.state == IndexState::BeingMade {
         lines.push(index("all", indexes.height, indexes.state));
     }
-    lines.extend(indexes.fields.iter().map(|IndexedField { field, height, state }| index(field, *height, *state)));
+    lines.extend(
+        indexes
+            .fields
+            .iter()
+            .map(|IndexedField { field, height, state }| index(field, *height, *state)),
+    );
     lines.extend(indexes.failed.iter().map(|reason| format!("INDEX      {reason}")));
     if *private_lacking > 0 {
         let lacking = counted(*private_lacking, "private record");
@@ -146,17 +159,27 @@ fn book(book: &PrivateBook, undecided: Option<usize>) -> impl Iterator<Item = St
     let PrivateBook { name, keeper, keeper_connected, behind, difference, .. } = book;
     let mut line = format!("book       {name}, keeper {keeper}");
     line.extend((!keeper_connected).then_some(": NOT CONNECTED, so the book waits"));
-    line.extend(undecided.map(|count| format!("; {} waiting for this keeper", counted(count, "transaction"))));
-    line.extend((*behind > 0).then(|| format!("; {} still to check", counted(*behind, "decision"))));
-    [line].into_iter().chain(difference.as_ref().map(|it| format!("BOOK       {name} differs from its records: {it}")))
+    line.extend(
+        undecided
+            .map(|count| format!("; {} waiting for this keeper", counted(count, "transaction"))),
+    );
+    line.extend(
+        (*behind > 0).then(|| format!("; {} still to check", counted(*behind, "decision"))),
+    );
+    [line].into_iter().chain(
+        difference.as_ref().map(|it| format!("BOOK       {name} differs from its records: {it}")),
+    )
 }
 
 /// Tells which rules are in force, and what keeps the newest version from being so.
-fn rules_line(RulesStatus { version, known, agreed, waits_for, left_behind }: &RulesStatus) -> String {
+fn rules_line(
+    RulesStatus { version, known, agreed, waits_for, left_behind }: &RulesStatus,
+) -> String {
     if known <= version {
         return format!("rules      version {version}");
     }
-    let agreed = agreed.iter().filter(|agreed| agreed.version == *known).map(|agreed| agreed.from).min();
+    let agreed =
+        agreed.iter().filter(|agreed| agreed.version == *known).map(|agreed| agreed.from).min();
     let consent = match agreed {
         Some(Height::GENESIS) => "agreed on".into(),
         Some(from) => format!("agreed on from height {from}"),
@@ -205,8 +228,19 @@ fn index(of: &str, height: Height, state: IndexState) -> String {
 }
 
 fn peer(peer: &Peer) -> String {
-    let Peer { identity, address, state, height, last_error, certificate, clock_ahead_ms, version, route } = peer;
-    let address = if address.is_empty() { "(only dials out)".into() } else { format!("at {address}") };
+    let Peer {
+        identity,
+        address,
+        state,
+        height,
+        last_error,
+        certificate,
+        clock_ahead_ms,
+        version,
+        route,
+    } = peer;
+    let address =
+        if address.is_empty() { "(only dials out)".into() } else { format!("at {address}") };
     let route = route.map_or("", |route| match route {
         PeerRoute::Inbound => ", inbound",
         PeerRoute::Direct => ", outbound",
@@ -214,11 +248,21 @@ fn peer(peer: &Peer) -> String {
     });
     let state = word(state);
     let height = height.map_or_else(|| "unknown".into(), |height| height.to_string());
-    let version = version.as_ref().map(|version| format!(", version {version}")).unwrap_or_default();
-    let error = last_error.as_ref().map(|error| format!(", last error: {error}")).unwrap_or_default();
-    let certificate = certificate.map(|validity| format!(", certificate until {}", when(validity))).unwrap_or_default();
-    let clock = clock_ahead_ms.filter(|ahead| ahead.unsigned_abs() > TOLERATED_MILLIS).map(clock).unwrap_or_default();
-    format!("peer       {identity} {address}: {state}, height {height}{version}{certificate}{clock}{route}{error}")
+    let version =
+        version.as_ref().map(|version| format!(", version {version}")).unwrap_or_default();
+    let error =
+        last_error.as_ref().map(|error| format!(", last error: {error}")).unwrap_or_default();
+    let certificate = certificate
+        .map(|validity| format!(", certificate until {}", when(validity)))
+        .unwrap_or_default();
+    let clock = clock_ahead_ms
+        .filter(|ahead| ahead.unsigned_abs() > TOLERATED_MILLIS)
+        .map(clock)
+        .unwrap_or_default();
+    format!(
+        "peer       {identity} {address}: {state}, height \
+         {height}{version}{certificate}{clock}{route}{error}"
+    )
 }
 
 fn clock(ahead_ms: i64) -> String {
@@ -228,7 +272,10 @@ fn clock(ahead_ms: i64) -> String {
 
 fn lie(RecordedEvidence { voter, record }: &RecordedEvidence) -> String {
     let EvidenceRecord { height, round, kind, transaction } = record;
-    format!("evidence   {voter} signed two {kind}s at height {height}, round {round}: transaction {transaction}")
+    format!(
+        "evidence   {voter} signed two {kind}s at height {height}, round {round}: transaction \
+         {transaction}"
+    )
 }
 
 fn uptime(seconds: u64) -> String {
@@ -265,9 +312,17 @@ mod tests {
     #[test]
     fn status_names_a_validator_that_equivocated() {
         let hash = "cd".repeat(32);
-        let lie = json!({"voter": node("node2"), "height": 5, "round": 1, "kind": "prevote", "transaction": hash});
+        let lie = json!({
+            "voter": node("node2"),
+            "height": 5,
+            "round": 1,
+            "kind": "prevote",
+            "transaction": hash,
+        });
         let report = report_with(&[("/evidence", json!([lie]))]);
-        let line = format!("evidence   node2@Org01 signed two prevotes at height 5, round 1: transaction {hash}\n");
+        let line = format!(
+            "evidence   node2@Org01 signed two prevotes at height 5, round 1: transaction {hash}\n"
+        );
         assert!(report.ends_with(&line), "{report}");
     }
 
@@ -285,18 +340,40 @@ mod tests {
             ("/peers/0/state", json!("disconnected")),
             ("/peers/0/last_error", json!("connection refused")),
         ]);
-        assert!(report.contains("up 1 h 1 min") && report.contains("missing     node2@Org01"), "{report}");
-        assert!(report.contains("disconnected, height unknown, last error: connection refused"), "{report}");
-        assert!(report.contains("height 6, round 0\n           accepted by nobody yet\n"), "{report}");
+        assert!(
+            report.contains("up 1 h 1 min") && report.contains("missing     node2@Org01"),
+            "{report}"
+        );
+        assert!(
+            report.contains("disconnected, height unknown, last error: connection refused"),
+            "{report}"
+        );
+        assert!(
+            report.contains("height 6, round 0\n           accepted by nobody yet\n"),
+            "{report}"
+        );
     }
 
     #[test]
     fn status_shows_the_clock_difference_of_a_peer() {
-        let line =
-            |ahead: i64| report_with(&[("/peers/0/height", json!(7)), ("/peers/0/clock_ahead_ms", json!(ahead))]);
-        assert!(line(25_400).ends_with("height 7, ITS CLOCK IS 25 s AHEAD OF THIS NODE'S\n"), "{}", line(25_400));
-        assert!(line(-3_000).ends_with("height 7, ITS CLOCK IS 3 s BEHIND THIS NODE'S\n"), "{}", line(-3_000));
-        assert!(line(40).ends_with("peer       node2@Org01 at h:1: connected, height 7\n"), "{}", line(40));
+        let line = |ahead: i64| {
+            report_with(&[("/peers/0/height", json!(7)), ("/peers/0/clock_ahead_ms", json!(ahead))])
+        };
+        assert!(
+            line(25_400).ends_with("height 7, ITS CLOCK IS 25 s AHEAD OF THIS NODE'S\n"),
+            "{}",
+            line(25_400)
+        );
+        assert!(
+            line(-3_000).ends_with("height 7, ITS CLOCK IS 3 s BEHIND THIS NODE'S\n"),
+            "{}",
+            line(-3_000)
+        );
+        assert!(
+            line(40).ends_with("peer       node2@Org01 at h:1: connected, height 7\n"),
+            "{}",
+            line(40)
+        );
     }
 
     #[test]
@@ -309,17 +386,28 @@ mod tests {
         let lines = "expires    its certificate 1970-01-01T00:00:00.000Z, IT HAS RUN OUT\n\
                      expires    the CA of Org01 1970-01-01T01:00:00.000Z, in 0 days\n";
         assert!(report.contains(lines), "{report}");
-        assert!(report.contains(", certificate until 1970-01-02T00:00:00.000Z, in 29 days\n"), "{report}");
+        assert!(
+            report.contains(", certificate until 1970-01-02T00:00:00.000Z, in 29 days\n"),
+            "{report}"
+        );
     }
 
     #[test]
     fn status_shows_an_index_that_is_being_built() {
-        let field = |field, height, state| json!({"field": field, "height": height, "state": state});
-        let fields = ("/indexes/fields", json!([field("ISIN", 7, "ready"), field("seller", 2, "being-made")]));
+        let field =
+            |field, height, state| json!({"field": field, "height": height, "state": state});
+        let fields = (
+            "/indexes/fields",
+            json!([field("ISIN", 7, "ready"), field("seller", 2, "being-made")]),
+        );
         let all = report_with(&[fields.clone(), ("/indexes/state", json!("being-made"))]);
-        assert!(all.contains("index      all, up to block 5, being made\nindex      ISIN, "), "{all}");
+        assert!(
+            all.contains("index      all, up to block 5, being made\nindex      ISIN, "),
+            "{all}"
+        );
         let report = report_with(&[fields]);
-        let lines = "index      ISIN, up to block 7\nindex      seller, up to block 2, being made\n";
+        let lines =
+            "index      ISIN, up to block 7\nindex      seller, up to block 2, being made\n";
         assert!(report.contains(lines) && !report.contains("index      all"), "{report}");
     }
 
@@ -328,9 +416,21 @@ mod tests {
         let receipt = fixture::receipt(&fixture::genesis(), 0);
         let report = report_with(&[
             ("/voting", json!({"state": "waiting", "reason": "too few"})),
-            ("/fork", json!({"ours": receipt.block, "theirs": receipt.next, "shown_by": node("node2"), "seen": 0})),
+            (
+                "/fork",
+                json!({
+                    "ours": receipt.block,
+                    "theirs": receipt.next,
+                    "shown_by": node("node2"),
+                    "seen": 0,
+                }),
+            ),
         ]);
-        assert!(report.contains("consensus  full-consent, height 6: idle\nvoting     waiting: too few\n"), "{report}");
+        assert!(
+            report
+                .contains("consensus  full-consent, height 6: idle\nvoting     waiting: too few\n"),
+            "{report}"
+        );
         let (ours, theirs) = (receipt.block.hash, receipt.next.hash);
         let fork = format!("FORK       at height 1: {ours} here, {theirs} shown by node2@Org01\n");
         assert!(report.contains(&fork), "{report}");

@@ -24,7 +24,8 @@ pub struct Template {
     /// The output file, .xlsx or .csv, which must not exist
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// Add columns to enter each item of this list in its own row [default FIELD: the only list of objects]
+    /// Add columns to enter each item of this list in its own row [default FIELD: the only list of
+    /// objects]
     #[arg(long, value_name = "FIELD", num_args = 0..=1, default_missing_value = "")]
     lines: Option<String>,
 }
@@ -32,24 +33,37 @@ pub struct Template {
 impl Template {
     pub fn run(self) -> Result<(), Failure> {
         let Self { connect, name, out, lines } = self;
-        let format = match out.extension().and_then(OsStr::to_str).map(str::to_ascii_lowercase).as_deref() {
-            Some("xlsx") => Format::Xlsx,
-            Some("csv") => Format::Spreadsheet,
-            _ => return Err(ClientError::Usage("--out: the file name must end in .xlsx or .csv".into()).into()),
-        };
+        let format =
+            match out.extension().and_then(OsStr::to_str).map(str::to_ascii_lowercase).as_deref() {
+                Some("xlsx") => Format::Xlsx,
+                Some("csv") => Format::Spreadsheet,
+                _ => {
+                    return Err(ClientError::Usage(
+                        "--out: the file name must end in .xlsx or .csv".into(),
+                    )
+                    .into());
+                }
+            };
         block_on(async {
             let found = existing_type(&connect.session()?.into_node().await?, &name).await?;
             let fields = fields_with_lines(&found, lines.as_deref())?;
             let mut columns = fields.names();
-            columns.retain(|column| ComputedField::all(&found.checks).all(|computed| computed.name != column));
+            columns.retain(|column| {
+                ComputedField::all(&found.checks).all(|computed| computed.name != column)
+            });
             if columns.is_empty() {
-                let what = format!("the schema of record type {name} names no fields; give it \"properties\"");
+                let what = format!(
+                    "the schema of record type {name} names no fields; give it \"properties\""
+                );
                 return Err(Failure::failed(ClientError::Usage(what)));
             }
             let count = counted(RowWriter::new(&fields, &columns).columns.len(), "column");
             TableFile::begin(&out, format, fields, columns)?.finish()?;
             let out = out.display();
-            Ok(writeln!(say::out(), "{count} in {out}; fill it in, then: minidlt submit {out} --type {name} --wait")?)
+            Ok(writeln!(
+                say::out(),
+                "{count} in {out}; fill it in, then: minidlt submit {out} --type {name} --wait"
+            )?)
         })
     }
 }

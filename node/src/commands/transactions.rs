@@ -19,7 +19,9 @@ use minidlt_protocol::{
     transaction::{Operation, readable},
     types::{Height, Identity, Name, Timestamp},
 };
-use minidlt_wire::{FoundTransaction, FoundTransactions, Gaps, Order, TransactionsQuery, limits::PAGE_TRANSACTIONS};
+use minidlt_wire::{
+    FoundTransaction, FoundTransactions, Gaps, Order, TransactionsQuery, limits::PAGE_TRANSACTIONS,
+};
 use serde::Deserialize as _;
 use serde_json::{Number, Value};
 
@@ -53,9 +55,15 @@ pub struct Transactions {
     /// Only transactions by members of this organisation
     #[arg(long, value_name = "NAME", help_heading = "Filters")]
     organisation: Option<Name>,
-    /// Only this operation: record, revise, private, batch, custody, evidence, change, contract, invoke, withdraw,
-    /// or a specific change such as enrol_user or contract.deploy
-    #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(operations()), hide_possible_values = true, help_heading = "Filters")]
+    /// Only this operation: record, revise, private, batch, custody, evidence, change, contract,
+    /// invoke, withdraw, or a specific change such as enrol_user or contract.deploy
+    #[arg(
+        long,
+        value_name = "KIND",
+        value_parser = PossibleValuesParser::new(operations()),
+        hide_possible_values = true,
+        help_heading = "Filters"
+    )]
     operation: Option<String>,
     /// Only transactions with records of this type
     #[arg(long = "type", value_name = "NAME", help_heading = "Filters")]
@@ -69,7 +77,8 @@ pub struct Transactions {
     /// End at this height
     #[arg(long, value_name = "HEIGHT", help_heading = "Filters")]
     to: Option<u64>,
-    /// Start at this block time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since 1970
+    /// Start at this block time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds
+    /// since 1970
     #[arg(long, value_name = "TIME", value_parser = time, help_heading = "Filters")]
     since: Option<Timestamp>,
     /// End at this block time, in the same format as --since; a date means the start of that day
@@ -88,11 +97,23 @@ pub struct Transactions {
     #[arg(long, value_name = "FILE", conflicts_with = "json", help_heading = "Output")]
     out: Option<PathBuf>,
     /// The format of the output file
-    #[arg(long, default_value = "jsonl", requires = "out", value_parser = export::format(), help_heading = "Output")]
+    #[arg(
+        long,
+        default_value = "jsonl",
+        requires = "out",
+        value_parser = export::format(),
+        help_heading = "Output"
+    )]
     format: Format,
-    /// Record fields to export as columns, by name or dotted path [default: a content column with the record as JSON;
-    /// with --type, also the type's fields]
-    #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = names::trimmed, help_heading = "Output")]
+    /// Record fields to export as columns, by name or dotted path [default: a content column with
+    /// the record as JSON; with --type, also the type's fields]
+    #[arg(
+        long,
+        value_name = "FIELD,…",
+        requires = "out",
+        value_parser = names::trimmed,
+        help_heading = "Output"
+    )]
     columns: Vec<names::Names>,
     #[command(flatten)]
     completeness: Completeness,
@@ -140,16 +161,26 @@ impl Transactions {
         let session = self.connect.session()?;
         let (own, home) = (session.user.identity.organisation.clone(), session.user.home().clone());
         let node = session.into_node().await?;
-        if let Some(other) = node.identity().map(|node| node.organisation).filter(|other| *other != home) {
-            say::note(format_args!("{} is a node of {other}: it finds no private records of {own}", node.url()));
+        if let Some(other) =
+            node.identity().map(|node| node.organisation).filter(|other| *other != home)
+        {
+            say::note(format_args!(
+                "{} is a node of {other}: it finds no private records of {own}",
+                node.url()
+            ));
         }
-        let schema = match self.record_type.as_ref().filter(|_| self.format != Format::Jsonl && self.columns.is_empty())
+        let schema = match self
+            .record_type
+            .as_ref()
+            .filter(|_| self.format != Format::Jsonl && self.columns.is_empty())
         {
             Some(name) => record_type(&node, name).await?.map(|(found, _)| fields(&found)),
             None => None,
         };
         let mut file = match &self.out {
-            Some(out) => Some(SearchExport::begin(out, self.format, self.columns.concat(), schema.as_ref())?),
+            Some(out) => {
+                Some(SearchExport::begin(out, self.format, self.columns.concat(), schema.as_ref())?)
+            }
             None => None,
         };
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });
@@ -166,29 +197,41 @@ impl Transactions {
             }
             report.add(found.gaps)?;
             if page.partial && self.completeness.complete {
-                let what = format!("this node knows the chain only up to block {}; try again later", page.to);
+                let what = format!(
+                    "this node knows the chain only up to block {}; try again later",
+                    page.to
+                );
                 return Err(Failure::failed(ClientError::Usage(what)));
             }
             // If a node fails, another one answers, and may have fewer blocks.
             if page.to < reached && !self.newest {
                 let to = page.to;
-                let what = format!("another node answered, whose last block is {to}; run the same command again");
+                let what = format!(
+                    "another node answered, whose last block is {to}; run the same command again"
+                );
                 return Err(Failure::failed(ClientError::Usage(what)));
             }
             reached = page.to;
             left = left.saturating_sub(page.transactions.len());
             match &mut file {
-                Some(file) => page.transactions.into_iter().try_for_each(|found| file.add(found))?,
+                Some(file) => {
+                    page.transactions.into_iter().try_for_each(|found| file.add(found))?
+                }
                 None => self.print(&page.transactions, &node).await?,
             }
             if page.partial && !warned {
                 warned = true;
-                say::warn(format_args!("this node knows the chain only up to block {}; there are later ones", page.to));
+                say::warn(format_args!(
+                    "this node knows the chain only up to block {}; there are later ones",
+                    page.to
+                ));
             }
             match page.next {
                 Some(next) if left > 0 => query.after = Some(next),
                 Some(_) if self.limit.is_none() => {
-                    say::note(format_args!("these are the first {limit}; for more, use --limit, or --out FILE"));
+                    say::note(format_args!(
+                        "these are the first {limit}; for more, use --limit, or --out FILE"
+                    ));
                     break;
                 }
                 _ if left == limit => {
@@ -210,7 +253,8 @@ impl Transactions {
         let keys = if has_edits { Keys::of_node(node).await } else { Keys::default() };
         let mut out = say::out();
         for found in transactions {
-            let line = if self.json { found.to_string() } else { line_of(found, node.url(), &keys)? };
+            let line =
+                if self.json { found.to_string() } else { line_of(found, node.url(), &keys)? };
             writeln!(out, "{line}")?;
         }
         Ok(())
@@ -221,8 +265,12 @@ impl Transactions {
         let named = [
             self.record_type.clone().map(|name| ("type", vec![EntryKey::RecordType(name)])),
             self.contract.clone().map(|name| ("contract", vec![EntryKey::Contract(name)])),
-            self.organisation.clone().map(|name| ("organisation", vec![EntryKey::Organisation(name)])),
-            self.author.clone().map(|who| ("member", vec![EntryKey::User(who.clone()), EntryKey::Node(who)])),
+            self.organisation
+                .clone()
+                .map(|name| ("organisation", vec![EntryKey::Organisation(name)])),
+            self.author
+                .clone()
+                .map(|who| ("member", vec![EntryKey::User(who.clone()), EntryKey::Node(who)])),
         ];
         let mut strangers = String::new();
         for (what, keys) in named.into_iter().flatten() {
@@ -239,34 +287,48 @@ impl Transactions {
     }
 }
 
-/// Private records that the node is still getting. Without conditions, they are on the page, but without their content.
+/// Private records that the node is still getting. Without conditions, they are on the page, but
+/// without their content.
 fn not_here(page: &FoundTransactions<Value>) -> usize {
     let transactions = page.transactions.iter().map(|found| &found["transaction"]);
-    let records = transactions.flat_map(|one| one["private"].as_array().into_iter().flatten().chain([one]));
-    page.lacking.unwrap_or_default() + records.filter(|one| one.get("content").is_some_and(Value::is_null)).count()
+    let records =
+        transactions.flat_map(|one| one["private"].as_array().into_iter().flatten().chain([one]));
+    page.lacking.unwrap_or_default()
+        + records.filter(|one| one.get("content").is_some_and(Value::is_null)).count()
 }
 
 /// Why a condition may have found nothing, if its value is written as in a spreadsheet.
 pub fn hint(condition: &str) -> Option<String> {
     let (field, value) = condition.split_once(":eq:").or_else(|| condition.split_once(":le:"))?;
     match value.to_lowercase().as_str() {
-        "yes" | "no" => Some(format!("if {field} is a boolean, write true or false instead of {value}")),
-        day if day.len() == 10 && day.contains('-') && minidlt_client::time::parse_time(day).is_ok() => Some(format!(
-            "if {field} is a time, {day} means midnight UTC; for the whole day, use ge:{day} and lt with the next day"
-        )),
+        "yes" | "no" => {
+            Some(format!("if {field} is a boolean, write true or false instead of {value}"))
+        }
+        day if day.len() == 10
+            && day.contains('-')
+            && minidlt_client::time::parse_time(day).is_ok() =>
+        {
+            Some(format!(
+                "if {field} is a time, {day} means midnight UTC; for the whole day, use ge:{day} \
+                 and lt with the next day"
+            ))
+        }
         _ => None,
     }
 }
 
-/// What to write instead of a condition that has a number with a comma. Nodes compare this as text, and so find no number.
+/// What to write instead of a condition that has a number with a comma. Nodes compare this as text,
+/// and so find no number.
 pub fn comma(condition: &str) -> Option<String> {
     let (before, value) = condition.rsplit_once(':').unwrap_or_default();
     let is_whole = matches!(before.rsplit_once(':'), Some((_, "eq" | "ge" | "gt" | "le" | "lt")));
     let number = with_point(value).filter(|_| is_whole)?;
-    let or = without_group(value).map(|number| format!(", or {before}:{number}")).unwrap_or_default();
+    let or =
+        without_group(value).map(|number| format!(", or {before}:{number}")).unwrap_or_default();
     Some(format!(
-        "{condition} finds {value} only as text. Numbers have a decimal point: write {before}:{number}{or}; if you mean the \
-         text, write '{before}:\"{value}\"', with both kinds of quotation marks"
+        "{condition} finds {value} only as text. Numbers have a decimal point: write \
+         {before}:{number}{or}; if you mean the text, write '{before}:\"{value}\"', with both \
+         kinds of quotation marks"
     ))
 }
 
@@ -284,19 +346,33 @@ fn with_point(text: &str) -> Option<String> {
     (!whole.contains(&decimals[..1]) && number.parse::<Number>().is_ok()).then_some(number)
 }
 
-/// A transaction as a line: its place, time, author and operation. Of its records, the line has those that were
-/// searched for or, without a search, their number. A private record is shown if the node shows it to this user.
+/// A transaction as a line: its place, time, author and operation. Of its records, the line has
+/// those that were searched for or, without a search, their number. A private record is shown if
+/// the node shows it to this user.
 fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, ClientError> {
-    let unexpected = |what: &str| ClientError::Unexpected { url: url.to_string(), what: format!("no {what}") };
-    let found =
-        FoundTransaction::<Value>::deserialize(found).map_err(|error| unexpected(&format!("transaction: {error}")))?;
+    let unexpected =
+        |what: &str| ClientError::Unexpected { url: url.to_string(), what: format!("no {what}") };
+    let found = FoundTransaction::<Value>::deserialize(found)
+        .map_err(|error| unexpected(&format!("transaction: {error}")))?;
     // The transaction is left as JSON: its operation may be one of a later version.
-    let FoundTransaction { id, height, position, result, created, matches, revisions, transaction, .. } = &found;
-    let author: Identity = serde_json::from_value(transaction["author"].clone()).map_err(|_| unexpected("author"))?;
-    let (name, operation) = match transaction["operation"].as_object().and_then(|operation| operation.iter().next()) {
-        Some((name, operation)) => (name.as_str(), operation),
-        None => return Err(unexpected("operation")),
-    };
+    let FoundTransaction {
+        id,
+        height,
+        position,
+        result,
+        created,
+        matches,
+        revisions,
+        transaction,
+        ..
+    } = &found;
+    let author: Identity =
+        serde_json::from_value(transaction["author"].clone()).map_err(|_| unexpected("author"))?;
+    let (name, operation) =
+        match transaction["operation"].as_object().and_then(|operation| operation.iter().next()) {
+            Some((name, operation)) => (name.as_str(), operation),
+            None => return Err(unexpected("operation")),
+        };
     let contents = match transaction.get("content").filter(|content| !content.is_null()) {
         Some(private) => slice::from_ref(private),
         None => operation["contents"].as_array().map(Vec::as_slice).unwrap_or_default(),
@@ -307,21 +383,32 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
         (all, some) => some.iter().filter_map(|at| all.get(*at)).map(Value::to_string).collect(),
     };
     let what = match edits_told(transaction, matches, revisions, keys) {
-        edits if name == "batch" => [edits.unwrap_or_default(), private_rows(transaction, matches)].concat().join("; "),
+        edits if name == "batch" => {
+            [edits.unwrap_or_default(), private_rows(transaction, matches)].concat().join("; ")
+        }
         Some(edits) => edits.join("; "),
         None if name == "decide" => decided(operation),
-        None if shown.is_empty() => short(&transaction["operation"]).unwrap_or_else(|| operation.clone()).to_string(),
+        None if shown.is_empty() => {
+            short(&transaction["operation"]).unwrap_or_else(|| operation.clone()).to_string()
+        }
         None => shown.join(" "),
     };
     let failed = if matches!(result, ExecutionResult::Failed { .. }) { "  failed" } else { "" };
     let (time, agreed) = (rfc3339(*created), agreed(transaction, operation));
-    Ok(one_line(&format!("block {height}.{position}  {time}  {author}  {name}{failed}  {what}{agreed}  {id}")))
+    Ok(one_line(&format!(
+        "block {height}.{position}  {time}  {author}  {name}{failed}  {what}{agreed}  {id}"
+    )))
 }
 
 /// A keeper's decision. The transactions that it names follow it in its block.
 fn decided(decision: &Value) -> String {
-    let [all, refused] = ["transactions", "refused"].map(|list| decision[list].as_array().map_or(0, Vec::len));
-    let books = decision["extracts"].as_array().into_iter().flatten().filter_map(|extract| extract["book"].as_str());
+    let [all, refused] =
+        ["transactions", "refused"].map(|list| decision[list].as_array().map_or(0, Vec::len));
+    let books = decision["extracts"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|extract| extract["book"].as_str());
     let books = Vec::from_iter(BTreeSet::from_iter(books)).join(", ");
     let books = if books.is_empty() { books } else { format!("; moves {books}") };
     format!(
@@ -337,22 +424,28 @@ fn private_rows(transaction: &Value, matches: &[usize]) -> Vec<String> {
     if matches.is_empty() {
         return vec![counted(count("private"), "private record")];
     }
-    let rows = matches.iter().filter_map(|at| transaction["private"].get(at.checked_sub(count("edits"))?));
-    rows.filter_map(|row| Some(format!("{} ({})", row.get("content")?, row["private_id"].as_str()?))).collect()
+    let rows =
+        matches.iter().filter_map(|at| transaction["private"].get(at.checked_sub(count("edits"))?));
+    rows.filter_map(|row| {
+        Some(format!("{} ({})", row.get("content")?, row["private_id"].as_str()?))
+    })
+    .collect()
 }
 
-/// The type of a record, and who signed it besides the author: what tells it from one that looks alike.
+/// The type of a record, and who signed it besides the author: what tells it from one that looks
+/// alike.
 fn agreed(transaction: &Value, operation: &Value) -> String {
     let of_type = operation["type"].as_str().map(|name| format!("  type {name}"));
     let endorsers = transaction["endorsements"].as_array().into_iter().flatten();
     let endorsers = endorsers.filter_map(|one| Identity::deserialize(&one["endorser"]).ok());
     let endorsers: Vec<String> = endorsers.map(|who| who.to_string()).collect();
-    let endorsed = (!endorsers.is_empty()).then(|| format!("  endorsed by {}", endorsers.join(", ")));
+    let endorsed =
+        (!endorsers.is_empty()).then(|| format!("  endorsed by {}", endorsers.join(", ")));
     [of_type, endorsed].into_iter().flatten().collect()
 }
 
-/// An operation as JSON, with a module's hash and size in place of its bytes. `None` if this version does not know the
-/// operation.
+/// An operation as JSON, with a module's hash and size in place of its bytes. `None` if this
+/// version does not know the operation.
 fn short(operation: &Value) -> Option<Value> {
     let operation: Operation = serde_json::from_value(operation.clone()).ok()?;
     readable(&operation).ok()?.as_object_mut()?.values_mut().next().map(Value::take)
@@ -368,15 +461,30 @@ mod tests {
 
     #[test]
     fn number_with_a_comma_in_a_condition_is_warned_of() {
-        for (value, number) in [("27,18", "27.18"), ("-0,5", "-0.5"), ("1.234,50", "1234.50"), ("1,234.50", "1234.50")]
+        for (value, number) in
+            [("27,18", "27.18"), ("-0,5", "-0.5"), ("1.234,50", "1234.50"), ("1,234.50", "1234.50")]
         {
             let said = comma(&format!("price:gt:{value}")).unwrap();
             assert!(said.contains(&format!("write price:gt:{number}; ")), "{said}");
             assert!(said.contains(&format!("write 'price:gt:\"{value}\"'")), "{said}");
         }
-        assert!(comma("price:gt:-1,000").unwrap().contains("write price:gt:-1.000, or price:gt:-1000; "));
-        for value in ["27.18", "\"27,18\"", "1,2,3", "a,5", "7,", ",7", "22.12.2026", "10.0.0.1", "Smith, J.", "7:1,5"]
-        {
+        assert!(
+            comma("price:gt:-1,000")
+                .unwrap()
+                .contains("write price:gt:-1.000, or price:gt:-1000; ")
+        );
+        for value in [
+            "27.18",
+            "\"27,18\"",
+            "1,2,3",
+            "a,5",
+            "7,",
+            ",7",
+            "22.12.2026",
+            "10.0.0.1",
+            "Smith, J.",
+            "7:1,5",
+        ] {
             assert_eq!(comma(&format!("price:gt:{value}")), None);
         }
     }
@@ -387,30 +495,58 @@ mod tests {
             let found = json!({"transaction": transaction});
             not_here(
                 &serde_json::from_value(json!({
-                    "transactions": [found], "next": null, "from": 1, "to": 2, "partial": false, "looked_at": 0, "lacking": 2
+                    "transactions": [found],
+                    "next": null,
+                    "from": 1,
+                    "to": 2,
+                    "partial": false,
+                    "looked_at": 0,
+                    "lacking": 2
                 }))
                 .unwrap(),
             )
         };
-        assert_eq!([json!({"content": null}), json!({"content": {"a": 1}}), json!({})].map(page), [3, 2, 2]);
+        assert_eq!(
+            [json!({"content": null}), json!({"content": {"a": 1}}), json!({})].map(page),
+            [3, 2, 2]
+        );
     }
 
     #[test]
     fn operations_to_find_are_all_that_transactions_have() {
         let command = Transactions::augment_args(clap::Command::new("it"));
-        let parse = |kind| command.clone().try_get_matches_from(["it", "--as", "x", "--operation", kind]);
-        for kind in ["record", "private", "custody", "custody.share", "evidence", "change", "enrol_user", "contract"] {
+        let parse =
+            |kind| command.clone().try_get_matches_from(["it", "--as", "x", "--operation", kind]);
+        for kind in [
+            "record",
+            "private",
+            "custody",
+            "custody.share",
+            "evidence",
+            "change",
+            "enrol_user",
+            "contract",
+        ] {
             assert!(parse(kind).is_ok(), "{kind}");
         }
         let said = parse("records").unwrap_err().to_string();
-        assert!(said.contains("[possible values: record, revise, private, ") && said.contains("'record'"), "{said}");
+        assert!(
+            said.contains("[possible values: record, revise, private, ")
+                && said.contains("'record'"),
+            "{said}"
+        );
     }
 
     #[test]
     fn found_transaction_is_shown_with_its_matching_records() {
         let found = |contents: Value, matches: Value| {
             json!({
-                "id": "ab".repeat(32), "status": "committed", "height": 6, "position": 1, "created": 951_782_400_000_u64, "matches": matches,
+                "id": "ab".repeat(32),
+                "status": "committed",
+                "height": 6,
+                "position": 1,
+                "created": 951_782_400_000_u64,
+                "matches": matches,
                 "result": {"status": "ok"},
                 "transaction": {
                     "author": {"name": "trader", "organisation": "Org01"},
@@ -418,8 +554,9 @@ mod tests {
                 }
             })
         };
-        let line_of =
-            |found: &Value, url| line_of(found, url, &Keys::default()).map(|line| line.replace(&"ab".repeat(32), "ab"));
+        let line_of = |found: &Value, url| {
+            line_of(found, url, &Keys::default()).map(|line| line.replace(&"ab".repeat(32), "ab"))
+        };
         let line = |contents, matches| line_of(&found(contents, matches), &"url").unwrap();
         let begin = "block 6.1  2000-02-29T00:00:00.000Z  trader@Org01  record  ";
         assert_eq!(line(json!([{"a": 1}]), json!([])), format!("{begin}{{\"a\":1}}  ab"));
@@ -427,10 +564,19 @@ mod tests {
         assert_eq!(line(json!([1, 2, 3]), json!([])), format!("{begin}3 records  ab"));
         let mut agreed = found(json!([{"a": 1}]), json!([]));
         agreed["transaction"]["operation"]["record"]["type"] = json!("trade");
-        assert_eq!(line_of(&agreed, &"url").unwrap(), format!("{begin}{{\"a\":1}}  type trade  ab"));
-        let endorser = |name: &str| json!({"endorser": {"name": name, "organisation": "Org02"}, "signature": "00"});
+        assert_eq!(
+            line_of(&agreed, &"url").unwrap(),
+            format!("{begin}{{\"a\":1}}  type trade  ab")
+        );
+        let endorser = |name: &str| {
+            json!({
+                "endorser": {"name": name, "organisation": "Org02"},
+                "signature": "00",
+            })
+        };
         agreed["transaction"]["endorsements"] = json!([endorser("clerk"), endorser("node1")]);
-        let expected = format!("{begin}{{\"a\":1}}  type trade  endorsed by clerk@Org02, node1@Org02  ab");
+        let expected =
+            format!("{begin}{{\"a\":1}}  type trade  endorsed by clerk@Org02, node1@Org02  ab");
         assert_eq!(line_of(&agreed, &"url").unwrap(), expected);
         let mut private = found(json!([]), json!([]));
         private["transaction"]["operation"] = json!({"private": {"root": "cd"}});
@@ -440,9 +586,14 @@ mod tests {
         let mut change = found(json!([]), json!([]));
         change["transaction"]["operation"] = json!({"change": {"enrol_user": {}}});
         change["result"] = json!({"status": "failed", "reason": "stale"});
-        assert!(line_of(&change, &"url").unwrap().ends_with("change  failed  {\"enrol_user\":{}}  ab"));
+        assert!(
+            line_of(&change, &"url").unwrap().ends_with("change  failed  {\"enrol_user\":{}}  ab")
+        );
         change["result"] = json!({"status": "returned", "result": "", "events": [], "fuel": 1});
-        assert!(line_of(&change, &"url").unwrap().ends_with("change  {\"enrol_user\":{}}  ab"), "it took effect");
+        assert!(
+            line_of(&change, &"url").unwrap().ends_with("change  {\"enrol_user\":{}}  ab"),
+            "it took effect"
+        );
         let module = ModuleBytes::from(vec![0; 100_000]);
         let policy = json!({"organisation": "Org01", "role": "admin"});
         let deploy = json!({"name": "keeper", "version": "1", "module": module, "policy": policy});

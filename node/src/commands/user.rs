@@ -50,21 +50,29 @@ enum Action {
 
 /// Enrol a new user
 #[derive(Debug, clap::Args)]
-#[command(group(clap::ArgGroup::new("whose_key").required(true).multiple(true).args(["key", "new"])))]
+#[command(
+    group(clap::ArgGroup::new("whose_key").required(true).multiple(true).args(["key", "new"]))
+)]
 struct Enrol {
     #[command(flatten)]
     member: Member,
-    /// The public signing key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is
-    /// used
+    /// The public signing key, as hexadecimal, a key file or a pkcs11: URI; if the file has a
+    /// private key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: Option<String>,
-    /// Create the user's directory, such as network/users/NAME, and generate a signing key; for a key in a token, add
-    /// --key and none is generated
+    /// Create the user's directory, such as network/users/NAME, and generate a signing key; for a
+    /// key in a token, add --key and none is generated
     #[arg(long, value_name = "DIR")]
     new: Option<PathBuf>,
-    /// The user's roles: admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor, or custom
-    /// roles such as treasurer
-    #[arg(long, value_name = "ROLE,…", value_delimiter = ',', value_parser = user_role, required = true)]
+    /// The user's roles: admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker,
+    /// submitter, auditor, or custom roles such as treasurer
+    #[arg(
+        long,
+        value_name = "ROLE,…",
+        value_delimiter = ',',
+        value_parser = user_role,
+        required = true
+    )]
     roles: Vec<Role>,
     /// The nodes through which the user may submit
     #[arg(long, value_name = "NODE@ORGANISATION,…", value_delimiter = ',')]
@@ -73,7 +81,9 @@ struct Enrol {
 
 /// Change a user's roles or gateways; omitted settings are kept
 #[derive(Debug, clap::Args)]
-#[command(group(clap::ArgGroup::new("what").required(true).multiple(true).args(["roles", "gateways"])))]
+#[command(
+    group(clap::ArgGroup::new("what").required(true).multiple(true).args(["roles", "gateways"]))
+)]
 struct ChangeCommand {
     #[command(flatten)]
     member: Member,
@@ -92,15 +102,16 @@ struct ChangeCommand {
 struct RotateKey {
     #[command(flatten)]
     member: Member,
-    /// The new public key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is used
+    /// The new public key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private
+    /// key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
 }
 
 /// Set or erase a user's display name
 ///
-/// All members see the display name next to the identity. It is not stored on the ledger. The user and their
-/// organisation's admins can change it, on one of that organisation's nodes.
+/// All members see the display name next to the identity. It is not stored on the ledger. The user
+/// and their organisation's admins can change it, on one of that organisation's nodes.
 #[derive(Debug, clap::Args)]
 struct SetName {
     #[command(flatten)]
@@ -119,8 +130,8 @@ struct SetName {
 /// The directory for a new user is that of another one.
 #[derive(Debug, Error)]
 #[error(
-    "{} already exists, with the key of {owner}. If {owner} was not enrolled, remove this directory and run the \
-     command again; otherwise give {user} another directory",
+    "{} already exists, with the key of {owner}. If {owner} was not enrolled, remove this \
+     directory and run the command again; otherwise give {user} another directory",
     directory.display()
 )]
 struct DirectoryInUse {
@@ -140,7 +151,8 @@ impl UserCommand {
                 member.change(|change| ChangeUser { roles, gateways, ..change })?;
                 if has_gateways {
                     say::note(format_args!(
-                        "{user} submits to the URLs under nodes in its {USER_FILE}: update them to match"
+                        "{user} submits to the URLs under nodes in its {USER_FILE}: update them to \
+                         match"
                     ));
                 }
                 Ok(())
@@ -150,17 +162,21 @@ impl UserCommand {
                 let user = member.identity.clone();
                 member.change(|change| ChangeUser { public_key: Some(key), ..change })?;
                 say::note(format_args!(
-                    "its certificates stay valid; if they were stolen, too: minidlt user revoke-certificates {user}"
+                    "its certificates stay valid; if they were stolen, too: minidlt user \
+                     revoke-certificates {user}"
                 ));
                 Ok(())
             }
             Action::Name(SetName { connect, identity, display_name, .. }) => block_on(async {
                 connect.node().await?.set_display_name(&identity, display_name.as_ref()).await?;
                 match display_name {
-                    Some(name) => writeln!(say::out(), "shown as {} from now on", name.beside(&identity))?,
+                    Some(name) => {
+                        writeln!(say::out(), "shown as {} from now on", name.beside(&identity))?
+                    }
                     None => writeln!(
                         say::out(),
-                        "display name of {identity} erased; nodes that are off erase it when they are back"
+                        "display name of {identity} erased; nodes that are off erase it when they \
+                         are back"
                     )?,
                 }
                 Ok(())
@@ -182,7 +198,8 @@ impl Enrol {
             // clap refuses this.
             (None, None) => return Ok(()),
         };
-        let lacks_gateways = gateways.is_empty() && roles.iter().any(|role| *role != Role::Auditor && !role.is_own());
+        let lacks_gateways = gateways.is_empty()
+            && roles.iter().any(|role| *role != Role::Auditor && !role.is_own());
         let (roles, gateways) = (roles.into_iter().collect(), gateways.into_iter().collect());
         let enrol = EnrolUser { user: user.clone(), public_key, roles, gateways };
         let mut gateway = None;
@@ -194,16 +211,16 @@ impl Enrol {
         })?;
         if let Some(gateway) = gateway {
             say::warn(format_args!(
-                "{user} has no gateways, so nodes refuse what it submits; give it one: minidlt user change {user} \
-                 --gateways {gateway}"
+                "{user} has no gateways, so nodes refuse what it submits; give it one: minidlt \
+                 user change {user} --gateways {gateway}"
             ));
         }
         Ok(())
     }
 }
 
-/// A node that a user without gateways could submit through. `None` if it needs no gateway, because its organisation
-/// has never had a node, or if the asked node does not say.
+/// A node that a user without gateways could submit through. `None` if it needs no gateway, because
+/// its organisation has never had a node, or if the asked node does not say.
 async fn gateway_for(user: &Identity, node: &NodeClient) -> Option<Identity> {
     own_node(user, &node.nodes().await.ok()?)
 }
@@ -214,8 +231,8 @@ fn own_node(user: &Identity, nodes: &[Node]) -> Option<Identity> {
     own.min_by_key(|node| !node.standing.is_active()).map(Node::identity)
 }
 
-/// Makes the directory of a new user, with a key unless that is in a token. The user will talk to its gateways or, if none is found, to the nodes that its
-/// admin talks to.
+/// Makes the directory of a new user, with a key unless that is in a token. The user will talk to
+/// its gateways or, if none is found, to the nodes that its admin talks to.
 fn lay_out(
     directory: &Path,
     user: &Identity,
@@ -232,7 +249,8 @@ fn lay_out(
         }
         let (file, renewal) = (
             directory.join(USER_FILE),
-            user::authority_of(directory).map_or_else(|_| files.renewal(), |cas| files.renewal_from(&cas)),
+            user::authority_of(directory)
+                .map_or_else(|_| files.renewal(), |cas| files.renewal_from(&cas)),
         );
         let whose = if in_token.is_some() { "the given" } else { "its" };
         say::note(format_args!(
@@ -240,7 +258,8 @@ fn lay_out(
             file.display()
         ));
         say::note(format_args!("for a certificate: {renewal}"));
-        return in_token.map_or_else(|| Ok(public_key(&directory.join("user.key").to_string_lossy())?), Ok);
+        return in_token
+            .map_or_else(|| Ok(public_key(&directory.join("user.key").to_string_lossy())?), Ok);
     }
     let session = connect.session()?;
     let nodes = block_on(async {
@@ -258,8 +277,8 @@ fn lay_out(
         if !unknown.is_empty() {
             let unknown = unknown.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
             say::warn(format_args!(
-                "the URL of {unknown} is not known here: write it into {at}/{USER_FILE}, under nodes; until then {user} does \
-                 not submit there"
+                "the URL of {unknown} is not known here: write it into {at}/{USER_FILE}, under \
+                 nodes; until then {user} does not submit there"
             ));
         }
         if own.is_empty() { all } else { own }
@@ -286,7 +305,8 @@ mod tests {
         let mut nodes = genesis().nodes;
         nodes[0].standing = MemberStatus::Revoked;
         nodes[1].organisation = name("Org02");
-        let gateway = |user: &str| own_node(&user.parse().unwrap(), &nodes).map(|node| node.to_string());
+        let gateway =
+            |user: &str| own_node(&user.parse().unwrap(), &nodes).map(|node| node.to_string());
         assert_eq!(gateway("clerk@Org01").as_deref(), Some("node3@Org01"));
         assert_eq!(gateway("clerk@Org02").as_deref(), Some("node2@Org02"));
         assert_eq!(gateway("clerk@Org03"), None);
@@ -298,13 +318,18 @@ mod tests {
         let file = "identity: {name: z1, organisation: Org03}\nnodes: ['https://127.0.0.1:3401']\n";
         std::fs::write(directory.path().join(USER_FILE), file).unwrap();
         let connect = ConnectNode {
-            connect: Connect { user: crate::flags::user::UserFlag { user: Some("nobody".into()) }, ca: None },
+            connect: Connect {
+                user: crate::flags::user::UserFlag { user: Some("nobody".into()) },
+                ca: None,
+            },
             node: None,
         };
-        let refused = lay_out(directory.path(), &"z1@Org04".parse().unwrap(), &[], &connect, None).unwrap_err();
+        let refused = lay_out(directory.path(), &"z1@Org04".parse().unwrap(), &[], &connect, None)
+            .unwrap_err();
         let said = refused.to_string();
         assert!(
-            refused.code() == 2 && said.contains("with the key of z1@Org03. If z1@Org03 was not enrolled"),
+            refused.code() == 2
+                && said.contains("with the key of z1@Org03. If z1@Org03 was not enrolled"),
             "{said}"
         );
     }

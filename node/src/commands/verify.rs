@@ -32,8 +32,9 @@ use crate::{
 
 /// Verify the chain of a stopped node, a backup or an archive
 ///
-/// Checks all hashes, links, roots, signatures, balances and the state. Exits with 1 if verification fails, and with 2
-/// if the ledger is in use. A large state is recomputed on disk, in the checkpoint directory or else in TMPDIR.
+/// Checks all hashes, links, roots, signatures, balances and the state. Exits with 1 if
+/// verification fails, and with 2 if the ledger is in use. A large state is recomputed on disk, in
+/// the checkpoint directory or else in TMPDIR.
 #[derive(Debug, clap::Args)]
 pub struct Verify {
     /// A node directory, such as network/node0, or an archive; no keys are needed
@@ -45,10 +46,12 @@ pub struct Verify {
     /// Verify this ledger directory or backup [default: ledger in the node's data_dir]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Save progress in this directory and resume from it; blocks verified by an earlier run are trusted
+    /// Save progress in this directory and resume from it; blocks verified by an earlier run are
+    /// trusted
     #[arg(long, value_name = "DIR")]
     checkpoint: Option<PathBuf>,
-    /// Also decrypt the archive's private records with this key, check them against the chain, and list missing ones
+    /// Also decrypt the archive's private records with this key, check them against the chain, and
+    /// list missing ones
     #[arg(long, value_name = "FILE")]
     private_key: Option<PathBuf>,
 }
@@ -56,15 +59,18 @@ pub struct Verify {
 /// Where no ledger was found.
 #[derive(Debug, Error)]
 enum NoLedger {
-    #[error("--data {}: there is no such directory; specify a ledger directory, such as network/node0/data/ledger", .0.display())]
+    #[error("--data {}: there is no such directory; specify a ledger directory, such as \
+             network/node0/data/ledger", .0.display())]
     Flag(PathBuf),
     #[error(
-        "{} (data_dir in {}) does not exist; start the node once, or specify its ledger with --data",
+        "{} (data_dir in {}) does not exist; start the node once, or specify its ledger with \
+         --data",
         ledger.display(), file.display()
     )]
     ByFile { ledger: PathBuf, file: PathBuf },
     #[error(
-        "neither {} nor {} exists; specify a node's directory, such as network/node0, or its ledger with --data",
+        "neither {} nor {} exists; specify a node's directory, such as network/node0, or its \
+         ledger with --data",
         file.display(), ledger.display()
     )]
     Neither { ledger: PathBuf, file: PathBuf },
@@ -73,8 +79,13 @@ enum NoLedger {
 impl Verify {
     /// Prints one line. A bad chain is a failure that names the first bad height.
     pub fn run(self) -> Result<(), Failure> {
-        let scratch = self.checkpoint.clone().map_or_else(|| Options::default().scratch, ScratchSpace::Checkpoint);
-        if let Some(archive) = self.data.as_ref().or(self.node.as_ref()).filter(|path| Archive::is_at(path)) {
+        let scratch = self
+            .checkpoint
+            .clone()
+            .map_or_else(|| Options::default().scratch, ScratchSpace::Checkpoint);
+        if let Some(archive) =
+            self.data.as_ref().or(self.node.as_ref()).filter(|path| Archive::is_at(path))
+        {
             return self.verify_archive(archive, scratch);
         }
         if self.private_key.is_some() {
@@ -84,9 +95,13 @@ impl Verify {
         let genesis = load_genesis(&genesis)?;
         let (lineage, last) = of_its_network(&genesis, &ledger);
         let own = lineage.genesis();
-        let summary = check::run(scratch, |options| verify_directory_with(&ledger, own, options), failure)?;
+        let summary =
+            check::run(scratch, |options| verify_directory_with(&ledger, own, options), failure)?;
         let former = last.map_or_else(String::new, |CertifiedHeader { header, hash, .. }| {
-            format!("; a former chain, which the network carried on after block {}, {hash}", header.height)
+            format!(
+                "; a former chain, which the network carried on after block {}, {hash}",
+                header.height
+            )
         });
         writeln!(say::out(), "ok: {summary}{former}")?;
         warn_if_short(&lineage, summary.head.height);
@@ -95,7 +110,8 @@ impl Verify {
 
     fn verify_archive(&self, archive: &Path, scratch: ScratchSpace) -> Result<(), Failure> {
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
-        let (source, given) = (Source::open(archive)?, self.genesis.as_deref().map(load_genesis).transpose()?);
+        let (source, given) =
+            (Source::open(archive)?, self.genesis.as_deref().map(load_genesis).transpose()?);
         let genesis = given.as_ref().unwrap_or(source.0.genesis());
         let summary = source.verify(genesis, scratch, failure)?;
         writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
@@ -104,7 +120,8 @@ impl Verify {
         key.map_or(Ok(()), |key| private::verify(archive, &source.0, &key)).and(documents)
     }
 
-    /// The genesis file and the ledger. The node's `config.yaml` is read only if one of the two flags is missing.
+    /// The genesis file and the ledger. The node's `config.yaml` is read only if one of the two
+    /// flags is missing.
     fn places(self) -> Result<(PathBuf, PathBuf), Failure> {
         let data = self.data.map(given).transpose()?;
         if let (Some(genesis), Some(data)) = (&self.genesis, &data) {
@@ -117,11 +134,15 @@ impl Verify {
     }
 }
 
-/// The networks by which a ledger is checked: the chain before a restart has its own. For the ledger of a former
-/// network, also returns its last block that was carried on.
-fn of_its_network<'a>(genesis: &'a Genesis, ledger: &Path) -> (Lineage, Option<&'a CertifiedHeader>) {
+/// The networks by which a ledger is checked: the chain before a restart has its own. For the
+/// ledger of a former network, also returns its last block that was carried on.
+fn of_its_network<'a>(
+    genesis: &'a Genesis,
+    ledger: &Path,
+) -> (Lineage, Option<&'a CertifiedHeader>) {
     let network = genesis.predecessor.as_ref().and_then(|_| network_of(ledger).ok());
-    let (own, last) = network.and_then(|network| genesis.of_network(&network)).unwrap_or((genesis, None));
+    let (own, last) =
+        network.and_then(|network| genesis.of_network(&network)).unwrap_or((genesis, None));
     let lineage = Lineage::of(genesis);
     (if lineage.has_been(&own.id()) { lineage } else { Lineage::of(own) }, last)
 }
@@ -130,7 +151,9 @@ fn of_its_network<'a>(genesis: &'a Genesis, ledger: &Path) -> (Lineage, Option<&
 fn warn_if_short(lineage: &Lineage, end: Height) {
     if let Some(later) = lineage.recoveries().iter().find(|recovery| recovery.height > end) {
         let height = later.height;
-        say::warn(format_args!("this copy ends before the recovery after block {height}, which was not checked"));
+        say::warn(format_args!(
+            "this copy ends before the recovery after block {height}, which was not checked"
+        ));
     }
 }
 
@@ -152,8 +175,8 @@ fn given(data: PathBuf) -> Result<PathBuf, Failure> {
     if data.is_dir() { Ok(data) } else { Err(Failure::usage(NoLedger::Flag(data))) }
 }
 
-/// The settings of a node's file that are needed here. No others are read: a backup may lack the private keys that they
-/// name, and another machine may have other ports.
+/// The settings of a node's file that are needed here. No others are read: a backup may lack the
+/// private keys that they name, and another machine may have other ports.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 struct NodeKeys {
     genesis: PathBuf,
@@ -176,11 +199,14 @@ impl NodePlaces {
         let file = if node.is_file() { node.to_owned() } else { node.join(NODE_FILE) };
         let text = if file.exists() { read_text(&file, MAX_FILE_BYTES)? } else { String::new() };
         let keys = node_keys(&text).map_err(|error| {
-            let what = format!("{error}; correct the YAML, or specify the paths with --genesis and --data");
+            let what = format!(
+                "{error}; correct the YAML, or specify the paths with --genesis and --data"
+            );
             ClientError::Content { path: file.clone(), what }
         })?;
         let directory = file.parent().unwrap_or(Path::new(""));
-        let (genesis, ledger) = (directory.join(keys.genesis), directory.join(keys.data_dir).join("ledger"));
+        let (genesis, ledger) =
+            (directory.join(keys.genesis), directory.join(keys.data_dir).join("ledger"));
         Ok(Self { genesis, ledger, file })
     }
 
@@ -190,7 +216,11 @@ impl NodePlaces {
         }
         let (ledger, file) = (self.ledger.clone(), self.file.clone());
         let known = file.exists();
-        Err(Failure::usage(if known { NoLedger::ByFile { ledger, file } } else { NoLedger::Neither { ledger, file } }))
+        Err(Failure::usage(if known {
+            NoLedger::ByFile { ledger, file }
+        } else {
+            NoLedger::Neither { ledger, file }
+        }))
     }
 }
 
@@ -210,7 +240,13 @@ mod tests {
     use super::*;
 
     fn verify(node: &Path) -> Verify {
-        Verify { node: Some(node.into()), genesis: None, data: None, checkpoint: None, private_key: None }
+        Verify {
+            node: Some(node.into()),
+            genesis: None,
+            data: None,
+            checkpoint: None,
+            private_key: None,
+        }
     }
 
     #[test]
@@ -218,18 +254,24 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let node = directory.path().join("node0");
         fs::create_dir_all(node.join("disk/ledger")).unwrap();
-        let text = "identity: {name: node0, organisation: Org01}\nkey: gone.key\ndata_dir: disk\napi_listen: nowhere\n";
+        let text = "identity: {name: node0, organisation: Org01}\nkey: gone.key\ndata_dir: disk\n\
+                    api_listen: nowhere\n";
         fs::write(node.join(NODE_FILE), text).unwrap();
         let expected = (node.join("../genesis.yaml"), node.join("disk/ledger"));
         assert_eq!(verify(&node).places().unwrap(), expected);
-        assert_eq!(verify(&node.join(NODE_FILE)).places().unwrap(), expected, "the file does as well");
+        assert_eq!(
+            verify(&node.join(NODE_FILE)).places().unwrap(),
+            expected,
+            "the file does as well"
+        );
 
         let backup = directory.path().join("backup");
         fs::create_dir(&backup).unwrap();
         let (genesis, data) = (Some(PathBuf::from("g.yaml")), Some(backup.clone()));
         let with_data = Verify { data: data.clone(), ..verify(&node) };
         assert_eq!(with_data.places().unwrap(), (node.join("../genesis.yaml"), backup.clone()));
-        let without_node = Verify { node: None, genesis, data, checkpoint: None, private_key: None };
+        let without_node =
+            Verify { node: None, genesis, data, checkpoint: None, private_key: None };
         assert_eq!(without_node.places().unwrap(), (PathBuf::from("g.yaml"), backup));
     }
 
@@ -239,13 +281,19 @@ mod tests {
         let node = directory.path().join("node0");
         let said = |verify: Verify| verify.places().unwrap_err().to_string();
         let neither = said(verify(&node));
-        assert!(neither.contains("node0/config.yaml") && neither.contains("node0/data/ledger"), "{neither}");
+        assert!(
+            neither.contains("node0/config.yaml") && neither.contains("node0/data/ledger"),
+            "{neither}"
+        );
         fs::create_dir_all(node.join("data/ledger")).unwrap();
         assert_eq!(verify(&node).places().unwrap().1, node.join("data/ledger"));
 
         fs::write(node.join(NODE_FILE), "data_dir: disk\n").unwrap();
         let by_file = said(verify(&node));
-        assert!(by_file.contains("node0/disk/ledger (data_dir in ") && by_file.contains("config.yaml"), "{by_file}");
+        assert!(
+            by_file.contains("node0/disk/ledger (data_dir in ") && by_file.contains("config.yaml"),
+            "{by_file}"
+        );
         let flag = said(Verify { data: Some("nowhere".into()), ..verify(&node) });
         assert!(flag.starts_with("--data nowhere: "), "{flag}");
         fs::write(node.join(NODE_FILE), "data_dir: [1]\n").unwrap();

@@ -1,4 +1,5 @@
-//! `minidlt verify-receipt`: checks receipts, statements and other proofs offline, with only the genesis file.
+//! `minidlt verify-receipt`: checks receipts, statements and other proofs offline, with only the
+//! genesis file.
 
 mod documents;
 mod finding;
@@ -49,8 +50,9 @@ use crate::{
 
 /// Verify receipts, statements and other proofs offline
 ///
-/// Also accepts printable files, and proofs of records, states, proposals and findings. Only the genesis file is
-/// needed. Exits with 1 if any proof is invalid, otherwise with 2 if any cannot be read.
+/// Also accepts printable files, and proofs of records, states, proposals and findings. Only the
+/// genesis file is needed. Exits with 1 if any proof is invalid, otherwise with 2 if any cannot be
+/// read.
 #[derive(Debug, clap::Args)]
 pub struct VerifyReceipt {
     /// The receipts and proofs to verify
@@ -151,7 +153,9 @@ impl VerifyReceipt {
         for seam in statements::seams(periods) {
             seam.map_or_else(say::warn, |fit| tell(Ok(ok(one_line(&fit)))));
         }
-        documents.verdicts().for_each(|verdict| tell(verdict.map(|said| ok(one_line(&said))).map_err(Flaw::Bad)));
+        documents
+            .verdicts()
+            .for_each(|verdict| tell(verdict.map(|said| ok(one_line(&said))).map_err(Flaw::Bad)));
         // A bad proof is reported even if the lines cannot be printed.
         found.verdict()?;
         printed.map_err(Failure::from)
@@ -176,18 +180,29 @@ impl Bad {
 }
 
 /// The largest file that is read.
-const MAX_BYTES: usize =
-    if MAX_DISCLOSURE_BYTES > MAX_STATE_PROOF_BYTES { MAX_DISCLOSURE_BYTES } else { MAX_STATE_PROOF_BYTES };
+const MAX_BYTES: usize = if MAX_DISCLOSURE_BYTES > MAX_STATE_PROOF_BYTES {
+    MAX_DISCLOSURE_BYTES
+} else {
+    MAX_STATE_PROOF_BYTES
+};
 
-/// What a good file proves, in one line and, if `show`, in more below it; or what is wrong with the file.
+/// What a good file proves, in one line and, if `show`, in more below it; or what is wrong with the
+/// file.
 pub fn verify(file: &Path, genesis: &Genesis, show: bool) -> Result<String, Flaw> {
     verify_with(file, genesis, show, &mut Documents::default())
 }
 
 /// The same, and compares the documents of a good file.
-fn verify_with(file: &Path, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, Flaw> {
+fn verify_with(
+    file: &Path,
+    genesis: &Genesis,
+    show: bool,
+    documents: &mut Documents,
+) -> Result<String, Flaw> {
     let text = read_text(file, MAX_BYTES).map_err(|error| match Flaw::from(error) {
-        Flaw::Bad(what) => Flaw::Bad(format!("{what}; if it is a document, name it with --document")),
+        Flaw::Bad(what) => {
+            Flaw::Bad(format!("{what}; if it is a document, name it with --document"))
+        }
         unreadable => unreadable,
     })?;
     // These quotation marks would be escaped in the strings of another proof.
@@ -207,8 +222,8 @@ fn verify_with(file: &Path, genesis: &Genesis, show: bool, documents: &mut Docum
     proven.map_err(|what| Flaw::Bad(format!("{}: {what}", file.display())))
 }
 
-/// Whether a text is a state proof, by the field that names the format, whatever else is wrong. In the strings of a
-/// receipt, these quotation marks would be escaped.
+/// Whether a text is a state proof, by the field that names the format, whatever else is wrong. In
+/// the strings of a receipt, these quotation marks would be escaped.
 fn is_state_proof(text: &str) -> bool {
     text.contains("\"minidlt_state_proof\":")
 }
@@ -217,12 +232,19 @@ fn described(result: &ExecutionResult) -> String {
     match &result.clone().readable() {
         ExecutionResult::Ok => "ok".to_owned(),
         // A contract's text must not look like a line of this output.
-        ExecutionResult::Returned(returned) => format!("ok, returned {:.200}", one_line(&returned.result)),
+        ExecutionResult::Returned(returned) => {
+            format!("ok, returned {:.200}", one_line(&returned.result))
+        }
         ExecutionResult::Failed { reason } => format!("failed ({})", one_line(reason)),
     }
 }
 
-fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, String> {
+fn receipt(
+    text: &str,
+    genesis: &Genesis,
+    show: bool,
+    documents: &mut Documents,
+) -> Result<String, String> {
     let receipt = Receipt::from_text(text).map_err(|error| error.to_string())?;
     let transaction = receipt.verify(genesis).map_err(|error| error.to_string())?;
     let mut said = says(&receipt, &transaction, genesis);
@@ -235,9 +257,13 @@ fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents)
     if let Ok(Draft { body: Body { operation: Operation::Decide(decision), .. }, .. }) =
         Draft::of(transaction.bytes.clone(), &receipt.network)
     {
-        let (all, refused) = (counted(decision.transactions.len(), "transaction"), decision.refused.len());
+        let (all, refused) =
+            (counted(decision.transactions.len(), "transaction"), decision.refused.len());
         said.push_str(&match decision.restatement() {
-            Some(restated) => format!("; it restates accounts of {} in book {}", restated.organisation, restated.book),
+            Some(restated) => format!(
+                "; it restates accounts of {} in book {}",
+                restated.organisation, restated.book
+            ),
             None => format!("; it is a keeper's decision on {all}, of which it refuses {refused}"),
         });
     }
@@ -247,27 +273,45 @@ fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents)
 }
 
 /// Whoever is shown one revision must not take it for the latest.
-fn revision_caveat(receipt: &Receipt, transaction: &Transaction, about: Option<&PrivateRecord>) -> Option<String> {
+fn revision_caveat(
+    receipt: &Receipt,
+    transaction: &Transaction,
+    about: Option<&PrivateRecord>,
+) -> Option<String> {
     let what = match about {
         _ if !receipt.result.is_ok() => return None,
         Some(private) => match private.keyed? {
             PrivateEdit::Secret => return None,
-            PrivateEdit::Cancel { .. } => return Some("; this revision cancelled the record".into()),
+            PrivateEdit::Cancel { .. } => {
+                return Some("; this revision cancelled the record".into());
+            }
             edit => format!("revision {} is", edit.revision()),
         },
-        None if transaction.is_batch() || transaction.effect.edits().is_some() => "its revisions are".into(),
+        None if transaction.is_batch() || transaction.effect.edits().is_some() => {
+            "its revisions are".into()
+        }
         None => return None,
     };
     Some(format!("; this does not show whether {what} still current: minidlt record proof does"))
 }
 
 /// What a receipt says, and the disclosed fields of its private record.
-fn disclosure(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, String> {
+fn disclosure(
+    text: &str,
+    genesis: &Genesis,
+    show: bool,
+    documents: &mut Documents,
+) -> Result<String, String> {
     let disclosure = Disclosure::from_text(text).map_err(|error| error.to_string())?;
     let transaction = disclosure.verify(genesis).map_err(|error| error.to_string())?;
     let mut said = says(&disclosure.receipt, &transaction, genesis);
     let private = disclosure.record(&transaction).map_err(|error| error.to_string())?;
-    said.extend(disclosure.private_id.zip(private.record_type.as_ref()).map(|(id, of)| format!(", private {of} {id}")));
+    said.extend(
+        disclosure
+            .private_id
+            .zip(private.record_type.as_ref())
+            .map(|(id, of)| format!(", private {of} {id}")),
+    );
     for field @ DisclosedField { name, value, attachment, .. } in &disclosure.fields {
         if let Some(one) = field.attached().filter(|_| disclosure.receipt.result.is_ok()) {
             documents.compare(&one, transaction.id);
@@ -285,14 +329,19 @@ fn disclosure(text: &str, genesis: &Genesis, show: bool, documents: &mut Documen
     if show { Ok(said + &agreed(&disclosure.receipt, transaction, genesis)?) } else { Ok(said) }
 }
 
-/// Who has signed a proposal, and what was said about it. What became of it is no part of the proof.
+/// Who has signed a proposal, and what was said about it. What became of it is no part of the
+/// proof.
 fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
     let ProvenProposal { draft, signers, notes } = ProposalProof::verify(text, genesis)?;
-    let (signers, of) = (signers.iter().map(ToString::to_string), network(genesis, &draft.body.network));
-    let signers = signers.reduce(|all, one| format!("{all}, {one}")).unwrap_or("no key in this file".into());
+    let (signers, of) =
+        (signers.iter().map(ToString::to_string), network(genesis, &draft.body.network));
+    let signers =
+        signers.reduce(|all, one| format!("{all}, {one}")).unwrap_or("no key in this file".into());
     let mut lines = vec![format!("proposal {} of {of}, signed by {signers}", draft.id)];
     let body = &draft.body;
-    lines.extend(show.then(|| does(&body.operation, draft.contents(), &body.author, &Keys::of_genesis(genesis))));
+    lines.extend(show.then(|| {
+        does(&body.operation, draft.contents(), &body.author, &Keys::of_genesis(genesis))
+    }));
     for (note, height) in &notes {
         let key = height.map_or("the genesis".into(), |height| format!("block {height}"));
         lines.push(format!(
@@ -301,19 +350,30 @@ fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String>
             said(note, &Default::default())
         ));
     }
-    lines.push("this does not show that a key was not replaced before it signed: minidlt user history does".into());
+    lines.push(
+        "this does not show that a key was not replaced before it signed: minidlt user history does"
+            .into(),
+    );
     Ok(lines.join("\n    "))
 }
 
 /// What a transaction does, and who endorsed it.
-fn agreed(receipt: &Receipt, transaction: Transaction, genesis: &Genesis) -> Result<String, String> {
-    let draft = Draft::of(transaction.bytes, &receipt.network).map_err(|refusal| refusal.to_string())?;
-    let endorsers: Vec<String> = draft.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
-    let endorsers = if endorsers.is_empty() { "nobody else".to_owned() } else { endorsers.join(", ") };
+fn agreed(
+    receipt: &Receipt,
+    transaction: Transaction,
+    genesis: &Genesis,
+) -> Result<String, String> {
+    let draft =
+        Draft::of(transaction.bytes, &receipt.network).map_err(|refusal| refusal.to_string())?;
+    let endorsers: Vec<String> =
+        draft.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
+    let endorsers =
+        if endorsers.is_empty() { "nobody else".to_owned() } else { endorsers.join(", ") };
     let (network, mut operation) = (receipt.network, one_line(&draft.operation().to_string()));
     let edits = draft.body.operation.edits();
     let (keys, author) = (Keys::of_genesis(genesis), &draft.body.author.organisation);
-    operation.extend(edits.iter().map(|edit| format!("\n    {}", one_line(&keys.tell(edit, author)))));
+    operation
+        .extend(edits.iter().map(|edit| format!("\n    {}", one_line(&keys.tell(edit, author)))));
     Ok(format!(
         "\n    network {network}\n    {operation}\n    signed by {}, endorsed by {endorsers}",
         draft.body.author
@@ -334,22 +394,29 @@ fn says(receipt: &Receipt, transaction: &Transaction, genesis: &Genesis) -> Stri
 /// The name of a network. For an old network that the genesis continues, also its id.
 fn network(genesis: &Genesis, id: &Hash) -> String {
     let name = &genesis.network;
-    if genesis.predecessor.is_some() && genesis.id() != *id { format!("{name} ({id})") } else { name.to_string() }
+    if genesis.predecessor.is_some() && genesis.id() != *id {
+        format!("{name} ({id})")
+    } else {
+        name.to_string()
+    }
 }
 
-/// What a state proof says. The time is that of the next block, whose header has the root of the state: until then the
-/// state was the same.
+/// What a state proof says. The time is that of the next block, whose header has the root of the
+/// state: until then the state was the same.
 fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
     let proof = StateProof::from_text(text).map_err(|error| error.to_string())?;
     let height = proof.verify(genesis).map_err(|error| error.to_string())?;
     let key = &proof.proven.key;
     let stands = match &proof.proven.value {
         Some(value) => {
-            // Entries that are not in the registry, such as recorded evidence, have no form of their own.
+            // Entries that are not in the registry, such as recorded evidence, have no form of
+            // their own.
             let value = match key.parse::<EntryKey>() {
                 Ok(entry) => entry.readable(&value.0),
                 // Contracts may store any bytes.
-                Err(_) if key.starts_with("state/") || key.starts_with("module/") => Ok(kept(&value.0)),
+                Err(_) if key.starts_with("state/") || key.starts_with("module/") => {
+                    Ok(kept(&value.0))
+                }
                 Err(_) => codec::to_readable(&value.0, MAX_VALUE_BYTES),
             };
             let value = value.map_err(|error| format!("proven.value: {error}"))?;
@@ -359,24 +426,36 @@ fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Stri
     };
     let time = rfc3339(proof.header.header.created);
     let more = if show { format!("\n    network {}", proof.network) } else { String::new() };
-    Ok(format!("{stands} as of block {height} of {} at {time}{more}", network(genesis, &proof.network)))
+    Ok(format!(
+        "{stands} as of block {height} of {} at {time}{more}",
+        network(genesis, &proof.network)
+    ))
 }
 
 /// What a record proof says. The time is that of the next block: until then it stayed so.
-fn record_proof(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, String> {
+fn record_proof(
+    text: &str,
+    genesis: &Genesis,
+    show: bool,
+    documents: &mut Documents,
+) -> Result<String, String> {
     let proof = RecordProof::from_text(text).map_err(|error| error.to_string())?;
     let ProvenRecord { height, until, ids, revision, private } =
         proof.verify(genesis).map_err(|error| error.to_string())?;
-    let when = format!("block {height} of {} at {}", network(genesis, &proof.network), rfc3339(until));
+    let when =
+        format!("block {height} of {} at {}", network(genesis, &proof.network), rfc3339(until));
     let mut more = if show { format!("\n    network {}", proof.network) } else { String::new() };
     let said = match (&revision, ids.first()) {
         (Some(revision), Some(id)) => {
             if show {
                 let (author, time) = (&revision.author, rfc3339(revision.created));
-                more += &format!("\n    by {author} in transaction {} at {time}", revision.transaction);
+                more +=
+                    &format!("\n    by {author} in transaction {} at {time}", revision.transaction);
             }
             for one in &revision.documents {
-                more.extend(show.then(|| format!("\n    {}", document(&one.name, one.bytes, &one.sha256))));
+                more.extend(
+                    show.then(|| format!("\n    {}", document(&one.name, one.bytes, &one.sha256))),
+                );
                 documents.compare(&one.attachment(), one.transaction);
             }
             let how = if revision.cancelled { ", and cancelled the record" } else { "" };
@@ -387,11 +466,15 @@ fn record_proof(text: &str, genesis: &Genesis, show: bool, documents: &mut Docum
             )
         }
         _ => {
-            let owners: Vec<&str> = ids.iter().filter_map(|id| Some(id.owner.as_ref()?.as_str())).collect();
+            let owners: Vec<&str> =
+                ids.iter().filter_map(|id| Some(id.owner.as_ref()?.as_str())).collect();
             let whose = match owners.as_slice() {
                 [] => "of any organisation; this says nothing of private records".into(),
                 some => {
-                    format!("of {}; this says nothing of other organisations, or of private records", some.join(", "))
+                    format!(
+                        "of {}; this says nothing of other organisations, or of private records",
+                        some.join(", ")
+                    )
                 }
             };
             format!("at {when}, there is no {} {} {whose}", proof.record_type, proof.key)

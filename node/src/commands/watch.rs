@@ -40,7 +40,8 @@ pub struct Watch {
     /// Show only blocks and transactions with a record of this type
     #[arg(long = "type", value_name = "NAME")]
     record_type: Option<Name>,
-    /// Show only blocks and transactions with a matching record, as in `minidlt transactions`; may be repeated
+    /// Show only blocks and transactions with a matching record, as in `minidlt transactions`; may
+    /// be repeated
     #[arg(long = "where", value_name = "FIELD:OP:VALUE", value_parser = condition)]
     conditions: Vec<String>,
     /// Print each block as one line of JSON
@@ -57,7 +58,8 @@ impl Watch {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
             let session = self.connect.session()?;
-            let events = Events::new(session.nodes.clone(), View::Blocks, self.from.map(Height::new));
+            let events =
+                Events::new(session.nodes.clone(), View::Blocks, self.from.map(Height::new));
             let is_filtered = self.record_type.is_some() || !self.conditions.is_empty();
             if let Some(name) = &self.record_type {
                 existing_type(&session.first_answering().await?.0, name).await?;
@@ -78,7 +80,10 @@ impl Watch {
                     continue;
                 }
                 writeln!(say::out(), "{}", summary(&event)?)?;
-                edits(&event, &session).await?.iter().try_for_each(|line| writeln!(say::out(), "          {line}"))?;
+                edits(&event, &session)
+                    .await?
+                    .iter()
+                    .try_for_each(|line| writeln!(say::out(), "          {line}"))?;
             }
         })
     }
@@ -98,8 +103,13 @@ async fn edits(event: &Event, session: &Session) -> Result<Vec<String>, ClientEr
         Err(_) => Keys::default(),
     };
     let block: Value = event.read()?;
-    let done = block["content"].as_array().into_iter().flatten().filter(|one| one["result"]["status"] != "failed");
-    let lines: Vec<String> = done.filter_map(|one| edits_told(one, &[], &[], &keys)).flatten().collect();
+    let done = block["content"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|one| one["result"]["status"] != "failed");
+    let lines: Vec<String> =
+        done.filter_map(|one| edits_told(one, &[], &[], &keys)).flatten().collect();
     Ok(listed(lines.into_iter(), TOLD_LINES))
 }
 
@@ -116,6 +126,9 @@ mod tests {
             "proposer": {{"name": "node0", "organisation": "Org01"}}, "content": [{{"id": "x"}}, {{}}]}}"#
         );
         let line = summary(&Event { height: Height::new(7), text }).unwrap();
-        assert_eq!(line, format!("       7  {hash}      2 transactions  node0@Org01  2000-02-29T00:00:00.000Z"));
+        assert_eq!(
+            line,
+            format!("       7  {hash}      2 transactions  node0@Org01  2000-02-29T00:00:00.000Z")
+        );
     }
 }

@@ -11,18 +11,21 @@ use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
 #[derive(Debug, Error)]
 #[error(
-    "{id} is not lost: {url} has it; nothing was written off. Check with minidlt status that your nodes are connected"
+    "{id} is not lost: {url} has it; nothing was written off. Check with minidlt status that your \
+     nodes are connected"
 )]
 struct NotLost {
     id: Hash,
     url: String,
 }
 
-/// Accept the loss of what `minidlt private missing` lists, so that your organisation's work no longer waits for them
+/// Accept the loss of what `minidlt private missing` lists, so that your organisation's work no
+/// longer waits for them
 ///
-/// Needs an admin. It applies to each of your organisation's nodes in user.yaml, or to --node, and is logged there.
-/// It is refused if one of them has the item. Answers then count as complete without these records, and new records may
-/// repeat their keys. What needs a lost secret, extract or file still fails. An item that turns up later is accepted.
+/// Needs an admin. It applies to each of your organisation's nodes in user.yaml, or to --node, and
+/// is logged there. It is refused if one of them has the item. Answers then count as complete
+/// without these records, and new records may repeat their keys. What needs a lost secret, extract
+/// or file still fails. An item that turns up later is accepted.
 #[derive(Debug, clap::Args)]
 pub struct WriteOff {
     #[command(flatten)]
@@ -40,11 +43,13 @@ impl WriteOff {
         let mut lists = Vec::new();
         for node in &session.nodes {
             match node.is_own().await {
-                Ok(true) => lists.push((node, node.select_missing(|item| ids.contains(&item.id)).await?)),
-                Ok(false) => {}
-                Err(error) => {
-                    say::warn(format_args!("{error}; if that node serves your organisation, repeat this later"))
+                Ok(true) => {
+                    lists.push((node, node.select_missing(|item| ids.contains(&item.id)).await?))
                 }
+                Ok(false) => {}
+                Err(error) => say::warn(format_args!(
+                    "{error}; if that node serves your organisation, repeat this later"
+                )),
             }
         }
         for item in lists.iter().flat_map(|(_, missing)| &missing.items) {
@@ -58,15 +63,22 @@ impl WriteOff {
             for id in self.ids.iter().filter(|id| !written_off.contains(id)) {
                 say::note(format_args!("{url}: {id} is not missing"));
             }
-            writeln!(say::out(), "{url}: {} written off", counted(written_off.len(), "private record"))?;
+            writeln!(
+                say::out(),
+                "{url}: {} written off",
+                counted(written_off.len(), "private record")
+            )?;
         }
         Ok(())
     }
 }
 
-/// Whether the node with this list of missing items has an item. Without a record, it cannot list the attachments.
+/// Whether the node with this list of missing items has an item. Without a record, it cannot list
+/// the attachments.
 fn has(missing: &InventoryPage, item: &InventoryItem) -> bool {
-    let covers = |listed: &InventoryItem| listed.id == item.id && (listed.leaf == item.leaf || !listed.attachment);
+    let covers = |listed: &InventoryItem| {
+        listed.id == item.id && (listed.leaf == item.leaf || !listed.attachment)
+    };
     missing.height >= item.height && !missing.items.iter().any(covers)
 }
 
@@ -79,7 +91,8 @@ mod tests {
     #[test]
     fn node_has_what_it_knows_of_and_does_not_miss() {
         let [record, file, other_file] = [0, 1, 2].map(|leaf| {
-            let mut item = InventoryItem::new(Hash::ZERO, Hash::from_bytes([leaf; 32]), Height::new(7));
+            let mut item =
+                InventoryItem::new(Hash::ZERO, Hash::from_bytes([leaf; 32]), Height::new(7));
             item.attachment = leaf > 0;
             item
         });

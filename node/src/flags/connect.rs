@@ -13,9 +13,9 @@ pub struct Connect {
     pub user: UserFlag,
     /// Trust the CAs in this PEM file for all nodes [default: the CAs in the genesis and user.yaml]
     ///
-    /// By default, a node's certificate must be issued by its own organisation's CA and match the host in the URL. With
-    /// this flag, any certificate from these CAs is accepted. Private records are still sent only to nodes certified by
-    /// a holder's own CA.
+    /// By default, a node's certificate must be issued by its own organisation's CA and match the
+    /// host in the URL. With this flag, any certificate from these CAs is accepted. Private records
+    /// are still sent only to nodes certified by a holder's own CA.
     #[arg(long, value_name = "FILE", help_heading = "Connection")]
     pub ca: Option<PathBuf>,
 }
@@ -26,8 +26,8 @@ pub struct ConnectNode {
     pub connect: Connect,
     /// Connect to this node, https://HOST:PORT [default: the first reachable node in user.yaml]
     ///
-    /// By default, unreachable and untrusted nodes are skipped. An untrusted node causes a warning, and nothing is sent
-    /// to it. If a node refuses the user's certificate, the command fails.
+    /// By default, unreachable and untrusted nodes are skipped. An untrusted node causes a warning,
+    /// and nothing is sent to it. If a node refuses the user's certificate, the command fails.
     #[arg(long, value_name = "URL", help_heading = "Connection")]
     pub node: Option<String>,
 }
@@ -44,7 +44,8 @@ impl ConnectNode {
         self.connect.session(self.node.as_slice())
     }
 
-    /// The given node, or the first of the user's own that answers. If it fails later, another one is asked.
+    /// The given node, or the first of the user's own that answers. If it fails later, another one
+    /// is asked.
     pub async fn node(&self) -> Result<NodeClient, ClientError> {
         self.session()?.into_node().await
     }

@@ -15,10 +15,15 @@ pub fn format() -> impl TypedValueParser<Value = Format> {
     let formats = [
         ("jsonl", "One JSON object per line"),
         ("csv", "CSV for programs, with text unchanged"),
-        ("spreadsheet", "CSV for spreadsheets, with an apostrophe before text that would be run as a formula"),
+        (
+            "spreadsheet",
+            "CSV for spreadsheets, with an apostrophe before text that would be run as a formula",
+        ),
         ("xlsx", "An Excel workbook, with typed text, number and date cells"),
     ];
-    one_of(formats.map(|(name, help)| PossibleValue::new(name).help(help).aliases((name == "jsonl").then_some("json"))))
+    one_of(formats.map(|(name, help)| {
+        PossibleValue::new(name).help(help).aliases((name == "jsonl").then_some("json"))
+    }))
 }
 
 /// The format that a file's ending asks for.

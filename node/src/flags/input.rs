@@ -1,5 +1,5 @@
-//! Reads a file of records, and checks all of it before anything is signed. Flags say how to read it, if the file does not
-//! show this clearly.
+//! Reads a file of records, and checks all of it before anything is signed. Flags say how to read
+//! it, if the file does not show this clearly.
 
 use std::path::Path;
 
@@ -11,7 +11,9 @@ use minidlt_client::{
         look_through_with,
     },
 };
-use minidlt_import::{DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options, RecordError, Records, text};
+use minidlt_import::{
+    DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options, RecordError, Records, text,
+};
 use minidlt_protocol::{limits::MAX_TRANSACTION_BYTES, record_type::RecordType};
 use serde_json::Value;
 
@@ -21,8 +23,8 @@ use crate::say;
 #[derive(Debug, Default, PartialEq, clap::Args)]
 #[command(next_help_heading = "Input format")]
 pub struct InputFlags {
-    /// Input format: json (an object, an array or a sequence of objects), jsonl, csv (also with semicolons, tabs or
-    /// pipes), xlsx or ods [default: from the file extension]
+    /// Input format: json (an object, an array or a sequence of objects), jsonl, csv (also with
+    /// semicolons, tabs or pipes), xlsx or ods [default: from the file extension]
     #[arg(long)]
     pub format: Option<Format>,
     /// Text encoding, such as windows-1252 [default: UTF-8 or UTF-16, or detected]
@@ -34,7 +36,8 @@ pub struct InputFlags {
     /// Decimal separator: point or comma [default: detected]
     #[arg(long, value_name = "SIGN")]
     decimal: Option<Decimal>,
-    /// Range of lines to read, such as 3-562 or 3-, starting with the heading (with --names, the first record)
+    /// Range of lines to read, such as 3-562 or 3-, starting with the heading (with --names, the
+    /// first record)
     #[arg(long, value_name = "FIRST-LAST", value_parser = rows)]
     rows: Option<Rows>,
     /// Column names for a table without a heading; escape a comma in a name as \,
@@ -49,14 +52,16 @@ pub struct InputFlags {
     /// Read these columns as numbers, including values such as 1,234.50 or 007
     #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
     number: Vec<Names>,
-    /// Map a column to a field; HEADING= skips the column [default: with --type, the field with that name or title]
+    /// Map a column to a field; HEADING= skips the column [default: with --type, the field with
+    /// that name or title]
     #[arg(long, value_name = "HEADING=FIELD", value_parser = mapping)]
     map: Vec<(String, String)>,
-    /// Date order for the type's date fields: dmy, mdy or ymd; two-digit years then mean 1969 to 2068 [default:
-    /// detected]
+    /// Date order for the type's date fields: dmy, mdy or ymd; two-digit years then mean 1969 to
+    /// 2068 [default: detected]
     #[arg(long, value_name = "ORDER")]
     dates: Option<DateOrder>,
-    /// UTC offset, such as +01:00 or Z, for values without one in the type's date-time and time fields
+    /// UTC offset, such as +01:00 or Z, for values without one in the type's date-time and time
+    /// fields
     #[arg(long, value_name = "OFFSET", allow_hyphen_values = true)]
     utc_offset: Option<Offset>,
 }
@@ -70,14 +75,20 @@ impl InputFlags {
     }
 
     /// The options, with the schema of the record type.
-    pub fn options(&self, schema: Option<&Value>, allows_private: bool) -> Result<Options, ClientError> {
+    pub fn options(
+        &self,
+        schema: Option<&Value>,
+        allows_private: bool,
+    ) -> Result<Options, ClientError> {
         let (text, number) = (self.text.concat(), self.number.concat());
         if let Some(both) = text.iter().find(|name| number.contains(name)) {
             return Err(ClientError::Usage(format!(
                 "column {both:?} is listed in both --text and --number; choose one"
             )));
         }
-        let of = |names: &[String], kind| names.iter().map(move |name| (name.clone(), kind)).collect::<Vec<_>>();
+        let of = |names: &[String], kind| {
+            names.iter().map(move |name| (name.clone(), kind)).collect::<Vec<_>>()
+        };
         Ok(Options {
             encoding: self.encoding,
             separator: self.separator,
@@ -133,7 +144,10 @@ pub fn checked(path: &Path) -> Result<Records, ClientError> {
 /// Reports each refused record, before the line that says how many there are.
 pub fn list_faults(error: RecordError) -> ClientError {
     if let RecordError::Several { file, faults } = &error {
-        faults.listed.iter().for_each(|(place, what)| say::note(format_args!("{file}: {place}: {what}")));
+        faults
+            .listed
+            .iter()
+            .for_each(|(place, what)| say::note(format_args!("{file}: {place}: {what}")));
         if faults.more > 0 {
             say::note(format_args!("… and {} more", faults.more));
         }
@@ -142,7 +156,8 @@ pub fn list_faults(error: RecordError) -> ClientError {
 }
 
 fn encoding(name: &str) -> Result<Encoding, String> {
-    text::encoding(name).ok_or_else(|| "not known; use one such as utf-8, utf-16le or windows-1252".into())
+    text::encoding(name)
+        .ok_or_else(|| "not known; use one such as utf-8, utf-16le or windows-1252".into())
 }
 
 fn separator(text: &str) -> Result<u8, String> {
@@ -155,12 +170,14 @@ fn separator(text: &str) -> Result<u8, String> {
 
 /// A heading may have a `=` of its own.
 fn mapping(text: &str) -> Result<(String, String), String> {
-    let (heading, field) = text.rsplit_once('=').ok_or("expected HEADING=FIELD, or HEADING= to skip a column")?;
+    let (heading, field) =
+        text.rsplit_once('=').ok_or("expected HEADING=FIELD, or HEADING= to skip a column")?;
     Ok((heading.trim().into(), field.trim().into()))
 }
 
 fn rows(text: &str) -> Result<Rows, String> {
-    let expected = || "expected a range of lines such as 3-562, or 3- to read to the end".to_owned();
+    let expected =
+        || "expected a range of lines such as 3-562, or 3- to read to the end".to_owned();
     let (first, last) = text.split_once('-').unwrap_or((text, ""));
     let line = |text: &str| text.parse::<u64>().ok().filter(|line| *line > 0).ok_or_else(expected);
     let (first, last) = (line(first)?, if last.is_empty() { None } else { Some(line(last)?) });
@@ -173,9 +190,15 @@ mod tests {
 
     #[test]
     fn reading_flags_are_checked() {
-        assert_eq!((separator("tab"), separator(";"), separator("|")), (Ok(b'\t'), Ok(b';'), Ok(b'|')));
+        assert_eq!(
+            (separator("tab"), separator(";"), separator("|")),
+            (Ok(b'\t'), Ok(b';'), Ok(b'|'))
+        );
         assert!(separator("\"").is_err() && separator("::").is_err() && separator("a").is_err());
-        assert_eq!((rows("3-562"), rows("3-"), rows("3")), (Ok((3, Some(562))), Ok((3, None)), Ok((3, None))));
+        assert_eq!(
+            (rows("3-562"), rows("3-"), rows("3")),
+            (Ok((3, Some(562))), Ok((3, None)), Ok((3, None)))
+        );
         assert!(rows("0-3").is_err() && rows("3-2").is_err() && rows("-3").is_err());
         assert_eq!(mapping("kg (1=t) = weight"), Ok(("kg (1=t)".into(), "weight".into())));
         assert!(mapping("Note=").is_ok() && mapping("Note").is_err());

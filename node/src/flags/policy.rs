@@ -15,7 +15,8 @@ pub fn parse(given: &str) -> Result<Policy, ClientError> {
     }
     let path = Path::new(given);
     let text = read_text(path, MAX_POLICY_BYTES)?;
-    serde_json::from_str(&text).map_err(|error| ClientError::Content { path: path.into(), what: wrong(error) })
+    serde_json::from_str(&text)
+        .map_err(|error| ClientError::Content { path: path.into(), what: wrong(error) })
 }
 
 #[cfg(test)]
@@ -32,6 +33,11 @@ mod tests {
         assert_eq!(parse(path.to_str().unwrap()).unwrap(), expected);
         assert!(parse("{}").unwrap_err().to_string().starts_with("not a policy: "));
         std::fs::write(&path, "[]").unwrap();
-        assert!(parse(path.to_str().unwrap()).unwrap_err().to_string().contains("policy.json: not a policy: "));
+        assert!(
+            parse(path.to_str().unwrap())
+                .unwrap_err()
+                .to_string()
+                .contains("policy.json: not a policy: ")
+        );
     }
 }

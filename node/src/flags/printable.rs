@@ -36,7 +36,8 @@ impl Printable {
         if !self.printable {
             return fetch(session, of, question, out, progress).await;
         }
-        let unwritable = |reason| ClientError::File { path: std::env::temp_dir(), action: "be written", reason };
+        let unwritable =
+            |reason| ClientError::File { path: std::env::temp_dir(), action: "be written", reason };
         let plain = NamedTempFile::new().map_err(unwritable)?;
         let summary = fetch(session.clone(), of, question, plain.path(), progress).await?;
         let proof = read(plain.path(), MAX_PROOF_BYTES).map_err(|error| match error {

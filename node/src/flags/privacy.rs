@@ -25,13 +25,21 @@ pub struct Privacy {
 impl Holders {
     /// Empty if none are given.
     pub fn names(&self, session: &Session) -> Vec<Name> {
-        if self.private_to.is_empty() { vec![] } else { holders(&session.user.identity.organisation, &self.private_to) }
+        if self.private_to.is_empty() {
+            vec![]
+        } else {
+            holders(&session.user.identity.organisation, &self.private_to)
+        }
     }
 
     pub fn query(&self, session: &Session) -> OneRecordQuery {
         let holders = Some(self.names(session)).filter(|all| !all.is_empty());
         let holders = holders.map(|all| Vec::from_iter(all.iter().map(Name::as_str)).join(","));
-        OneRecordQuery { private: holders.is_none().then_some(true), holders, ..OneRecordQuery::default() }
+        OneRecordQuery {
+            private: holders.is_none().then_some(true),
+            holders,
+            ..OneRecordQuery::default()
+        }
     }
 }
 
@@ -43,8 +51,13 @@ impl Privacy {
         }
     }
 
-    /// The node to ask. If the records are known to be private, only the user's organisation may learn their keys.
-    pub async fn node(&self, session: &mut Session, types: &[&Name]) -> Result<NodeClient, ClientError> {
+    /// The node to ask. If the records are known to be private, only the user's organisation may
+    /// learn their keys.
+    pub async fn node(
+        &self,
+        session: &mut Session,
+        types: &[&Name],
+    ) -> Result<NodeClient, ClientError> {
         if !self.holders.private_to.is_empty() {
             return session.own_node().await;
         }

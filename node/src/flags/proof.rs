@@ -18,8 +18,8 @@ pub struct ProofFlags {
 }
 
 impl ProofFlags {
-    /// Writes what `fetch` gets from the first node that answers, and has checked against the user's genesis. A file
-    /// appears complete or not at all.
+    /// Writes what `fetch` gets from the first node that answers, and has checked against the
+    /// user's genesis. A file appears complete or not at all.
     pub fn run<F>(&self, fetch: F) -> Result<(), Failure>
     where
         F: AsyncFnOnce(&NodeClient, &Genesis) -> Result<String, ClientError>,

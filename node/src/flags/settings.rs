@@ -9,7 +9,8 @@ pub struct NodeFlags {
     /// Use this genesis file
     #[arg(long, value_name = "FILE")]
     genesis: Option<String>,
-    /// Use this file from `minidlt membership-proof`, if members were replaced while the node was offline
+    /// Use this file from `minidlt membership-proof`, if members were replaced while the node was
+    /// offline
     #[arg(long = "membership-proof", alias = "introduction", value_name = "FILE")]
     introduction: Option<String>,
     /// Keep the ledger and the vote log in this directory
@@ -31,7 +32,15 @@ pub struct NodeFlags {
 
 impl From<NodeFlags> for Flags {
     fn from(flags: NodeFlags) -> Self {
-        let NodeFlags { genesis, introduction, data_dir, peers_listen, api_listen, health_listen, log_level } = flags;
+        let NodeFlags {
+            genesis,
+            introduction,
+            data_dir,
+            peers_listen,
+            api_listen,
+            health_listen,
+            log_level,
+        } = flags;
         Self { genesis, introduction, data_dir, peers_listen, api_listen, health_listen, log_level }
     }
 }

@@ -60,7 +60,8 @@ impl TableFlags {
         };
         // A file that is not complete is removed when the work is dropped.
         let written = Interrupts::listen()?.unless_told(write).await;
-        let count = written.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))?;
+        let count = written
+            .unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))?;
         Ok(writeln!(say::out(), "{} in {}", counted(count, "row"), out.display())?)
     }
 }

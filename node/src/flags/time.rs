@@ -1,5 +1,5 @@
-//! Flags that take a time. A date is the end of its day for balances, and its start for all else, so commands say which
-//! moment they took.
+//! Flags that take a time. A date is the end of its day for balances, and its start for all else,
+//! so commands say which moment they took.
 
 use minidlt_protocol::{
     calendar::{is_date, parse_time},
@@ -25,8 +25,8 @@ impl<T> Given<T> {
         let day = &self.text;
         if is_date(day) {
             say::note(format_args!(
-                "{flag} {day} means the start of that day, {day}T00:00:00Z; to include the day, write \
-                 {day}T23:59:59.999Z"
+                "{flag} {day} means the start of that day, {day}T00:00:00Z; to include the day, \
+                 write {day}T23:59:59.999Z"
             ));
         }
     }
@@ -40,10 +40,13 @@ impl<T> Given<T> {
     }
 }
 
-/// Parses a time. 0 and 1 stand for the beginning; another small number was meant as a day or a height.
+/// Parses a time. 0 and 1 stand for the beginning; another small number was meant as a day or a
+/// height.
 pub fn time(text: &str) -> Result<Timestamp, String> {
     match text.parse() {
-        Ok(2..FIRST_TIME) => Err("as milliseconds, this is in 1970; write a date such as 2026-12-22".into()),
+        Ok(2..FIRST_TIME) => {
+            Err("as milliseconds, this is in 1970; write a date such as 2026-12-22".into())
+        }
         _ => parse_time(text),
     }
 }

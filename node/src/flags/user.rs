@@ -1,4 +1,5 @@
-//! Selects the user of a command: by `--as`, else by the environment, else the default that `minidlt use` saved.
+//! Selects the user of a command: by `--as`, else by the environment, else the default that
+//! `minidlt use` saved.
 
 use std::{env, path::PathBuf, sync::Once};
 
@@ -11,7 +12,8 @@ use minidlt_config::{
 use crate::{say, xdg};
 
 const MAX_PATH_BYTES: usize = 4096;
-const NO_USER: &str = "no user selected: pass --as DIR, set MINIDLT_AS, or save a default with `minidlt use DIR`";
+const NO_USER: &str =
+    "no user selected: pass --as DIR, set MINIDLT_AS, or save a default with `minidlt use DIR`";
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct UserFlag {
@@ -21,8 +23,8 @@ pub struct UserFlag {
 }
 
 impl UserFlag {
-    /// The user's directory. A user who is not named on the command line is announced, so that nobody signs as the wrong
-    /// one without noticing.
+    /// The user's directory. A user who is not named on the command line is announced, so that
+    /// nobody signs as the wrong one without noticing.
     pub fn directory(&self) -> Result<PathBuf, ClientError> {
         static ANNOUNCEMENT: Once = Once::new();
         if let Some(directory) = &self.user {
@@ -36,12 +38,17 @@ impl UserFlag {
 
 /// The user of commands without `--as`.
 pub fn implicit_user() -> Result<(PathBuf, UserSettings), ClientError> {
-    let (directory, source) = match (from_environment(), default_file().filter(|file| file.exists())) {
-        (Some(directory), _) => (directory, USER_VARIABLE),
-        (None, Some(file)) => (read_text(&file, MAX_PATH_BYTES)?.trim_end_matches('\n').into(), "`minidlt use`"),
-        (None, None) => return Err(ClientError::Usage(NO_USER.into())),
+    let (directory, source) =
+        match (from_environment(), default_file().filter(|file| file.exists())) {
+            (Some(directory), _) => (directory, USER_VARIABLE),
+            (None, Some(file)) => {
+                (read_text(&file, MAX_PATH_BYTES)?.trim_end_matches('\n').into(), "`minidlt use`")
+            }
+            (None, None) => return Err(ClientError::Usage(NO_USER.into())),
+        };
+    let unusable = |error: ConfigError| {
+        ClientError::Usage(format!("cannot load the user set by {source}: {error}"))
     };
-    let unusable = |error: ConfigError| ClientError::Usage(format!("cannot load the user set by {source}: {error}"));
     let user = user::load(&directory).map_err(unusable)?;
     Ok((directory, user))
 }

@@ -33,7 +33,9 @@ pub fn user_role(text: &str) -> Result<Role, String> {
 pub fn node_role(text: &str) -> Result<NodeRole, String> {
     match text.parse().map_err(|error: UnknownRole| error.to_string())? {
         SignerRole::Node(role) => Ok(role),
-        SignerRole::User(_) => Err(format!("{text} is not one of a node's roles, which are peer and orderer")),
+        SignerRole::User(_) => {
+            Err(format!("{text} is not one of a node's roles, which are peer and orderer"))
+        }
     }
 }
 
@@ -46,7 +48,11 @@ pub fn count(text: &str) -> Result<usize, String> {
 /// Parses a version of the rules that this program knows.
 pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
     let (first, latest) = (RulesVersion::FIRST, RulesVersion::LATEST);
-    let version = text.parse().ok().map(RulesVersion::new).filter(|version| (first..=latest).contains(version));
+    let version = text
+        .parse()
+        .ok()
+        .map(RulesVersion::new)
+        .filter(|version| (first..=latest).contains(version));
     version.ok_or_else(|| format!("this program supports versions {first} to {latest}"))
 }
 
@@ -76,6 +82,10 @@ mod tests {
         assert_eq!(node_role("orderer"), Ok(NodeRole::Orderer));
         assert_eq!(user_role("peer").unwrap_err(), "peer is a node's role, not a user's");
         assert!(node_role("admin").unwrap_err().ends_with("which are peer and orderer"));
-        assert!(user_role("Chief").unwrap_err().starts_with("\"Chief\" is not a role; roles are admin, "));
+        assert!(
+            user_role("Chief")
+                .unwrap_err()
+                .starts_with("\"Chief\" is not a role; roles are admin, ")
+        );
     }
 }

@@ -34,10 +34,13 @@ pub fn verify(archive: &Archive) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Puts back the documents that the node lacks. A bad file does not hold up the others. It can be repeated.
+/// Puts back the documents that the node lacks. A bad file does not hold up the others. It can be
+/// repeated.
 pub fn restore(archive: &Archive, settings: &Settings, ledger: Reader) -> Result<(), Failure> {
     let (head, mut meter) = (ledger.head().height, Meter::new("blocks"));
-    let refill = Refill::open(settings, ledger, |at| meter.update(at.get(), head.get(), "searched for documents"));
+    let refill = Refill::open(settings, ledger, |at| {
+        meter.update(at.get(), head.get(), "searched for documents")
+    });
     let refill = refill.map_err(Failure::failed)?;
     meter.finish();
     let (mut count, mut restored) = (0, Ok(()));
@@ -45,8 +48,11 @@ pub fn restore(archive: &Archive, settings: &Settings, ledger: Reader) -> Result
         refill.keep(vec![(*id, content.clone())]).map_err(Failure::failed)?;
         let held = ContentId { record: *id, root: content.root().map_err(Failure::failed)? };
         for (leaf, document) in content.attached().map_err(Failure::failed)? {
-            let Some(mut incoming) = refill.receive(&held, &leaf).map_err(Failure::failed)? else { continue };
-            match archive.document(document, |piece| incoming.write(piece).map_err(Failure::failed)) {
+            let Some(mut incoming) = refill.receive(&held, &leaf).map_err(Failure::failed)? else {
+                continue;
+            };
+            match archive.document(document, |piece| incoming.write(piece).map_err(Failure::failed))
+            {
                 Ok(true) => count += incoming.finish().map(|()| 1).map_err(Failure::failed)?,
                 Ok(false) => warn_of_lost(id, document),
                 Err(failure) => restored = Err(failure),
@@ -72,5 +78,8 @@ fn for_each(
 }
 
 fn warn_of_lost(id: &Hash, document: &Attachment) {
-    say::warn(format_args!("the archive lacks document {:?} of transaction {id}: it was lost", document.name));
+    say::warn(format_args!(
+        "the archive lacks document {:?} of transaction {id}: it was lost",
+        document.name
+    ));
 }

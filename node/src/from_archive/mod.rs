@@ -7,11 +7,15 @@ use std::path::{Path, PathBuf};
 
 use minidlt_actors::{
     restore::{Restoration, RestoreError, restore_blocks},
-    store::verify::{Blocks, FirstBad, Options, ScratchSpace, SourceError, Summary, VerifyError, verify_blocks},
+    store::verify::{
+        Blocks, FirstBad, Options, ScratchSpace, SourceError, Summary, VerifyError, verify_blocks,
+    },
 };
 use minidlt_client::archive::Archive;
 use minidlt_config::Settings;
-use minidlt_protocol::{block::CertifiedBlock, genesis::Genesis, state::ExecutionResult, types::Height};
+use minidlt_protocol::{
+    block::CertifiedBlock, genesis::Genesis, state::ExecutionResult, types::Height,
+};
 use thiserror::Error;
 
 use crate::{check, failure::Failure};
@@ -61,10 +65,15 @@ impl Source {
         )
     }
 
-    pub fn restore(&self, settings: &Settings, failure: fn(RestoreError) -> Failure) -> Result<Restoration, Failure> {
+    pub fn restore(
+        &self,
+        settings: &Settings,
+        failure: fn(RestoreError) -> Failure,
+    ) -> Result<Restoration, Failure> {
         let Settings { data_dir, genesis, identity, .. } = settings;
         self.0.check_network(genesis)?;
-        let restore = |options: &Options<'_>| restore_blocks(data_dir, genesis, identity, self, options);
+        let restore =
+            |options: &Options<'_>| restore_blocks(data_dir, genesis, identity, self, options);
         check::run(Options::default().scratch, restore, |error| match error {
             RestoreError::Bad(VerifyError::Bad(bad)) => self.blame(bad),
             error => failure(error),

@@ -1,5 +1,5 @@
-//! The closed days of books as of a block. Nodes prove only today's, so they are gathered from the blocks, and stored
-//! with a receiver's position.
+//! The closed days of books as of a block. Nodes prove only today's, so they are gathered from the
+//! blocks, and stored with a receiver's position.
 
 use std::collections::BTreeMap;
 

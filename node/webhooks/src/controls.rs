@@ -23,12 +23,19 @@ impl<'a> ControlChange<'a> {
     /// `None` for a transfer of a real asset.
     pub fn of(transfer: &'a Transfer) -> Option<Self> {
         let (control, asset) = Control::of_asset(&transfer.asset)?;
-        Some(Self { control, book: &transfer.book, account: transfer.to.as_deref()?, asset, change: transfer.amount })
+        Some(Self {
+            control,
+            book: &transfer.book,
+            account: transfer.to.as_deref()?,
+            asset,
+            change: transfer.amount,
+        })
     }
 
     /// Whether it affects an account or its sub-accounts.
     pub fn affects(&self, account: &str) -> bool {
-        includes(account, self.account) || (self.control == Control::Freeze && includes(self.account, account))
+        includes(account, self.account)
+            || (self.control == Control::Freeze && includes(self.account, account))
     }
 }
 

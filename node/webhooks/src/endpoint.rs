@@ -1,5 +1,5 @@
-//! One request to a receiver, and what its answer means. No message has the address, which may hold a token, or any of the
-//! receiver's words.
+//! One request to a receiver, and what its answer means. No message has the address, which may hold
+//! a token, or any of the receiver's words.
 
 use std::{cell::RefCell, path::Path, time::Duration};
 
@@ -28,7 +28,8 @@ use super::{
     status::TransientError,
 };
 
-/// Limit: most bytes of an answer's body. Beyond it, the connection is closed; the status counts all the same.
+/// Limit: most bytes of an answer's body. Beyond it, the connection is closed; the status counts
+/// all the same.
 const MAX_ANSWER_BYTES: usize = 64 << 10;
 /// Limit: the time for that body, with the same effect.
 const BODY_TIME: Duration = Duration::from_secs(1);
@@ -54,7 +55,9 @@ pub enum Answer {
 }
 
 impl Endpoint {
-    pub fn new(Settings { url, secrets, headers, ca, timeout, .. }: &Settings) -> Result<Self, ClientError> {
+    pub fn new(
+        Settings { url, secrets, headers, ca, timeout, .. }: &Settings,
+    ) -> Result<Self, ClientError> {
         let mut tls = TlsConnector::builder()?;
         match ca {
             Some(ca) => tls.set_cert_store(authorities(ca)?),
@@ -63,11 +66,23 @@ impl Endpoint {
         let tls = tls.build();
         let http = RefCell::new(client(&tls, *timeout));
         let headers = headers.as_deref().map(headers::load).transpose()?.unwrap_or_default();
-        Ok(Self { http, tls, url: url.clone(), secrets: Secrets::load(secrets)?, headers, timeout: *timeout })
+        Ok(Self {
+            http,
+            tls,
+            url: url.clone(),
+            secrets: Secrets::load(secrets)?,
+            headers,
+            timeout: *timeout,
+        })
     }
 
     /// An error if it should be sent again as it is.
-    pub async fn post(&self, id: &str, media_type: &'static str, body: &str) -> Result<Answer, TransientError> {
+    pub async fn post(
+        &self,
+        id: &str,
+        media_type: &'static str,
+        body: &str,
+    ) -> Result<Answer, TransientError> {
         let seconds = now().millis() / 1_000;
         let request = self
             .http
@@ -77,35 +92,53 @@ impl Endpoint {
             .insert_header((CONTENT_TYPE, media_type))
             .insert_header(("webhook-id", id))
             .insert_header(("webhook-timestamp", seconds.to_string()))
-            .insert_header(("webhook-signature", self.secrets.sign(id, seconds, body).map_err(TransientError::of)?));
+            .insert_header((
+                "webhook-signature",
+                self.secrets.sign(id, seconds, body).map_err(TransientError::of)?,
+            ));
         let request = self.headers.iter().cloned().fold(request, ClientRequest::insert_header);
         let answer = timeout(self.timeout, request.send_body(body.to_owned())).await;
-        let answer = answer.map_err(|_| TransientError::of(format_args!("no answer within {:?}", self.timeout)))?;
+        let answer = answer
+            .map_err(|_| TransientError::of(format_args!("no answer within {:?}", self.timeout)))?;
         let mut answer = answer.map_err(|error| match error.to_string() {
-            said if said.contains("disconnected") => {
-                TransientError::of("it closes the connection without an answer; check that it has the same secret")
-            }
+            said if said.contains("disconnected") => TransientError::of(
+                "it closes the connection without an answer; check that it has the same secret",
+            ),
             said if said.contains("wrong version number") => {
                 TransientError::of("it does not speak TLS; does its url begin with http://?")
             }
             said => TransientError::of(said),
         })?;
         // Only then can the connection be used again.
-        let is_whole = matches!(timeout(BODY_TIME, answer.body().limit(MAX_ANSWER_BYTES)).await, Ok(Ok(_)));
-        let asked = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
+        let is_whole =
+            matches!(timeout(BODY_TIME, answer.body().limit(MAX_ANSWER_BYTES)).await, Ok(Ok(_)));
+        let asked =
+            answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
         let (advice, wait) = match answer.status() {
             status if status.is_success() => return Ok(Answer::Success { is_whole }),
-            status @ (StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE | StatusCode::UNPROCESSABLE_ENTITY) => {
+            status @ (StatusCode::BAD_REQUEST
+            | StatusCode::PAYLOAD_TOO_LARGE
+            | StatusCode::UNPROCESSABLE_ENTITY) => {
                 return Ok(Answer::Refusal(setback(status, "", asked.unwrap_or_default())));
             }
-            // The library would take the final answer for that to the next request on this connection.
+            // The library would take the final answer for that to the next request on this
+            // connection.
             status if status.is_informational() => {
                 self.http.replace(client(&self.tls, self.timeout));
-                (" before its final status, which is not read: turn interim answers off", Duration::ZERO)
+                (
+                    " before its final status, which is not read: turn interim answers off",
+                    Duration::ZERO,
+                )
             }
-            StatusCode::UNAUTHORIZED => (": check its secrets and headers", asked.unwrap_or_default()),
-            StatusCode::GONE => (", so it gets nothing more until the sender is restarted", Duration::MAX),
-            status if status.is_redirection() => (", and redirects are not followed: correct its url", Duration::ZERO),
+            StatusCode::UNAUTHORIZED => {
+                (": check its secrets and headers", asked.unwrap_or_default())
+            }
+            StatusCode::GONE => {
+                (", so it gets nothing more until the sender is restarted", Duration::MAX)
+            }
+            status if status.is_redirection() => {
+                (", and redirects are not followed: correct its url", Duration::ZERO)
+            }
             _ => ("", asked.unwrap_or_default()),
         };
         Err(setback(answer.status(), advice, wait))
@@ -121,9 +154,13 @@ fn client(tls: &TlsConnector, timeout: Duration) -> Client {
 }
 
 fn authorities(path: &Path) -> Result<X509Store, ClientError> {
-    let found = X509::stack_from_pem(&files::read(path, MAX_CA_BYTES)?).ok().filter(|found| !found.is_empty());
-    let found =
-        found.ok_or_else(|| ClientError::Content { path: path.into(), what: "no certificates in PEM".into() })?;
+    let found = X509::stack_from_pem(&files::read(path, MAX_CA_BYTES)?)
+        .ok()
+        .filter(|found| !found.is_empty());
+    let found = found.ok_or_else(|| ClientError::Content {
+        path: path.into(),
+        what: "no certificates in PEM".into(),
+    })?;
     let mut store = X509StoreBuilder::new()?;
     found.into_iter().try_for_each(|ca| store.add_cert(ca))?;
     Ok(store.build())
@@ -142,7 +179,10 @@ mod tests {
     #[test]
     fn webhook_retry_after_is_seconds_or_a_date_and_is_bounded() {
         let seconds = |text| retry_after(text).map(|wait| wait.as_secs());
-        assert_eq!(["7", "99999", "Fri, 31 Dec 9999 23:59:59 GMT"].map(seconds), [7, 3_600, 3_600].map(Some));
+        assert_eq!(
+            ["7", "99999", "Fri, 31 Dec 9999 23:59:59 GMT"].map(seconds),
+            [7, 3_600, 3_600].map(Some)
+        );
         assert_eq!(["-1", "soon", "Sun, 06 Nov 1994 08:49:37 GMT"].map(seconds), [None; 3]);
     }
 }

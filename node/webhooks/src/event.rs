@@ -1,5 +1,5 @@
-//! What a transaction did, and the CloudEvents that tell it. An event depends only on the ledger, so each sender makes the
-//! same.
+//! What a transaction did, and the CloudEvents that tell it. An event depends only on the ledger,
+//! so each sender makes the same.
 
 use std::{
     borrow::Cow,
@@ -34,8 +34,10 @@ pub const CLOSED: &str = "book.closed";
 pub const PROPOSAL: &str = "proposal.waiting";
 pub const ENDED: &str = "proposal.ended";
 pub const STEP: &str = "step.waiting";
-pub const KINDS: [&str; 13] =
-    [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, CONTROL, CLOSED, PROPOSAL, ENDED, STEP];
+pub const KINDS: [&str; 13] = [
+    CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, CONTROL, CLOSED,
+    PROPOSAL, ENDED, STEP,
+];
 
 /// The private revisions of a transaction that subscriptions ask for.
 #[derive(Default)]
@@ -48,9 +50,11 @@ pub struct Revisions {
 /// The private record that a change stores, unless that is a secret or an extract.
 pub fn stored<'a>(change: &InventoryChange<'a>) -> Option<(Hash, &'a PrivateRecord)> {
     match change {
-        InventoryChange::Store(Commitment { id, kind: ContentKind::Record, record: Cow::Borrowed(record) }) => {
-            Some((*id, record))
-        }
+        InventoryChange::Store(Commitment {
+            id,
+            kind: ContentKind::Record,
+            record: Cow::Borrowed(record),
+        }) => Some((*id, record)),
         _ => None,
     }
 }
@@ -93,28 +97,43 @@ impl<'a> Fact<'a> {
             InventoryChange::Share(share) => Some(change.gives_to(own).map(|_| Self::Share(share))),
             // It does not name those with whom the record was shared.
             InventoryChange::Purge(purge) => Some(Some(Self::Purge(purge))),
-            _ => stored(change).map(|(id, record)| change.gives_to(own).map(|_| Self::Private(id, record))),
+            _ => stored(change)
+                .map(|(id, record)| change.gives_to(own).map(|_| Self::Private(id, record))),
         });
-        let edits = private().map(|(id, one)| Some(Self::Edit(revisions.get(&id)?, Some((id, one)))));
+        let edits =
+            private().map(|(id, one)| Some(Self::Edit(revisions.get(&id)?, Some((id, one)))));
         let all = Self::public(body, result).into_iter().map(Some).chain(commitments).chain(edits);
         let moves = body.operation.edits().iter().filter(|edit| edit.consent.is_some());
         let private_moves = private().filter(|(_, one)| one.consent.is_some());
-        let private_moves = private_moves.map(|(id, record)| Some((revisions.get(&id)?, Some((id, record)))));
+        let private_moves =
+            private_moves.map(|(id, record)| Some((revisions.get(&id)?, Some((id, record)))));
         let moving = Vec::from_iter(moves.map(|edit| Some((edit, None))).chain(private_moves));
-        let all = all.chain(moving.iter().map(|found| found.map(|(edit, private)| Self::Moves(edit, private))));
-        let all = all.chain(private().map(|(id, record)| missing.contains(&id).then_some(Self::Missing(id, record))));
-        let all = all.chain(moving.iter().map(|found| found.map(|(edit, private)| Self::Controls(edit, private))));
+        let all = all.chain(
+            moving.iter().map(|found| found.map(|(edit, private)| Self::Moves(edit, private))),
+        );
+        let all = all.chain(
+            private()
+                .map(|(id, record)| missing.contains(&id).then_some(Self::Missing(id, record))),
+        );
+        let all = all.chain(
+            moving.iter().map(|found| found.map(|(edit, private)| Self::Controls(edit, private))),
+        );
         all.zip(0..).filter_map(|(fact, number)| Some((fact?, number))).collect()
     }
 
     fn public(Body { operation, .. }: &'a Body, result: &'a ExecutionResult) -> Vec<Self> {
         match (operation, result) {
-            (Operation::Record { record_type, contents, documents }, _) => {
-                contents.iter().map(|content| Self::Record(record_type.as_ref(), content, documents)).collect()
+            (Operation::Record { record_type, contents, documents }, _) => contents
+                .iter()
+                .map(|content| Self::Record(record_type.as_ref(), content, documents))
+                .collect(),
+            (Operation::Change(change), _) => {
+                change.closing().map(Self::Closing).into_iter().collect()
             }
-            (Operation::Change(change), _) => change.closing().map(Self::Closing).into_iter().collect(),
             (_, ExecutionResult::Returned(output)) => {
-                let of = |contract| output.events.iter().map(move |event| Self::Emission(contract, event));
+                let of = |contract| {
+                    output.events.iter().map(move |event| Self::Emission(contract, event))
+                };
                 operation.kind().contract().into_iter().flat_map(of).collect()
             }
             _ => operation.edits().iter().map(|edit| Self::Edit(edit, None)).collect(),
@@ -140,18 +159,32 @@ impl<'a> Fact<'a> {
     /// What its event says about it. That of an edit needs the type's key, too.
     pub fn data(self) -> Value {
         match self {
-            Self::Record(record_type, content, []) => json!({ "type": record_type, "content": content }),
+            Self::Record(record_type, content, []) => {
+                json!({ "type": record_type, "content": content })
+            }
             Self::Record(record_type, content, documents) => {
                 json!({ "type": record_type, "content": content, "documents": documents })
             }
-            Self::Edit(edit, _) | Self::Moves(edit, _) | Self::Controls(edit, _) => json!({ "type": edit.record_type }),
+            Self::Edit(edit, _) | Self::Moves(edit, _) | Self::Controls(edit, _) => {
+                json!({ "type": edit.record_type })
+            }
             Self::Closing(closing) => json!({ "book": closing.name, "through": closing.through }),
             Self::Private(id, record) | Self::Missing(id, record) => {
                 let PrivateRecord { record_type, holders, until, keyed, .. } = record;
-                json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed, "private_id": id })
+                json!({
+                    "type": record_type,
+                    "holders": holders,
+                    "until": until,
+                    "keyed": keyed,
+                    "private_id": id,
+                })
             }
-            Self::Share(Share { record, .. }) | Self::Purge(Purge { record, .. }) => json!({ "record": record }),
-            Self::Emission(contract, event) => json!({ "contract": contract, "name": event.name, "data": event.data }),
+            Self::Share(Share { record, .. }) | Self::Purge(Purge { record, .. }) => {
+                json!({ "record": record })
+            }
+            Self::Emission(contract, event) => {
+                json!({ "contract": contract, "name": event.name, "data": event.data })
+            }
         }
     }
 }
@@ -163,8 +196,16 @@ pub struct Event {
 }
 
 impl Event {
-    /// `ledger` is the hash of block 0, which a recovery does not change. `sequence` is CloudEvents' extension of that name.
-    pub fn new(ledger: Hash, id: String, kind: &str, time: Timestamp, sequence: Option<String>, data: Value) -> Self {
+    /// `ledger` is the hash of block 0, which a recovery does not change. `sequence` is
+    /// CloudEvents' extension of that name.
+    pub fn new(
+        ledger: Hash,
+        id: String,
+        kind: &str,
+        time: Timestamp,
+        sequence: Option<String>,
+        data: Value,
+    ) -> Self {
         let mut event = json!({
             "specversion": "1.0",
             "id": id,

@@ -76,7 +76,8 @@ impl<'a> Feed<'a> {
         let Bookmark { cursor, closings, .. } = positions.of(&receiver.name);
         let reached = receiver.reporter.status.borrow().reached;
         let (batch, types, prover) = Default::default();
-        let recoveries = Lineage::of(&session.user.genesis).recoveries().iter().map(|one| one.height).collect();
+        let recoveries =
+            Lineage::of(&session.user.genesis).recoveries().iter().map(|one| one.height).collect();
         Self {
             receiver,
             session,
@@ -88,7 +89,9 @@ impl<'a> Feed<'a> {
             reached,
             closings,
             types,
-            definitions: transfers::Definitions::new(Lineage::of(&session.user.genesis).founding().registry()),
+            definitions: transfers::Definitions::new(
+                Lineage::of(&session.user.genesis).founding().registry(),
+            ),
             recoveries,
             prover,
             private: PrivateSource::new(receiver, session),
@@ -108,7 +111,9 @@ impl<'a> Feed<'a> {
             };
             match next {
                 Err(_due) => {}
-                Ok(Err(error)) if error.may_pass() => reporter.fail(Work::Blocks, format!("{error}; trying again")),
+                Ok(Err(error)) if error.may_pass() => {
+                    reporter.fail(Work::Blocks, format!("{error}; trying again"))
+                }
                 Ok(step) => {
                     let step = step?;
                     reporter.mend(Work::Blocks);
@@ -136,8 +141,14 @@ impl<'a> Feed<'a> {
                 self.reached = time;
                 self.flush().await;
                 let reporter = &self.receiver.reporter;
-                if reporter.status.send_if_modified(|status| !replace(&mut status.has_caught_up, true)) {
-                    reporter.note(format_args!("it has all events up to block {}", reporter.status.borrow().height));
+                if reporter
+                    .status
+                    .send_if_modified(|status| !replace(&mut status.has_caught_up, true))
+                {
+                    reporter.note(format_args!(
+                        "it has all events up to block {}",
+                        reporter.status.borrow().height
+                    ));
                 }
             }
             Step::Recovery(_) => {}
@@ -149,12 +160,16 @@ impl<'a> Feed<'a> {
         let (height, hash, created) =
             (block.position.height, block.position.hash, block.certified.block.header.created);
         if done.is_some_and(|(of, ..)| of != hash) {
-            receiver.reporter.warn(format!("it received events from block {height}, which a recovery has discarded"));
+            receiver.reporter.warn(format!(
+                "it received events from block {height}, which a recovery has discarded"
+            ));
         }
         let done = done.filter(|(of, ..)| *of == hash);
         // A recovery may use heights again.
         let era = self.recoveries.iter().filter(|last| **last < height).count();
-        for (((transaction, body), result), position) in block.transactions.iter().zip(&block.results).zip(0..) {
+        for (((transaction, body), result), position) in
+            block.transactions.iter().zip(&block.results).zip(0..)
+        {
             if let Operation::Change(_) = body.operation {
                 self.types.clear();
             }
@@ -163,9 +178,12 @@ impl<'a> Feed<'a> {
                 true => self.private.revisions(transaction, body, created).await,
                 false => Revisions::default(),
             };
-            for (fact, index) in
-                Fact::all((*transaction, body), result, &session.user.identity.organisation, &revisions)
-            {
+            for (fact, index) in Fact::all(
+                (*transaction, body),
+                result,
+                &session.user.identity.organisation,
+                &revisions,
+            ) {
                 let place = Some((hash, position, index));
                 if place <= done || !self.is_wanted(fact).await {
                     continue;
@@ -174,10 +192,14 @@ impl<'a> Feed<'a> {
                 if receiver.skips(&id) {
                     continue;
                 }
-                let Some(mut data) = self.data(fact, &body.author.organisation).await else { continue };
+                let Some(mut data) = self.data(fact, &body.author.organisation).await else {
+                    continue;
+                };
                 if let Fact::Purge(purge) = fact {
                     let rules = block.certified.block.header.rules;
-                    let kept = purges::kept((transaction, purge), rules, session, &receiver.reporter).await;
+                    let kept =
+                        purges::kept((transaction, purge), rules, session, &receiver.reporter)
+                            .await;
                     if !kept.is_empty() {
                         data["keep"] = json!(kept);
                     }
@@ -185,16 +207,33 @@ impl<'a> Feed<'a> {
                 if receiver.settings.receipt && receipt.is_none() {
                     receipt = Some(self.receipt(transaction).await);
                 }
-                let origin = json!({ "transaction": transaction, "height": height, "position": position, "author": body.author });
+                let origin = json!({
+                    "transaction": transaction,
+                    "height": height,
+                    "position": position,
+                    "author": body.author,
+                });
                 let proof = receipt
                     .as_ref()
                     .filter(|text| !text.is_empty())
                     .map(|text| json!({ "receipt": text }))
                     .unwrap_or_default();
-                receipt.iter_mut().filter(|text| text.len() > REPEATED_RECEIPT_BYTES).for_each(String::clear);
-                let data = merged([data, self.revision(fact, (*transaction, position, body)).await, origin, proof]);
+                receipt
+                    .iter_mut()
+                    .filter(|text| text.len() > REPEATED_RECEIPT_BYTES)
+                    .for_each(String::clear);
+                let data = merged([
+                    data,
+                    self.revision(fact, (*transaction, position, body)).await,
+                    origin,
+                    proof,
+                ]);
                 let sequence = format!("{era:03}-{:020}-{position:05}-{index:05}", height.get());
-                self.add(Event::new(receiver.ledger, id, fact.kind(), created, Some(sequence), data), place).await;
+                self.add(
+                    Event::new(receiver.ledger, id, fact.kind(), created, Some(sequence), data),
+                    place,
+                )
+                .await;
             }
         }
     }
@@ -223,7 +262,10 @@ impl<'a> Feed<'a> {
             bookmark.closings.clone_from(&self.closings);
         });
         let height = self.cursor.after.map(|after| after.height).unwrap_or_default();
-        self.receiver.reporter.status.send_modify(|status| (status.height, status.reached) = (height, self.reached));
+        self.receiver
+            .reporter
+            .status
+            .send_modify(|status| (status.height, status.reached) = (height, self.reached));
     }
 
     /// `None` for an edit of which no subscription wants a transfer or a control.
@@ -235,13 +277,17 @@ impl<'a> Feed<'a> {
                 let mut transfers = self.transfers(edit, author).await;
                 transfers.retain(|transfer| transfer.control().is_none());
                 data["transfers"] = json!(transfers);
-                subscriptions.any(|wanted| transfers.iter().any(|transfer| wanted.wants_transfer(fact, transfer)))
+                subscriptions.any(|wanted| {
+                    transfers.iter().any(|transfer| wanted.wants_transfer(fact, transfer))
+                })
             }
             Fact::Controls(edit, _) => {
                 let transfers = self.transfers(edit, author).await;
                 let controls = Vec::from_iter(transfers.iter().filter_map(ControlChange::of));
                 data["controls"] = json!(controls);
-                subscriptions.any(|wanted| controls.iter().any(|control| wanted.wants_control(fact, control)))
+                subscriptions.any(|wanted| {
+                    controls.iter().any(|control| wanted.wants_control(fact, control))
+                })
             }
             _ => true,
         };
@@ -249,14 +295,24 @@ impl<'a> Feed<'a> {
     }
 
     async fn transfers(&mut self, edit: &Edit, author: &Name) -> Vec<Transfer> {
-        let mut all = transfers::of(edit, author, &mut self.definitions, self.session, &self.receiver.reporter).await;
+        let mut all = transfers::of(
+            edit,
+            author,
+            &mut self.definitions,
+            self.session,
+            &self.receiver.reporter,
+        )
+        .await;
         all.iter_mut().for_each(|transfer| self.closings.defer(transfer));
         all
     }
 
     /// The revision that an edit made; null for other facts.
     async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
-        let (Fact::Edit(edit, private) | Fact::Moves(edit, private) | Fact::Controls(edit, private)) = fact else {
+        let (Fact::Edit(edit, private)
+        | Fact::Moves(edit, private)
+        | Fact::Controls(edit, private)) = fact
+        else {
             return Value::Null;
         };
         let event = RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin);
@@ -284,7 +340,12 @@ impl<'a> Feed<'a> {
         if !self.types.contains_key(name) {
             let key = EntryKey::RecordType(name.clone());
             let prove = async || {
-                Ok(state::entry_from_any::<RecordType>(&self.session.nodes, &key, &self.session.user.genesis).await?)
+                Ok(state::entry_from_any::<RecordType>(
+                    &self.session.nodes,
+                    &key,
+                    &self.session.user.genesis,
+                )
+                .await?)
             };
             let found = self.receiver.reporter.insist(Work::Blocks, prove).await;
             let formats = Formats::of_type(&found);
@@ -297,8 +358,15 @@ impl<'a> Feed<'a> {
         let Session { nodes, user, .. } = self.session;
         let fetch = async || {
             let mut failure = ClientError::no_node();
-            for (at, node) in nodes.iter().enumerate().cycle().skip(self.prover.get()).take(nodes.len()) {
-                let asked = receipts::fetch_from_any(slice::from_ref(node), id, &user.genesis, RECEIPT_TIME / 2);
+            for (at, node) in
+                nodes.iter().enumerate().cycle().skip(self.prover.get()).take(nodes.len())
+            {
+                let asked = receipts::fetch_from_any(
+                    slice::from_ref(node),
+                    id,
+                    &user.genesis,
+                    RECEIPT_TIME / 2,
+                );
                 match node.within(RECEIPT_TIME, asked).await {
                     Ok(receipt) => {
                         self.prover.set(at);
@@ -317,6 +385,8 @@ impl<'a> Feed<'a> {
 fn merged(parts: [Value; 4]) -> Value {
     parts
         .into_iter()
-        .flat_map(|part| if let Value::Object(members) = part { members } else { Default::default() })
+        .flat_map(
+            |part| if let Value::Object(members) = part { members } else { Default::default() },
+        )
         .collect()
 }

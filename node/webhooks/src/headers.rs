@@ -1,4 +1,5 @@
-//! The extra headers that a receiver wants, such as `Authorization`. They are secrets, so no error repeats them.
+//! The extra headers that a receiver wants, such as `Authorization`. They are secrets, so no error
+//! repeats them.
 
 use std::path::Path;
 
@@ -29,7 +30,8 @@ pub type Headers = Vec<(HeaderName, HeaderValue)>;
 /// Reads a file with `Name: value` on each line.
 pub fn load(path: &Path) -> Result<Headers, ClientError> {
     let bytes = read_private(path).map_err(|problem| ClientError::Usage(problem.to_string()))?;
-    parse(&String::from_utf8_lossy(&bytes)).map_err(|what| ClientError::Content { path: path.into(), what })
+    parse(&String::from_utf8_lossy(&bytes))
+        .map_err(|what| ClientError::Content { path: path.into(), what })
 }
 
 fn parse(text: &str) -> Result<Headers, String> {
@@ -38,9 +40,12 @@ fn parse(text: &str) -> Result<Headers, String> {
     }
     let mut headers = Headers::new();
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
-        let (name, value) = header(line).ok_or_else(|| format!("line {number} is not a header; write NAME: VALUE"))?;
+        let (name, value) = header(line)
+            .ok_or_else(|| format!("line {number} is not a header; write NAME: VALUE"))?;
         if RESERVED.contains(&name.as_str()) {
-            return Err(format!("line {number}: the header {name} is reserved for the sender; remove it"));
+            return Err(format!(
+                "line {number}: the header {name} is reserved for the sender; remove it"
+            ));
         }
         if headers.iter().any(|(earlier, _)| *earlier == name) {
             return Err(format!("line {number} repeats an earlier header; remove one of them"));
@@ -62,7 +67,8 @@ mod tests {
     #[test]
     fn webhook_headers_are_checked_and_never_shown() {
         let headers = parse("Authorization: Bearer a:b\r\n\nX-Key:7\n").unwrap();
-        let pairs: Vec<_> = headers.iter().map(|(name, value)| (name.as_str(), value.to_str().unwrap())).collect();
+        let pairs: Vec<_> =
+            headers.iter().map(|(name, value)| (name.as_str(), value.to_str().unwrap())).collect();
         assert_eq!(pairs, [("authorization", "Bearer a:b"), ("x-key", "7")]);
         for (text, said) in [
             ("\nBearer hidden", "line 2 is not a header"),

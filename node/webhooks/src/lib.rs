@@ -1,8 +1,9 @@
-//! Tells other systems what happens on the ledger: CloudEvents, signed by the Standard Webhooks specification.
+//! Tells other systems what happens on the ledger: CloudEvents, signed by the Standard Webhooks
+//! specification.
 //!
-//! The ledger is the queue. Each receiver has a [follower](minidlt_client_base::follower) of its own, so it gets only checked blocks, and
-//! holds up no other. All that is stored is how far each has come. That is written after the receiver's answer, so a crash
-//! repeats events and loses none.
+//! The ledger is the queue. Each receiver has a [follower](minidlt_client_base::follower) of its
+//! own, so it gets only checked blocks, and holds up no other. All that is stored is how far each
+//! has come. That is written after the receiver's answer, so a crash repeats events and loses none.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
@@ -49,7 +50,10 @@ use self::{feed::Feed, positions::Positions, receiver::Receiver, status::Work};
 pub enum DeliveryError {
     #[error(transparent)]
     Client(#[from] ClientError),
-    #[error("{} is in use by another sender; stop that, or give this one another file with --positions", .0.display())]
+    #[error(
+        "{} is in use by another sender; stop that, or give this one another file with --positions",
+        .0.display()
+    )]
     Occupied(PathBuf),
     #[error("receiver {receiver}, whose position is in {}: {error}", positions.display())]
     Follow { receiver: Name, positions: PathBuf, error: Box<FollowError> },
@@ -64,21 +68,35 @@ pub struct Sender {
 
 impl Sender {
     /// Reads the settings, and locks the positions. Nobody is asked yet.
-    pub fn open(settings: &Path, positions: &Path, session: Session) -> Result<Self, DeliveryError> {
-        let receivers = settings::load(settings)?.into_iter().map(|(name, one)| Receiver::new(name, one, &session));
+    pub fn open(
+        settings: &Path,
+        positions: &Path,
+        session: Session,
+    ) -> Result<Self, DeliveryError> {
+        let receivers = settings::load(settings)?
+            .into_iter()
+            .map(|(name, one)| Receiver::new(name, one, &session));
         let receivers = receivers.collect::<Result<_, _>>()?;
         Ok(Self { receivers, positions: Positions::open(positions)?, session })
     }
 
     /// How each receiver is doing. Other threads can read that.
     pub fn statuses(&self) -> Vec<(Name, watch::Receiver<Status>)> {
-        self.receivers.iter().map(|one| (one.name.clone(), one.reporter.status.subscribe())).collect()
+        self.receivers
+            .iter()
+            .map(|one| (one.name.clone(), one.reporter.status.subscribe()))
+            .collect()
     }
 
-    /// Runs until it is dropped, or each receiver has met an error that waiting cannot mend. Call [`Self::save`] afterwards.
+    /// Runs until it is dropped, or each receiver has met an error that waiting cannot mend. Call
+    /// [`Self::save`] afterwards.
     pub async fn run(&self, progress: &mut dyn Progress) -> Result<Infallible, DeliveryError> {
         let deliveries = join_all(self.receivers.iter().map(|receiver| self.deliver(receiver)));
-        let chores = join3(self.positions.keep_saved(&self.session.notices), self.check_names(), self.show(progress));
+        let chores = join3(
+            self.positions.keep_saved(&self.session.notices),
+            self.check_names(),
+            self.show(progress),
+        );
         tokio::select! {
             mut errors = deliveries => Err(errors.swap_remove(0)),
             (never, ..) = chores => Ok(never),
@@ -91,7 +109,12 @@ impl Sender {
 
     async fn deliver(&self, receiver: &Receiver) -> DeliveryError {
         let proposals = async {
-            match receiver.settings.events.iter().any(|one| one.covers(event::PROPOSAL) || one.covers(event::ENDED)) {
+            match receiver
+                .settings
+                .events
+                .iter()
+                .any(|one| one.covers(event::PROPOSAL) || one.covers(event::ENDED))
+            {
                 true => proposals::announce(receiver, &self.session, &self.positions).await,
                 false => pending().await,
             }
@@ -102,8 +125,10 @@ impl Sender {
             never = steps::announce(receiver, &self.session, &self.positions) => Ok(never),
         };
         if self.receivers.len() > 1 {
-            let why =
-                format!("{error}; it gets nothing more, and its position is in {}", self.positions.path.display());
+            let why = format!(
+                "{error}; it gets nothing more, and its position is in {}",
+                self.positions.path.display()
+            );
             receiver.reporter.fail(Work::Blocks, why);
         }
         DeliveryError::Follow {
@@ -117,7 +142,9 @@ impl Sender {
     async fn check_names(&self) {
         let Ok((node, _)) = self.session.first_answering().await else { return };
         for receiver in &self.receivers {
-            for (key, subscription) in receiver.settings.events.iter().filter_map(|one| one.entry().zip(Some(one))) {
+            for (key, subscription) in
+                receiver.settings.events.iter().filter_map(|one| one.entry().zip(Some(one)))
+            {
                 if let Ok(None) = node.revision(&key).await {
                     receiver.reporter.warn(format!("there is no {key} yet; check its spelling"));
                 } else if let EntryKey::RecordType(name) = &key
@@ -139,9 +166,13 @@ impl Sender {
     async fn show(&self, progress: &mut dyn Progress) {
         loop {
             sleep(Duration::from_secs(1)).await;
-            let all = self.receivers.iter().map(|one| (&one.name, one.reporter.status.borrow().clone()));
-            let behind = all.filter(|(_, status)| !status.has_caught_up && status.trouble().is_none());
-            let Some((name, status)) = behind.min_by_key(|(_, status)| status.height) else { return progress.finish() };
+            let all =
+                self.receivers.iter().map(|one| (&one.name, one.reporter.status.borrow().clone()));
+            let behind =
+                all.filter(|(_, status)| !status.has_caught_up && status.trouble().is_none());
+            let Some((name, status)) = behind.min_by_key(|(_, status)| status.height) else {
+                return progress.finish();
+            };
             progress.update(status.height.get(), status.head.get(), &format!("for {name}"));
         }
     }

@@ -33,8 +33,8 @@ const MAX_FILE_BYTES: usize = 16 << 20;
 pub struct Cursor {
     /// The last block that is done.
     pub after: Option<Position>,
-    /// The last event of the next block that is done: the hash of the block, which a recovery may have replaced, the
-    /// position of the transaction, and the index in that.
+    /// The last event of the next block that is done: the hash of the block, which a recovery may
+    /// have replaced, the position of the transaction, and the index in that.
     pub event: Option<(Hash, u64, u64)>,
 }
 
@@ -69,13 +69,20 @@ impl Positions {
         let locked = File::create(&beside).map_err(TryLockError::Error).and_then(Lock::alone);
         let lock = locked.map_err(|error| match error {
             TryLockError::WouldBlock => DeliveryError::Occupied(path.into()),
-            TryLockError::Error(reason) => ClientError::File { path: beside, action: "be locked", reason }.into(),
+            TryLockError::Error(reason) => {
+                ClientError::File { path: beside, action: "be locked", reason }.into()
+            }
         })?;
         let bookmarks = match read_text(path, MAX_FILE_BYTES) {
-            Err(ClientError::Unreadable { reason, .. }) if reason.kind() == ErrorKind::NotFound => BTreeMap::new(),
+            Err(ClientError::Unreadable { reason, .. }) if reason.kind() == ErrorKind::NotFound => {
+                BTreeMap::new()
+            }
             text => serde_json::from_str(&text?).map_err(|error| ClientError::Content {
                 path: path.into(),
-                what: format!("not a valid positions file: {error}; without this file, all events are sent again"),
+                what: format!(
+                    "not a valid positions file: {error}; without this file, all events are sent \
+                     again"
+                ),
             })?,
         };
         Ok(Self { path: path.into(), bookmarks: watch::Sender::new(bookmarks), _lock: lock })
@@ -99,7 +106,9 @@ impl Positions {
         loop {
             let saved = self.save();
             if let (Err(error), false) = (&saved, has_failed) {
-                notices.warn(format_args!("{error}; events are still sent, and a restart now would repeat them"));
+                notices.warn(format_args!(
+                    "{error}; events are still sent, and a restart now would repeat them"
+                ));
             }
             has_failed = saved.is_err();
             sleep(SAVE_EVERY).await;

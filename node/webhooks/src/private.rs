@@ -1,4 +1,5 @@
-//! Fetches the private revisions that a receiver's events show. A missing one delays them only for a limited time.
+//! Fetches the private revisions that a receiver's events show. A missing one delays them only for
+//! a limited time.
 
 use std::{cell::Cell, collections::BTreeMap};
 
@@ -42,16 +43,20 @@ impl<'a> PrivateSource<'a> {
         let given = changes.iter().filter(|change| change.gives_to(own).is_some());
         let mut wanted: WantedRecords<'_> = given.filter_map(stored).collect();
         wanted.retain(|_, record| {
-            record.keyed.is_some() && settings.events.iter().any(|event| event.wants_content(record))
+            record.keyed.is_some()
+                && settings.events.iter().any(|event| event.wants_content(record))
         });
         if wanted.is_empty() || self.receiver.skips(&id.to_string()) {
             return Revisions::default();
         }
         self.waiting_since.set(None);
-        let revisions = reporter.insist(Work::Blocks, async || self.fetch(id, &wanted, created).await).await;
+        let revisions =
+            reporter.insist(Work::Blocks, async || self.fetch(id, &wanted, created).await).await;
         if !revisions.missing.is_empty() {
             let records = counted(revisions.missing.len(), "private record");
-            reporter.warn(format!("no node provides {records} of {id}; sending private.missing instead"));
+            reporter.warn(format!(
+                "no node provides {records} of {id}; sending private.missing instead"
+            ));
         }
         revisions
     }
@@ -62,8 +67,10 @@ impl<'a> PrivateSource<'a> {
         wanted: &WantedRecords<'_>,
         created: Timestamp,
     ) -> Result<Revisions, TransientError> {
-        let mut failure = format!("specify a node of {} with --node", self.session.user.identity.organisation);
-        let mut revisions = Revisions { missing: wanted.keys().copied().collect(), ..Revisions::default() };
+        let mut failure =
+            format!("specify a node of {} with --node", self.session.user.identity.organisation);
+        let mut revisions =
+            Revisions { missing: wanted.keys().copied().collect(), ..Revisions::default() };
         let mut gives_up = false;
         for node in &self.session.nodes {
             let root_of = |id: &Hash| wanted.get(id).map(|record| record.root);
@@ -88,7 +95,9 @@ impl<'a> PrivateSource<'a> {
         if gives_up {
             return Ok(revisions);
         }
-        Err(TransientError::of(format_args!("no node provides the private records of {id}: {failure}")))
+        Err(TransientError::of(format_args!(
+            "no node provides the private records of {id}: {failure}"
+        )))
     }
 
     fn is_overdue(&self, created: Timestamp) -> bool {
@@ -112,7 +121,11 @@ fn add(revisions: &mut Revisions, found: WithGaps<ContentsPage>, wanted: &Wanted
         revisions.missing.remove(&id);
         let Some(record) = wanted.get(&id) else { continue };
         // Moves depend only on the version of the earlier consent.
-        let before = found.answer.upgraded_from.get(&id).map(|&terms| RecordConsent { terms, parties: vec![] });
+        let before = found
+            .answer
+            .upgraded_from
+            .get(&id)
+            .map(|&terms| RecordConsent { terms, parties: vec![] });
         let consent = record.consent.clone().map(|after| EditConsent { before, after }.into());
         revisions.fetched.extend(held.into_edit(record).map(|edit| (id, Edit { consent, ..edit })));
     }

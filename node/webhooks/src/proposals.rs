@@ -1,6 +1,6 @@
-//! Announces the proposals that wait for the user's organisation, and how these and its own end. They are not on the
-//! ledger: who is still asked and how one ended is a node's word, and one that comes and goes while the sender is away is
-//! missed. What is proposed, and by whom, is verified.
+//! Announces the proposals that wait for the user's organisation, and how these and its own end.
+//! They are not on the ledger: who is still asked and how one ended is a node's word, and one that
+//! comes and goes while the sender is away is missed. What is proposed, and by whom, is verified.
 
 use std::{
     cell::Cell,
@@ -11,7 +11,8 @@ use std::{
 };
 
 use minidlt_client_base::{
-    ClientError, NodeClient, Session, api::proposals::Proposal, proofs::state, proposals::Review, time::now,
+    ClientError, NodeClient, Session, api::proposals::Proposal, proofs::state, proposals::Review,
+    time::now,
 };
 use minidlt_protocol::{
     registry::{EntryKey, SignerRole, User},
@@ -46,15 +47,25 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         };
         let (listed, node) = receiver.reporter.insist(Work::Proposals, list).await;
         changes = Some(listed.changes);
-        // Only a node of the user's organisation shows private ones, so another stands in for one round at a time.
-        let is_own = |node: &NodeClient| node.identity().is_some_and(|node| node.organisation == *session.user.home());
+        // Only a node of the user's organisation shows private ones, so another stands in for one
+        // round at a time.
+        let is_own = |node: &NodeClient| {
+            node.identity().is_some_and(|node| node.organisation == *session.user.home())
+        };
         let back = session.nodes.iter().position(is_own).filter(|_| !is_own(node));
         back.into_iter().for_each(|at| turn.set(at));
-        let mut round =
-            Round { receiver, session, positions, node, is_stand_in: back.is_some(), authors: BTreeMap::new() };
+        let mut round = Round {
+            receiver,
+            session,
+            positions,
+            node,
+            is_stand_in: back.is_some(),
+            authors: BTreeMap::new(),
+        };
         let ids: BTreeSet<Hash> = listed.proposals.iter().map(|one| one.id).collect();
-        let is_watched =
-            |one: &&Proposal| round.wants(ENDED) && (one.author.organisation == *own || waits_for(one, own));
+        let is_watched = |one: &&Proposal| {
+            round.wants(ENDED) && (one.author.organisation == *own || waits_for(one, own))
+        };
         positions.change(&receiver.name, |bookmark| {
             bookmark.proposals.retain(|id| ids.contains(id));
             bookmark.watched.extend(listed.proposals.iter().filter(is_watched).map(|one| one.id));
@@ -63,11 +74,15 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         // What fails is tried again in the next round, and holds up no other.
         for id in watched.difference(&ids) {
             if let Err(error) = round.tell_end(id).await {
-                receiver.reporter.warn(format!("the end of proposal {id} is not announced yet: {error}"));
+                receiver
+                    .reporter
+                    .warn(format!("the end of proposal {id} is not announced yet: {error}"));
             }
         }
-        for Proposal { id, .. } in
-            listed.proposals.iter().filter(|one| !announced.contains(&one.id) && waits_for(one, own))
+        for Proposal { id, .. } in listed
+            .proposals
+            .iter()
+            .filter(|one| !announced.contains(&one.id) && waits_for(one, own))
         {
             if let Err(error) = round.tell_waiting(id).await {
                 receiver.reporter.warn(format!("proposal {id} is not announced yet: {error}"));
@@ -94,7 +109,9 @@ impl Round<'_> {
     }
 
     async fn fetch(&self, id: &Hash) -> Result<Review, ClientError> {
-        self.node.within(ANSWER_TIME, Review::fetch(self.node, id, &self.session.user.network)).await
+        self.node
+            .within(ANSWER_TIME, Review::fetch(self.node, id, &self.session.user.network))
+            .await
     }
 
     async fn tell_waiting(&mut self, id: &Hash) -> Result<(), ClientError> {
@@ -117,12 +134,26 @@ impl Round<'_> {
             return Err(node.unexpected("a proposal that its author's key has not signed"));
         }
         if body.expires < now() || !author.standing.is_active() {
-            return Err(node.unexpected("a proposal that has expired, or whose author is not active"));
+            return Err(
+                node.unexpected("a proposal that has expired, or whose author is not active")
+            );
         }
         // Of a private record, the operation has only the root.
         let operation = Readable(&body.operation);
-        let data = json!({ "transaction": id, "author": body.author, "expires": body.expires, "operation": operation });
-        let event = Event::new(receiver.ledger, format!("{id}_proposal"), PROPOSAL, body.created, None, data);
+        let data = json!({
+            "transaction": id,
+            "author": body.author,
+            "expires": body.expires,
+            "operation": operation,
+        });
+        let event = Event::new(
+            receiver.ledger,
+            format!("{id}_proposal"),
+            PROPOSAL,
+            body.created,
+            None,
+            data,
+        );
         if !receiver.skips(&event.id) {
             tokio::select! {
                 () = receiver.send(slice::from_ref(&event)) => {}
@@ -145,12 +176,23 @@ impl Round<'_> {
         };
         if let Some(Review { proposal, draft, .. }) = found.filter(|_| self.wants(ENDED)) {
             let Some(ending) = proposal.ended else { return Ok(()) };
-            let mut data = json!({ "transaction": id, "author": draft.body.author, "outcome": ending.outcome });
+            let mut data = json!({
+                "transaction": id,
+                "author": draft.body.author,
+                "outcome": ending.outcome,
+            });
             // It may tell of the content.
             if draft.body.operation.private_records().is_empty() {
                 data["reason"] = ending.reason.into();
             }
-            let event = Event::new(self.receiver.ledger, format!("{id}_ended"), ENDED, ending.time, None, data);
+            let event = Event::new(
+                self.receiver.ledger,
+                format!("{id}_ended"),
+                ENDED,
+                ending.time,
+                None,
+                data,
+            );
             if !self.receiver.skips(&event.id) {
                 self.receiver.send(slice::from_ref(&event)).await;
             }
@@ -170,20 +212,26 @@ impl Round<'_> {
 async fn ended(node: &NodeClient, id: &Hash) {
     loop {
         sleep(LOOK_AGAIN).await;
-        if node.within(ANSWER_TIME, node.proposal(id)).await.is_err_and(|error| error.is(ProblemKind::NotFound)) {
+        if node
+            .within(ANSWER_TIME, node.proposal(id))
+            .await
+            .is_err_and(|error| error.is(ProblemKind::NotFound))
+        {
             return;
         }
     }
 }
 
 fn waits_for(proposal: &Proposal, own: &Name) -> bool {
-    proposal.refusal.is_none() && proposal.policies.iter().any(|needed| asks(&needed.explanation, own))
+    proposal.refusal.is_none()
+        && proposal.policies.iter().any(|needed| asks(&needed.explanation, own))
 }
 
 /// Whether the signature of a person of this organisation would help.
 fn asks(part: &Explanation, own: &Name) -> bool {
     let is_person = |role| matches!(role, Some(SignerRole::User(_)));
     let names_it = is_person(part.role) && part.organisation.as_ref() == Some(own);
-    let lacks_its_vote = is_person(part.majority) && part.by.iter().all(|signer| signer.organisation != *own);
+    let lacks_its_vote =
+        is_person(part.majority) && part.by.iter().all(|signer| signer.organisation != *own);
     !part.met && (names_it || lacks_its_vote || part.parts.iter().any(|part| asks(part, own)))
 }

@@ -9,7 +9,8 @@ use minidlt_protocol::{
 
 use super::status::{Reporter, Work};
 
-/// The private ids of the revisions that stay. `rules` are those of the purge's block. Waits until a node tells them.
+/// The private ids of the revisions that stay. `rules` are those of the purge's block. Waits until
+/// a node tells them.
 pub async fn kept(
     (id, purge): (&Hash, &Purge),
     rules: RulesVersion,
@@ -24,7 +25,8 @@ pub async fn kept(
     reporter.insist(Work::Blocks, async || Ok(ask(&session.nodes, id).await?)).await
 }
 
-/// Another organisation's node could have the receiver erase its copy, so it is asked only if none is the user's own.
+/// Another organisation's node could have the receiver erase its copy, so it is asked only if none
+/// is the user's own.
 async fn ask(nodes: &[NodeClient], id: &Hash) -> Result<Vec<Hash>, ClientError> {
     let mut failure = None;
     for node in nodes {

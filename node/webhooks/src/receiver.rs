@@ -33,16 +33,19 @@ impl Receiver {
         })
     }
 
-    /// Whether a person has said that this event is not to be sent, by its id or that of its transaction.
+    /// Whether a person has said that this event is not to be sent, by its id or that of its
+    /// transaction.
     pub fn skips(&self, id: &str) -> bool {
-        let is_named = id.split('_').take(1).chain([id]).any(|name| self.settings.skip.contains(name));
+        let is_named =
+            id.split('_').take(1).chain([id]).any(|name| self.settings.skip.contains(name));
         if is_named {
             self.reporter.note(format_args!("event {id} is skipped, as configured"));
         }
         is_named
     }
 
-    /// Sends one event, or one batch. A batch that is refused is halved, until the event is alone that is at fault.
+    /// Sends one event, or one batch. A batch that is refused is halved, until the event is alone
+    /// that is at fault.
     pub async fn send(&self, events: &[Event]) {
         let mut parts = vec![events];
         while let Some(part) = parts.pop() {
@@ -59,16 +62,27 @@ impl Receiver {
         let all = |part: fn(&Event) -> &str| events.iter().map(part).collect::<Vec<_>>().join(",");
         let (id, media_type, body) = match self.settings.batch {
             None => (first.id.clone(), "application/cloudevents+json", first.text.clone()),
-            // Batches may be cut differently next time, and a receiver may drop a request whose id it knows.
+            // Batches may be cut differently next time, and a receiver may drop a request whose id
+            // it knows.
             Some(_) => {
-                let id = format!("batch_{}", Hash::from_bytes(sha256(all(|event| &event.id).as_bytes())));
-                (id, "application/cloudevents-batch+json", format!("[{}]", all(|event| &event.text)))
+                let id = format!(
+                    "batch_{}",
+                    Hash::from_bytes(sha256(all(|event| &event.id).as_bytes()))
+                );
+                (
+                    id,
+                    "application/cloudevents-batch+json",
+                    format!("[{}]", all(|event| &event.text)),
+                )
             }
         };
         let endpoint = self.endpoint.lock().await;
         let explained = |TransientError { why, wait }| {
             let why = match events.len() {
-                1 => format!("{why}; event {} is retried until it is accepted or listed in 'skip'", first.id),
+                1 => format!(
+                    "{why}; event {} is retried until it is accepted or listed in 'skip'",
+                    first.id
+                ),
                 count => format!("{why}; {count} events are retried until they are accepted"),
             };
             TransientError { why, wait }
@@ -80,7 +94,10 @@ impl Receiver {
         };
         let taken = self.reporter.insist(Work::Sending, post).await;
         if taken == Some(false) {
-            self.reporter.warn("it accepts events, but its answers are too long or slow; it should answer 204".into());
+            self.reporter.warn(
+                "it accepts events, but its answers are too long or slow; it should answer 204"
+                    .into(),
+            );
         }
         taken.is_some()
     }

@@ -1,4 +1,5 @@
-//! The secrets that a receiver shares with its sender, and signatures of version `v1` of Standard Webhooks.
+//! The secrets that a receiver shares with its sender, and signatures of version `v1` of Standard
+//! Webhooks.
 
 use std::path::Path;
 
@@ -21,20 +22,23 @@ pub struct Secrets(Vec<PKey<Private>>);
 impl Secrets {
     /// Reads a file with one secret on each line.
     pub fn load(path: &Path) -> Result<Self, ClientError> {
-        let bytes = read_private(path).map_err(|problem| ClientError::Usage(problem.to_string()))?;
+        let bytes =
+            read_private(path).map_err(|problem| ClientError::Usage(problem.to_string()))?;
         Self::parse(&String::from_utf8_lossy(&bytes)).ok_or_else(|| ClientError::Content {
             path: path.into(),
             what: format!(
-                "1 to {MAX_SECRETS} lines are expected, each {PREFIX} and 24 to 64 bytes in base64; make one with: echo \
-                 {PREFIX}$(openssl rand -base64 32)"
+                "1 to {MAX_SECRETS} lines are expected, each {PREFIX} and 24 to 64 bytes in \
+                 base64; make one with: echo {PREFIX}$(openssl rand -base64 32)"
             ),
         })
     }
 
     fn parse(text: &str) -> Option<Self> {
         let key = |line: &str| {
-            let bytes =
-                STANDARD.decode(line.strip_prefix(PREFIX)?).ok().filter(|bytes| (24..=64).contains(&bytes.len()));
+            let bytes = STANDARD
+                .decode(line.strip_prefix(PREFIX)?)
+                .ok()
+                .filter(|bytes| (24..=64).contains(&bytes.len()));
             PKey::hmac(&bytes?).ok()
         };
         let keys: Vec<_> = text.split_whitespace().map(key).collect::<Option<_>>()?;

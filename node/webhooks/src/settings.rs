@@ -72,9 +72,13 @@ fn duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::E
 
 fn address<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Uri, D::Error> {
     let url = Url::parse(&String::deserialize(deserializer)?).ok();
-    let url = url.filter(|url| matches!(url.scheme(), "http" | "https") && !url.authority().contains('@'));
+    let url = url
+        .filter(|url| matches!(url.scheme(), "http" | "https") && !url.authority().contains('@'));
     let wrong = || {
-        D::Error::custom("url: write one such as https://HOST/PATH, without user and password; use 'headers' for those")
+        D::Error::custom(
+            "url: write one such as https://HOST/PATH, without user and password; use 'headers' \
+             for those",
+        )
     };
     url.and_then(|url| url.as_str().parse().ok()).ok_or_else(wrong)
 }
@@ -83,19 +87,25 @@ fn address<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Uri, D::Error> 
 fn headers_file<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<PathBuf>, D::Error> {
     match String::deserialize(deserializer) {
         Ok(path) if !path.contains([':', ' ']) => Ok(Some(path.into())),
-        _ => Err(D::Error::custom("headers: put them into a file, and give its path, without spaces or colons")),
+        _ => Err(D::Error::custom(
+            "headers: put them into a file, and give its path, without spaces or colons",
+        )),
     }
 }
 
 pub fn load(path: &Path) -> Result<BTreeMap<Name, Settings>, ClientError> {
     let directory = path.parent().unwrap_or(Path::new(""));
-    parse(&read_text(path, MAX_FILE_BYTES)?, directory).map_err(|what| ClientError::Content { path: path.into(), what })
+    parse(&read_text(path, MAX_FILE_BYTES)?, directory)
+        .map_err(|what| ClientError::Content { path: path.into(), what })
 }
 
 fn parse(text: &str, directory: &Path) -> Result<BTreeMap<Name, Settings>, String> {
     // Before any error can repeat it.
     if text.contains(secrets::PREFIX) {
-        return Err("it holds a secret; put that into a file of its own, and give the path as 'secrets'".into());
+        return Err(
+            "it holds a secret; put that into a file of its own, and give the path as 'secrets'"
+                .into(),
+        );
     }
     // A mapping refuses a name that stands twice, where a map would drop a receiver.
     let File { receivers } = yaml_serde::from_str(text).map_err(|error| error.to_string())?;
@@ -103,7 +113,8 @@ fn parse(text: &str, directory: &Path) -> Result<BTreeMap<Name, Settings>, Strin
         return Err(format!("receivers: expected 1 to {MAX_RECEIVERS}"));
     }
     let receiver = |(name, settings)| {
-        let name: Name = yaml_serde::from_value(name).map_err(|error| format!("receivers: {error}"))?;
+        let name: Name =
+            yaml_serde::from_value(name).map_err(|error| format!("receivers: {error}"))?;
         let settings = yaml_serde::from_value(settings).map_err(|error| error.to_string());
         let settings = settings.and_then(|settings: Settings| settings.checked(directory));
         Ok((name.clone(), settings.map_err(|what| format!("receiver {name}: {what}"))?))
@@ -133,8 +144,12 @@ mod tests {
 
     #[test]
     fn webhook_settings_say_what_is_wrong_and_repeat_no_secret() {
-        let good = "receivers:\n  erp: {url: 'https://h/hidden', secrets: s, events: [{event: record}]}\n";
-        assert_eq!(parse(good, Path::new("/etc")).unwrap().into_values().next().unwrap().secrets, Path::new("/etc/s"));
+        let good =
+            "receivers:\n  erp: {url: 'https://h/hidden', secrets: s, events: [{event: record}]}\n";
+        assert_eq!(
+            parse(good, Path::new("/etc")).unwrap().into_values().next().unwrap().secrets,
+            Path::new("/etc/s")
+        );
         for (part, other, said) in [
             ("https://h/", "ftp://h/", "receiver erp: url: write"),
             ("https://h/", "https://u:hidden@h/", "without user and password"),
@@ -147,10 +162,22 @@ mod tests {
             ("[{event: record}]", "[]", "name at least one"),
             ("event: record", "event: rec", "one of record.created, "),
             ("event: record", "event: record, where: [kg]", "where: kg: write FIELD:OP:VALUE"),
-            ("event: record", "event: private, where: [kg:eq:1]", "where cannot be used with private"),
-            ("event: record", "event: record.created, changed: kg", "changed cannot be used with record.created"),
+            (
+                "event: record",
+                "event: private, where: [kg:eq:1]",
+                "where cannot be used with private",
+            ),
+            (
+                "event: record",
+                "event: record.created, changed: kg",
+                "changed cannot be used with record.created",
+            ),
             ("event: record", "event: record, contract: c", "contract cannot be used with record"),
-            ("event: record", "event: contract, private: true", "private cannot be used with contract"),
+            (
+                "event: record",
+                "event: contract, private: true",
+                "private cannot be used with contract",
+            ),
             ("event: record", "event: record, book: b", "book cannot be used with record"),
             ("event: record", "event: balance, account: Bank/", "account: write ORGANISATION"),
             ("  erp:", "  erp: {}\n  erp:", "duplicate"),

@@ -71,7 +71,11 @@ impl Reporter {
     }
 
     /// Tries until it succeeds, with growing pauses.
-    pub async fn insist<T>(&self, work: Work, attempt: impl AsyncFn() -> Result<T, TransientError>) -> T {
+    pub async fn insist<T>(
+        &self,
+        work: Work,
+        attempt: impl AsyncFn() -> Result<T, TransientError>,
+    ) -> T {
         let mut pause = FIRST_PAUSE;
         loop {
             match attempt().await {

@@ -43,7 +43,10 @@ struct Entry {
 }
 
 #[derive(Deserialize)]
-#[serde(untagged, expecting = "where: a list of conditions is expected, such as [status:eq:received]")]
+#[serde(
+    untagged,
+    expecting = "where: a list of conditions is expected, such as [status:eq:received]"
+)]
 enum Conditions {
     One(String),
     List(Vec<String>),
@@ -55,7 +58,8 @@ pub struct Subscription {
     /// A kind of event, or its part before the dot.
     event: String,
     filter: Filter,
-    /// Only amendments that change this field. For the field of a type's states, these are its steps.
+    /// Only amendments that change this field. For the field of a type's states, these are its
+    /// steps.
     changed: Option<String>,
     contract: Option<Name>,
     /// Of the contract's event.
@@ -72,10 +76,24 @@ impl TryFrom<Entry> for Subscription {
     type Error = String;
 
     fn try_from(
-        Entry { event, record_type, conditions, changed, contract, name, book, account, asset, private }: Entry,
+        Entry {
+            event,
+            record_type,
+            conditions,
+            changed,
+            contract,
+            name,
+            book,
+            account,
+            asset,
+            private,
+        }: Entry,
     ) -> Result<Self, String> {
         if !KINDS.iter().any(|kind| covers(&event, kind)) {
-            return Err(format!("event: one of {} is expected, or its part before the dot", KINDS.join(", ")));
+            return Err(format!(
+                "event: one of {} is expected, or its part before the dot",
+                KINDS.join(", ")
+            ));
         }
         let conditions = match conditions {
             None => Vec::new(),
@@ -103,7 +121,9 @@ impl TryFrom<Entry> for Subscription {
             ("asset", asset.is_some() && !is_of_account),
         ];
         if let Some((setting, _)) = misplaced.iter().find(|(_, is_misplaced)| *is_misplaced) {
-            return Err(format!("{setting} cannot be used with {event}; see node/docs/build/webhooks.md"));
+            return Err(format!(
+                "{setting} cannot be used with {event}; see node/docs/build/webhooks.md"
+            ));
         }
         if account.as_deref().is_some_and(|account| organisation_of(account).is_none()) {
             return Err("account: write ORGANISATION or ORGANISATION/NAME".into());
@@ -112,8 +132,13 @@ impl TryFrom<Entry> for Subscription {
             return Err(format!("where: at most {CONDITIONS} conditions"));
         }
         let conditions = conditions.iter().map(|text| text.parse()).collect::<Result<_, _>>();
-        let conditions = conditions.map_err(|ConditionError { part, why }| format!("where: {part}: {why}"))?;
-        let changed = changed.as_deref().map(field_name).transpose().map_err(|error| format!("changed: {error}"))?;
+        let conditions =
+            conditions.map_err(|ConditionError { part, why }| format!("where: {part}: {why}"))?;
+        let changed = changed
+            .as_deref()
+            .map(field_name)
+            .transpose()
+            .map_err(|error| format!("changed: {error}"))?;
         let filter = Filter { record_type, conditions };
         Ok(Self { event, filter, changed, contract, name, book, account, asset, private })
     }
@@ -132,7 +157,10 @@ impl Subscription {
         covers(&self.event, kind)
     }
 
-    pub fn wants_content(&self, PrivateRecord { record_type, consent, .. }: &PrivateRecord) -> bool {
+    pub fn wants_content(
+        &self,
+        PrivateRecord { record_type, consent, .. }: &PrivateRecord,
+    ) -> bool {
         self.private
             && !self.covers(STEP)
             && (consent.is_some() || !(self.covers(MOVED) || self.covers(CONTROL)))
@@ -146,20 +174,29 @@ impl Subscription {
     /// The type, contract or book that it names.
     pub fn entry(&self) -> Option<EntryKey> {
         let record_type = self.filter.record_type.clone().map(EntryKey::RecordType);
-        record_type.or(self.contract.clone().map(EntryKey::Contract)).or(self.book.clone().map(EntryKey::Book))
+        record_type
+            .or(self.contract.clone().map(EntryKey::Contract))
+            .or(self.book.clone().map(EntryKey::Book))
     }
 
     /// Why it will probably bring no events, by the fields of its type.
     pub fn doubts(&self, fields: &Fields) -> Vec<String> {
         let (known, conditions) = (fields.names(), &self.filter.conditions);
-        let is_known = |field: &str| known.iter().any(|name| name == field || field.starts_with(&format!("{name}.")));
+        let is_known = |field: &str| {
+            known.iter().any(|name| name == field || field.starts_with(&format!("{name}.")))
+        };
         let named = conditions.iter().map(|condition| &condition.field).chain(&self.changed);
         let unknown = named.filter(|field| !known.is_empty() && !is_known(field));
-        let unknown = unknown.map(|field| format!("has no field {field:?}, but {}", known.join(", ")));
+        let unknown =
+            unknown.map(|field| format!("has no field {field:?}, but {}", known.join(", ")));
         let unmet = conditions.iter().filter_map(|condition| {
             let choices = fields.get(&condition.field).shape.choices;
-            let fits =
-                |value| meets(slice::from_ref(condition), &Content::from_json(&json!({ &condition.field: value })));
+            let fits = |value| {
+                meets(
+                    slice::from_ref(condition),
+                    &Content::from_json(&json!({ &condition.field: value })),
+                )
+            };
             let is_unmet = !choices.is_empty() && !choices.iter().any(fits);
             is_unmet.then(|| format!("has only {} as {}", json!(choices), condition.field))
         });
@@ -177,12 +214,19 @@ impl Subscription {
         self.filter.record_type.as_ref().filter(|named| compares && *named == found)
     }
 
-    pub fn wants_transfer(&self, fact: Fact<'_>, Transfer { book, asset, from, to, .. }: &Transfer) -> bool {
+    pub fn wants_transfer(
+        &self,
+        fact: Fact<'_>,
+        Transfer { book, asset, from, to, .. }: &Transfer,
+    ) -> bool {
         let mut accounts = from.iter().chain(to);
         self.wants(fact, &Formats::default())
             && self.book.as_ref().is_none_or(|wanted| wanted == book)
             && self.asset.as_ref().is_none_or(|wanted| wanted == asset)
-            && self.account.as_deref().is_none_or(|wanted| accounts.any(|account| includes(wanted, account)))
+            && self
+                .account
+                .as_deref()
+                .is_none_or(|wanted| accounts.any(|account| includes(wanted, account)))
     }
 
     pub fn wants_control(&self, fact: Fact<'_>, change: &ControlChange<'_>) -> bool {
@@ -196,30 +240,39 @@ impl Subscription {
     pub fn wants(&self, fact: Fact<'_>, formats: &Formats) -> bool {
         let mut filter = self.filter.clone();
         apply_formats(&mut filter.conditions, formats);
-        let is = |wanted: &Option<Name>, name: &Name| wanted.as_ref().is_none_or(|wanted| wanted == name);
+        let is = |wanted: &Option<Name>, name: &Name| {
+            wanted.as_ref().is_none_or(|wanted| wanted == name)
+        };
         (self.covers(fact.kind()) || matches!(fact, Fact::Missing(..)))
             && match fact {
                 Fact::Record(record_type, content, _) => filter.passes(record_type, Some(content)),
                 Fact::Edit(edit, private) => {
                     (self.private || private.is_none())
-                        && filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
+                        && filter.passes(
+                            Some(&edit.record_type),
+                            edit.content.as_ref().or(edit.before.as_ref()),
+                        )
                         && self.changed.as_deref().is_none_or(|field| changes(edit, field, formats))
                 }
                 Fact::Moves(edit, private) | Fact::Controls(edit, private) => {
-                    (self.private || private.is_none()) && filter.passes(Some(&edit.record_type), None)
+                    (self.private || private.is_none())
+                        && filter.passes(Some(&edit.record_type), None)
                 }
                 Fact::Closing(closing) => is(&self.book, &closing.name),
                 Fact::Private(_, private) => filter.passes(private.record_type.as_ref(), None),
                 Fact::Missing(_, private) => self.wants_content(private),
                 Fact::Share(_) | Fact::Purge(_) => true,
-                Fact::Emission(contract, event) => is(&self.contract, contract) && is(&self.name, &event.name),
+                Fact::Emission(contract, event) => {
+                    is(&self.contract, contract) && is(&self.name, &event.name)
+                }
             }
     }
 }
 
 fn changes(Edit { before, content, .. }: &Edit, field: &str, formats: &Formats) -> bool {
     let values = |content: &Option<Content>| {
-        let found = content.iter().flat_map(Content::in_place).flat_map(|content| content.at(field));
+        let found =
+            content.iter().flat_map(Content::in_place).flat_map(|content| content.at(field));
         json!(found.collect::<Vec<_>>())
     };
     !formats.are_equal(field, &values(before), &values(content))

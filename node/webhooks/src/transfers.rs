@@ -1,4 +1,5 @@
-//! What an edit moved. The rules compute that from its block, and from proofs of what a block does not say.
+//! What an edit moved. The rules compute that from its block, and from proofs of what a block does
+//! not say.
 
 use std::{collections::BTreeMap, rc::Rc, time::Duration};
 
@@ -31,7 +32,13 @@ impl Definitions {
         Self { registry, versions: BTreeMap::new() }
     }
 
-    async fn rules(&mut self, name: &Name, version: u64, session: &Session, reporter: &Reporter) -> Rc<KeyRules> {
+    async fn rules(
+        &mut self,
+        name: &Name,
+        version: u64,
+        session: &Session,
+        reporter: &Reporter,
+    ) -> Rc<KeyRules> {
         let key = (name.clone(), version);
         if let Some(known) = self.versions.get(&key) {
             return known.clone();
@@ -61,16 +68,21 @@ pub async fn of(
     reporter: &Reporter,
 ) -> Vec<Transfer> {
     let Some(EditConsent { before, after }) = edit.consent.as_deref() else { return Vec::new() };
-    let earlier = definitions.rules(&edit.record_type, before.as_ref().unwrap_or(after).terms, session, reporter).await;
+    let earlier = definitions
+        .rules(&edit.record_type, before.as_ref().unwrap_or(after).terms, session, reporter)
+        .await;
     let rules = &*definitions.rules(&edit.record_type, after.terms, session, reporter).await;
     let registry = &mut definitions.registry;
     for name in earlier.moves.iter().chain(&rules.moves).map(|one| &one.book) {
         if !registry.books.contains_key(name) {
             let key = EntryKey::Book(name.clone());
-            let prove = async || Ok(state::entry_from_any::<Book>(nodes, &key, &user.genesis).await?);
+            let prove =
+                async || Ok(state::entry_from_any::<Book>(nodes, &key, &user.genesis).await?);
             let book = reporter.insist(Work::Blocks, prove).await;
             // Today's closed day must not defer the transfers of an earlier block.
-            registry.books.insert(name.clone(), Book { assets: book.assets, ..Book::new(book.decimals) });
+            registry
+                .books
+                .insert(name.clone(), Book { assets: book.assets, ..Book::new(book.decimals) });
         }
     }
     let (registry, revision) = (&*registry, edit.replaces.unwrap_or(0) + 1);
@@ -80,7 +92,8 @@ pub async fn of(
             content.map_or(Ok(Moves::default()), |content| Moves::of(rules, &id, content))
         };
         let with = |links: [Vec<RecordId>; 2]| {
-            let moves = [moves(&earlier, edit.before.as_ref())?, moves(rules, edit.content.as_ref())?];
+            let moves =
+                [moves(&earlier, edit.before.as_ref())?, moves(rules, edit.content.as_ref())?];
             RecordTransfers::between(moves, (0, edit), (&id, rules), &links, registry)
         };
         // Only an asset that is another record needs links.
@@ -89,7 +102,10 @@ pub async fn of(
         }
         let mut failure = ClientError::no_node();
         for node in nodes {
-            match node.within(HISTORY_TIME, records::links(node, &id, revision, &user.genesis)).await {
+            match node
+                .within(HISTORY_TIME, records::links(node, &id, revision, &user.genesis))
+                .await
+            {
                 Ok(links) => return with(links).map_err(TransientError::of),
                 Err(error) => failure = error,
             }
@@ -97,9 +113,12 @@ pub async fn of(
         Err(TransientError::of(format_args!("no node provides the history of {id}: {failure}")))
     };
     let mut transfers = reporter.insist(Work::Blocks, compute).await.transfers;
-    // One who joins a private record lacks the old content, and knows only that it moved none of its own accounts.
+    // One who joins a private record lacks the old content, and knows only that it moved none of
+    // its own accounts.
     if edit.replaces.is_some() && edit.before.is_none() {
-        let is_own = |account: &String| organisation_of(account).as_ref() == Some(&user.identity.organisation);
+        let is_own = |account: &String| {
+            organisation_of(account).as_ref() == Some(&user.identity.organisation)
+        };
         transfers.retain(|transfer| transfer.from.iter().chain(&transfer.to).any(is_own));
     }
     transfers

@@ -1,5 +1,6 @@
-//! Finds the parts of a valid rule that would silently mean something other than what they seem to. From version 5 of the
-//! rules on, this decides whether a new check is valid. It never changes how a rule is evaluated.
+//! Finds the parts of a valid rule that would silently mean something other than what they seem to.
+//! From version 5 of the rules on, this decides whether a new check is valid. It never changes how
+//! a rule is evaluated.
 
 use minidlt_core::decimal::Decimal;
 
@@ -12,13 +13,18 @@ use crate::{
     value::Value,
 };
 
-const AMOUNT_AS_TEXT: &str = "this would treat amounts as text, where '95.00' is more than '900.00'; give the fields \
-    `format: decimal` (or `date`) in the schema, or write decimal(FIELD); if they are text, write string(FIELD)";
-const MINUTES_BESIDE_DATE: &str = "'m' means minutes, not months; beside a date, write days, as in duration('365d'), \
-    or minutes with their hours, as in duration('0h12m')";
-const DATE_AS_SECONDS: &str = "a number means seconds since 1970; write a date as timestamp('2026-12-31')";
+const AMOUNT_AS_TEXT: &str = "this would treat amounts as text, where '95.00' is more than \
+                              '900.00'; give the fields `format: decimal` (or `date`) in the \
+                              schema, or write decimal(FIELD); if they are text, write \
+                              string(FIELD)";
+const MINUTES_BESIDE_DATE: &str = "'m' means minutes, not months; beside a date, write days, as in \
+                                   duration('365d'), or minutes with their hours, as in \
+                                   duration('0h12m')";
+const DATE_AS_SECONDS: &str =
+    "a number means seconds since 1970; write a date as timestamp('2026-12-31')";
 
-/// A part of a rule, with what the schema says about its value. An operand that is a list stands for its items.
+/// A part of a rule, with what the schema says about its value. An operand that is a list stands
+/// for its items.
 #[derive(Clone, Copy)]
 pub struct Term<'a> {
     pub node: &'a Node,
@@ -51,7 +57,9 @@ impl Finder {
     /// Takes each part after its operands.
     pub fn visit(&mut self, term: Term, operands: &[Term]) {
         let node = term.node;
-        if term.place.field().is_some_and(|field| field.is_date) || matches!(node.literal(), Some(Value::Date(_))) {
+        if term.place.field().is_some_and(|field| field.is_date)
+            || matches!(node.literal(), Some(Value::Date(_)))
+        {
             self.last_date = Some(node.at);
         }
         if is_in_minutes(node) {
@@ -66,7 +74,8 @@ impl Finder {
         if is_number_in_1970(node) {
             self.first.get_or_insert((node.at, DATE_AS_SECONDS));
         }
-        if treats_amount_as_text(term, operands) && !(self.has_untyped_refs && may_read_refs(node)) {
+        if treats_amount_as_text(term, operands) && !(self.has_untyped_refs && may_read_refs(node))
+        {
             self.first.get_or_insert((node.at, AMOUNT_AS_TEXT));
         }
     }
@@ -94,7 +103,9 @@ fn is_no_amount(node: &Node) -> bool {
     match &node.op {
         Op::Call(ToText) | Op::Literal(Value::Null) => true,
         Op::Literal(Value::Text(text)) => text.parse::<Decimal>().is_err(),
-        Op::Literal(Value::List(_)) | Op::List | Op::Call(Extreme(_)) => node.arguments.iter().all(is_no_amount),
+        Op::Literal(Value::List(_)) | Op::List | Op::Call(Extreme(_)) => {
+            node.arguments.iter().all(is_no_amount)
+        }
         Op::Call(Add) => node.arguments.iter().any(is_no_amount),
         Op::Loop(Loop::Map) => node.arguments.last().is_some_and(is_no_amount),
         _ => false,
@@ -105,14 +116,19 @@ fn may_read_refs(node: &Node) -> bool {
     matches!(node.op, Op::Refs | Op::Variable(_)) || node.arguments.iter().any(may_read_refs)
 }
 
-/// Such as `duration('12m')` or `duration('1m15d')`: no other unit shows that a part of a day is meant.
+/// Such as `duration('12m')` or `duration('1m15d')`: no other unit shows that a part of a day is
+/// meant.
 fn is_in_minutes(node: &Node) -> bool {
-    let (Some(Value::Duration(_)), [argument]) = (node.literal(), &node.arguments[..]) else { return false };
+    let (Some(Value::Duration(_)), [argument]) = (node.literal(), &node.arguments[..]) else {
+        return false;
+    };
     argument.text().is_some_and(|text| text.contains('m') && !text.contains(['h', 's']))
 }
 
 /// Such as `timestamp(20261231)`.
 fn is_number_in_1970(node: &Node) -> bool {
-    let (Some(Value::Time(time)), [argument]) = (node.literal(), &node.arguments[..]) else { return false };
+    let (Some(Value::Time(time)), [argument]) = (node.literal(), &node.arguments[..]) else {
+        return false;
+    };
     matches!(argument.literal(), Some(Value::Number(_))) && (1..365 * DAY).contains(time)
 }

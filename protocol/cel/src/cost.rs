@@ -1,7 +1,8 @@
 //! Fuel, in looks: what a rule is allowed, and the meter that enforces it.
 //!
-//! The allowance counts each step in a loop once for each unit of the records' size. That covers loops over the parts of
-//! an item, too. It is an estimate: a rule that reads one long text again for each item can run out.
+//! The allowance counts each step in a loop once for each unit of the records' size. That covers
+//! loops over the parts of an item, too. It is an estimate: a rule that reads one long text again
+//! for each item can run out.
 
 use minidlt_core::codec::Json;
 
@@ -31,8 +32,8 @@ impl Fuel {
     }
 }
 
-/// How often a step passes over the records: `most` times, and no more than `per_size` times their size. The second bound
-/// keeps a generous `maxItems` cheap for short lists.
+/// How often a step passes over the records: `most` times, and no more than `per_size` times their
+/// size. The second bound keeps a generous `maxItems` cheap for short lists.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Passes {
     pub most: u64,
@@ -45,7 +46,10 @@ impl Passes {
     /// Once for each item of a list, which is written in the rule or is part of a record.
     pub fn times(self, items: u64, is_written: bool) -> Self {
         let factor = if is_written || self.most > self.per_size { items } else { 1 };
-        Self { most: self.most.saturating_mul(items.max(1)), per_size: self.per_size.saturating_mul(factor.max(1)) }
+        Self {
+            most: self.most.saturating_mul(items.max(1)),
+            per_size: self.per_size.saturating_mul(factor.max(1)),
+        }
     }
 }
 

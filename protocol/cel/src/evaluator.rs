@@ -63,7 +63,9 @@ pub fn evaluate<'a>(
     let result = match first.test(root) {
         Ok(false) => {
             let mut second = start(true);
-            second.test(root).and_then(|_| Err(second.last_test.unwrap_or_else(|| first.cause(Failed, Vec::new()))))
+            second.test(root).and_then(|_| {
+                Err(second.last_test.unwrap_or_else(|| first.cause(Failed, Vec::new())))
+            })
         }
         other => other.map(drop),
     };
@@ -96,11 +98,23 @@ struct Evaluator<'a> {
 impl<'a> Evaluator<'a> {
     fn new(input: &'a Input<'a>, fuel: u64, explains: bool) -> Self {
         let stable = [0, u64::MAX.into()];
-        Self { input, fuel: Fuel(fuel), bindings: vec![], kept: vec![], stable, explains, last_test: None }
+        Self {
+            input,
+            fuel: Fuel(fuel),
+            bindings: vec![],
+            kept: vec![],
+            stable,
+            explains,
+            last_test: None,
+        }
     }
 
     #[cold]
-    fn cause(&self, kind: FailureKind, operands: Vec<(&'a Node, Option<Value<'a>>)>) -> Rc<Cause<'a>> {
+    fn cause(
+        &self,
+        kind: FailureKind,
+        operands: Vec<(&'a Node, Option<Value<'a>>)>,
+    ) -> Rc<Cause<'a>> {
         Rc::new(Cause { kind, operands, bindings: self.bindings.clone() })
     }
 
@@ -129,8 +143,9 @@ impl<'a> Evaluator<'a> {
             return self.fuel.spend(1).map_err(|kind| self.error(kind, node)).and(result.clone());
         }
         // Decoded, a list or an object can be indexed without reading it again.
-        let result =
-            self.compute(node).and_then(|one| one.decoded(&mut self.fuel).map_err(|kind| self.error(kind, node)));
+        let result = self
+            .compute(node)
+            .and_then(|one| one.decoded(&mut self.fuel).map_err(|kind| self.error(kind, node)));
         self.kept[slot].insert((stamp, result)).1.clone()
     }
 
@@ -141,21 +156,30 @@ impl<'a> Evaluator<'a> {
             Op::Call(_) | Op::Matches(_) => return self.call(node),
             Op::Literal(value) => value.clone(),
             Op::Record => self.root(record),
-            Op::OldRecord => self.input.old.map_or(Value::Null, |content| self.root(Record { content, ..record })),
+            Op::OldRecord => self
+                .input
+                .old
+                .map_or(Value::Null, |content| self.root(Record { content, ..record })),
             // `apply` looks the reference up.
             Op::Refs => Value::Bool(true),
             Op::Now => Value::Time(i128::from(self.input.now.millis()) * MILLISECOND),
             Op::Variable(level) => self.bindings[level - 1].value.clone(),
-            Op::List => Value::List(arguments.iter().map(|item| self.value(item)).collect::<Result<_, _>>()?),
+            Op::List => Value::List(
+                arguments.iter().map(|item| self.value(item)).collect::<Result<_, _>>()?,
+            ),
             Op::Map => {
-                let entries = arguments.chunks(2).map(|pair| Ok((self.value(&pair[0])?, self.value(&pair[1])?)));
+                let entries = arguments
+                    .chunks(2)
+                    .map(|pair| Ok((self.value(&pair[0])?, self.value(&pair[1])?)));
                 let entries = entries.collect::<Evaluated<Vec<_>>>()?;
                 Value::map(entries, &mut self.fuel).unwrap_or_else(Value::Invalid)
             }
-            Op::Logic(decisive) => self.decide(*decisive, 2, |this, index| this.test(&arguments[index]))?,
-            Op::Conditional => {
-                self.test(&arguments[0]).and_then(|holds| self.value(&arguments[2 - usize::from(holds)]))?
+            Op::Logic(decisive) => {
+                self.decide(*decisive, 2, |this, index| this.test(&arguments[index]))?
             }
+            Op::Conditional => self
+                .test(&arguments[0])
+                .and_then(|holds| self.value(&arguments[2 - usize::from(holds)]))?,
             Op::Loop(kind) => self.repeat(*kind, arguments)?,
         };
         result.valid().map_err(|kind| self.error(kind, node))
@@ -167,7 +191,9 @@ impl<'a> Evaluator<'a> {
         if cursor.is_map() {
             return Value::StoredMap(cursor, place);
         }
-        self.fuel.read({ cursor }.step().1.len(), 1).map_or_else(Value::Invalid, |()| Value::read(cursor, || place))
+        self.fuel
+            .read({ cursor }.step().1.len(), 1)
+            .map_or_else(Value::Invalid, |()| Value::read(cursor, || place))
     }
 
     /// As in CEL, a decisive result wins over errors, in whichever order they come.
@@ -192,9 +218,11 @@ impl<'a> Evaluator<'a> {
     fn repeat(&mut self, kind: Loop, arguments: &'a [Node]) -> Evaluated<'a> {
         let (list, loops) = (self.value(&arguments[0])?, self.bindings.len());
         let items = list.items(&mut self.fuel).map_err(|kind| self.error(kind, &arguments[0]))?;
-        let (condition, mapped) = arguments[1..].split_at(arguments.len() - 1 - usize::from(kind == Loop::Map));
+        let (condition, mapped) =
+            arguments[1..].split_at(arguments.len() - 1 - usize::from(kind == Loop::Map));
         let enter = |this: &mut Self, index: usize| {
-            let origin = matches!(list, Value::List(_) | Value::StoredList(..)).then_some((&arguments[0], index));
+            let origin = matches!(list, Value::List(_) | Value::StoredList(..))
+                .then_some((&arguments[0], index));
             this.bindings.truncate(loops);
             this.bindings.push(Binding { value: items[index].clone(), origin, stamp: this.fuel.0 });
             condition.first().map_or(Ok(true), |condition| this.test(condition))
@@ -205,16 +233,27 @@ impl<'a> Evaluator<'a> {
             let mut results = Vec::new();
             let done = items.iter().enumerate().try_for_each(|(index, item)| {
                 if enter(self, index)? {
-                    results.push(mapped.first().map_or_else(|| Ok(item.clone()), |mapped| self.value(mapped))?);
+                    results.push(
+                        mapped
+                            .first()
+                            .map_or_else(|| Ok(item.clone()), |mapped| self.value(mapped))?,
+                    );
                 }
                 Ok(())
             });
             done.map(|()| {
-                if kind == Loop::ExistsOne { Value::Bool(results.len() == 1) } else { Value::List(results.into()) }
+                if kind == Loop::ExistsOne {
+                    Value::Bool(results.len() == 1)
+                } else {
+                    Value::List(results.into())
+                }
             })
         };
         self.bindings.truncate(loops);
-        if !matches!((kind, &result), (Loop::All, Ok(Value::Bool(false))) | (Loop::Exists, Ok(Value::Bool(true)))) {
+        if !matches!(
+            (kind, &result),
+            (Loop::All, Ok(Value::Bool(false))) | (Loop::Exists, Ok(Value::Bool(true)))
+        ) {
             self.last_test = None;
         }
         result
@@ -252,33 +291,57 @@ impl<'a> Evaluator<'a> {
     fn apply(&mut self, node: &Node, left: &Value<'a>, right: &Value<'a>) -> Computed<Value<'a>> {
         match (&node.op, left) {
             (Op::Call(function), _) if matches!(node.arguments[0].op, Op::Refs) => {
-                let found = self.input.refs.iter().find(|(field, _)| Some(*field) == node.arguments[1].text());
+                let found = self
+                    .input
+                    .refs
+                    .iter()
+                    .find(|(field, _)| Some(*field) == node.arguments[1].text());
                 match found.map(|(_, referenced)| referenced) {
                     found if *function == Function::Has => Ok(Value::Bool(found.is_some())),
                     Some(Referenced::One(record)) => self.root(*record).valid(),
                     Some(Referenced::Many(records)) => {
                         self.fuel.spend(records.len() as u64)?;
-                        Ok(Value::List(records.iter().map(|one| self.root(*one).valid()).collect::<Result<_, _>>()?))
+                        Ok(Value::List(
+                            records
+                                .iter()
+                                .map(|one| self.root(*one).valid())
+                                .collect::<Result<_, _>>()?,
+                        ))
                     }
                     None => Err(MissingValue),
                 }
             }
-            (Op::Call(Function::Index), _) => left.get(right, &mut self.fuel)?.ok_or(MissingValue)?.valid(),
+            (Op::Call(Function::Index), _) => {
+                left.get(right, &mut self.fuel)?.ok_or(MissingValue)?.valid()
+            }
             (Op::Call(function), _) => {
-                if let (Function::Compare(results), Some(differences)) = (function, left.differences(right)) {
-                    self.narrow(*results, differences, node.arguments[0].slope() - node.arguments[1].slope());
+                if let (Function::Compare(results), Some(differences)) =
+                    (function, left.differences(right))
+                {
+                    self.narrow(
+                        *results,
+                        differences,
+                        node.arguments[0].slope() - node.arguments[1].slope(),
+                    );
                 }
                 function.apply(left, right, &mut self.fuel)
             }
-            (Op::Matches(pattern), Value::Text(text)) => {
-                self.fuel.read(text.len(), 2 * pattern.reads()).map(|()| Value::Bool(pattern.matches(text)))
-            }
+            (Op::Matches(pattern), Value::Text(text)) => self
+                .fuel
+                .read(text.len(), 2 * pattern.reads())
+                .map(|()| Value::Bool(pattern.matches(text))),
             _ => Err(WrongType),
         }
     }
 
-    /// Ends the stable range where a comparison changes its result. Its differences grow with `now` at this slope.
-    fn narrow(&mut self, [less, equal, greater]: [bool; 3], (least, most): (i128, i128), slope: i128) {
+    /// Ends the stable range where a comparison changes its result. Its differences grow with `now`
+    /// at this slope.
+    fn narrow(
+        &mut self,
+        [less, equal, greater]: [bool; 3],
+        (least, most): (i128, i128),
+        slope: i128,
+    ) {
         // The nanoseconds from now until the sides become equal, and until they differ again.
         let changes = match slope {
             0 => return,

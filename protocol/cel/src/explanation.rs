@@ -23,10 +23,19 @@ impl Path {
     }
 
     fn join(self, key: &Value) -> Option<Self> {
-        let (Self(name, pointer), step) = (self, key.string().filter(|step| step.len() <= MAX_POINTER_BYTES)?);
+        let (Self(name, pointer), step) =
+            (self, key.string().filter(|step| step.len() <= MAX_POINTER_BYTES)?);
         let dot = if name.is_empty() { "" } else { "." };
-        let name = if matches!(key, Value::Text(_)) { format!("{name}{dot}{step}") } else { format!("{name}[{step}]") };
-        Some(Self(name, pointer.map(|pointer| format!("{pointer}/{}", step.replace('~', "~0").replace('/', "~1")))))
+        let name = if matches!(key, Value::Text(_)) {
+            format!("{name}{dot}{step}")
+        } else {
+            format!("{name}[{step}]")
+        };
+        Some(Self(
+            name,
+            pointer
+                .map(|pointer| format!("{pointer}/{}", step.replace('~', "~0").replace('/', "~1"))),
+        ))
     }
 
     fn of(node: &Node, bindings: &[Binding], record: Cursor) -> Option<Self> {
@@ -39,7 +48,11 @@ impl Path {
                 let (list, at) = (*origin)?;
                 let path = Self::of(unfiltered(list), bindings, record)?;
                 let is_filtered = matches!(list.op, Op::Loop(Loop::Filter));
-                if is_filtered { path.1.and(Self::root().find(record, value.cursor()?)) } else { path.join(&index(at)) }
+                if is_filtered {
+                    path.1.and(Self::root().find(record, value.cursor()?))
+                } else {
+                    path.join(&index(at))
+                }
             }
             Op::Call(Index | Has) => {
                 Self::of(&node.arguments[0], bindings, record)?.join(match &node.arguments[1].op {
@@ -56,8 +69,12 @@ impl Path {
         match &node.op {
             Op::Record => Some(Self::root()),
             Op::OldRecord | Op::Refs => Some(Self(String::new(), None)),
-            Op::Variable(level) => Self::literal(unfiltered(bindings.get(level - 1)?.origin?.0), bindings),
-            Op::Call(Index) => Self::literal(&node.arguments[0], bindings)?.join(node.arguments[1].literal()?),
+            Op::Variable(level) => {
+                Self::literal(unfiltered(bindings.get(level - 1)?.origin?.0), bindings)
+            }
+            Op::Call(Index) => {
+                Self::literal(&node.arguments[0], bindings)?.join(node.arguments[1].literal()?)
+            }
             _ => None,
         }
     }
@@ -71,7 +88,8 @@ impl Path {
         for at in 0..cursor.step().0 >> u8::from(is_map) {
             let (name, start) = (is_map.then(|| cursor.step().1), cursor);
             if cursor.skip().as_ptr_range().contains(&item.rest().as_ptr()) {
-                let key = name.map_or(index(at), |name| Value::text(&String::from_utf8_lossy(name)));
+                let key =
+                    name.map_or(index(at), |name| Value::text(&String::from_utf8_lossy(name)));
                 return self.join(&key)?.find(start, item);
             }
         }
@@ -94,20 +112,26 @@ pub fn explain(source: &str, input: &Input, cause: &Cause) -> Failure {
         let name = path(node).map(|path| path.0).filter(|name| !name.is_empty());
         let name = shortened(name.as_deref().unwrap_or(&source[node.span.clone()]));
         let value = value.as_ref().and_then(shown);
-        (node.literal().is_none() || cause.kind != FailureKind::Failed).then_some(Operand { name, value })
+        (node.literal().is_none() || cause.kind != FailureKind::Failed)
+            .then_some(Operand { name, value })
     };
     let operands = || cause.operands.iter().map(|operand| operand.0);
-    let field = operands().find_map(|node| path(node)?.1).or_else(|| operands().find_map(|node| within(node, &path)));
+    let field = operands()
+        .find_map(|node| path(node)?.1)
+        .or_else(|| operands().find_map(|node| within(node, &path)));
     let field = field.filter(|pointer| (1..=MAX_POINTER_BYTES).contains(&pointer.len()));
-    let literal_path =
-        operands().next().and_then(|node| Some(Path::literal(node, &cause.bindings)?.1.unwrap_or_default()));
+    let literal_path = operands()
+        .next()
+        .and_then(|node| Some(Path::literal(node, &cause.bindings)?.1.unwrap_or_default()));
     Failure { kind: cause.kind, field, literal_path, left: operand(0), right: operand(1) }
 }
 
 /// The first field of `self` in an expression, outside the bodies of its loops.
 fn within(node: &Node, path: &impl Fn(&Node) -> Option<Path>) -> Option<String> {
-    let searched = if matches!(node.op, Op::Loop(_)) { &node.arguments[..1] } else { &node.arguments };
-    path(node).map_or_else(|| searched.iter().find_map(|argument| within(argument, path)), |path| path.1)
+    let searched =
+        if matches!(node.op, Op::Loop(_)) { &node.arguments[..1] } else { &node.arguments };
+    path(node)
+        .map_or_else(|| searched.iter().find_map(|argument| within(argument, path)), |path| path.1)
 }
 
 fn shown(value: &Value) -> Option<String> {
@@ -122,6 +146,12 @@ fn shown(value: &Value) -> Option<String> {
 /// On one line, and without its middle if it is long.
 fn shortened(text: &str) -> String {
     let half = MAX_SHOWN_BYTES / 2 - 2;
-    let ends = || [&text[..text.floor_char_boundary(half)], &text[text.ceil_char_boundary(text.len() - half)..]];
-    if text.len() > MAX_SHOWN_BYTES { ends().join("…") } else { text.into() }.replace(char::is_control, " ")
+    let ends = || {
+        [
+            &text[..text.floor_char_boundary(half)],
+            &text[text.ceil_char_boundary(text.len() - half)..],
+        ]
+    };
+    if text.len() > MAX_SHOWN_BYTES { ends().join("…") } else { text.into() }
+        .replace(char::is_control, " ")
 }

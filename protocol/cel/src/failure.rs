@@ -46,7 +46,8 @@ fn distance(one: &str, other: &str) -> usize {
     for (done, left) in one.bytes().enumerate() {
         let mut diagonal = std::mem::replace(&mut row[0], done + 1);
         for (at, right) in other.bytes().enumerate() {
-            let least = (diagonal + usize::from(!left.eq_ignore_ascii_case(&right))).min(1 + row[at].min(row[at + 1]));
+            let least = (diagonal + usize::from(!left.eq_ignore_ascii_case(&right)))
+                .min(1 + row[at].min(row[at + 1]));
             diagonal = std::mem::replace(&mut row[at + 1], least);
         }
     }
@@ -94,14 +95,15 @@ impl From<DecimalError> for FailureKind {
     }
 }
 
-/// Its fields hold none of our words, so they can be hashed. They do hold content, so they must not be logged.
+/// Its fields hold none of our words, so they can be hashed. They do hold content, so they must not
+/// be logged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure {
     pub kind: FailureKind,
     /// A JSON pointer into the record.
     pub field: Option<String>,
-    /// If no value of a record chooses where the first operand is: its pointer, without the positions of loops. It is
-    /// empty in `oldSelf` and `refs`.
+    /// If no value of a record chooses where the first operand is: its pointer, without the
+    /// positions of loops. It is empty in `oldSelf` and `refs`.
     pub literal_path: Option<String>,
     pub left: Option<Operand>,
     pub right: Option<Operand>,
@@ -124,17 +126,25 @@ impl fmt::Display for Failure {
         let is_sum = |name: &str| name.strip_suffix(".sum()").is_some_and(is_chain);
         let has_one_sum = operands().filter(|operand| is_sum(&operand.name)).count() == 1;
         let describe = |Operand { name, value }: &Operand| {
-            let value = value.as_ref().map(|text| text.parse().map_or_else(|_| text.clone(), Decimal::grouped))?;
+            let value = value
+                .as_ref()
+                .map(|text| text.parse().map_or_else(|_| text.clone(), Decimal::grouped))?;
             let name = if has_one_sum && is_sum(name) { "the sum" } else { name };
             Some(format!("{name} is {}", if value == "null" { "missing" } else { &value }))
         };
         match self.kind {
-            FailureKind::Failed => f.write_str(&operands().filter_map(describe).collect::<Vec<_>>().join("; ")),
+            FailureKind::Failed => {
+                f.write_str(&operands().filter_map(describe).collect::<Vec<_>>().join("; "))
+            }
             FailureKind::MissingValue => write!(f, "{name} is missing"),
             FailureKind::DivisionByZero => write!(f, "division by zero: {name} is 0"),
-            FailureKind::Overflow => write!(f, "overflow: {name} is too large or has too many digits"),
+            FailureKind::Overflow => {
+                write!(f, "overflow: {name} is too large or has too many digits")
+            }
             FailureKind::WrongType => write!(f, "a value of the wrong type or format in {name}"),
-            FailureKind::Cost => f.write_str("the check costs too much; submit fewer or smaller records"),
+            FailureKind::Cost => {
+                f.write_str("the check costs too much; submit fewer or smaller records")
+            }
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The formula of a computed field: what it reads, and its result as JSON. This is no rule of blocks.
+//! The formula of a computed field: what it reads, and its result as JSON. This is no rule of
+//! blocks.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +38,10 @@ pub struct FormulaInputs {
 pub enum FormulaError {
     #[error("{0}")]
     Failure(Box<Failure>),
-    #[error("{0} has too many digits for a number; use round() in the formula, or make the field decimal text")]
+    #[error(
+        "{0} has too many digits for a number; use round() in the formula, or make the field \
+         decimal text"
+    )]
     Digits(Decimal),
     #[error("{0} is not a date; add only whole days, or give the field `format: date-time`")]
     TimeOfDay(String),
@@ -55,18 +59,36 @@ impl FormulaInputs {
     }
 
     fn add(&mut self, source: &str, node: &Node, parent: &Node) -> Compiled<()> {
-        let name = parent.arguments.get(1).and_then(Node::text).filter(|_| matches!(parent.op, Op::Call(Index | Has)));
-        let cannot_use = |what: &str| refuse(source, node.at, format!("a formula cannot use {what}"));
+        let name = parent
+            .arguments
+            .get(1)
+            .and_then(Node::text)
+            .filter(|_| matches!(parent.op, Op::Call(Index | Has)));
+        let cannot_use =
+            |what: &str| refuse(source, node.at, format!("a formula cannot use {what}"));
         match (&node.op, name) {
-            (Op::Now, _) => return cannot_use("now, which is not known when you sign; use a date of the record"),
-            (Op::OldRecord, _) => return cannot_use("oldSelf, which a new record lacks; write a check instead"),
-            (Op::Record | Op::Refs, None) => return cannot_use("a whole record; write self.FIELD or refs.FIELD"),
+            (Op::Now, _) => {
+                return cannot_use(
+                    "now, which is not known when you sign; use a date of the record",
+                );
+            }
+            (Op::OldRecord, _) => {
+                return cannot_use("oldSelf, which a new record lacks; write a check instead");
+            }
+            (Op::Record | Op::Refs, None) => {
+                return cannot_use("a whole record; write self.FIELD or refs.FIELD");
+            }
             (Op::Record, Some(name)) => self.fields.extend([name.into()]),
             (Op::Refs, Some(name)) => {
                 self.refs.insert(name.into());
                 self.fields.extend(name.split('.').take(1).chain([name]).map(String::from));
             }
-            _ => return node.arguments.iter().try_for_each(|argument| self.add(source, argument, node)),
+            _ => {
+                return node
+                    .arguments
+                    .iter()
+                    .try_for_each(|argument| self.add(source, argument, node));
+            }
         }
         self.optional.extend(name.filter(|_| matches!(parent.op, Op::Call(Has))).map(String::from));
         Ok(())
@@ -102,13 +124,17 @@ fn to_json(result: &Value, field: &Field, formula: &Node) -> Result<Json, Formul
         Value::Null => Json::Null,
         Value::Bool(value) => value.into(),
         Value::Text(ref text) => (**text).into(),
-        Value::Number(amount) if field.is_string && field.format & NUMBER != 0 => amount_text(amount, formula).into(),
+        Value::Number(amount) if field.is_string && field.format & NUMBER != 0 => {
+            amount_text(amount, formula).into()
+        }
         Value::Number(amount) => exact_number(amount).ok_or(FormulaError::Digits(amount))?.into(),
         Value::Time(time) if field.is_date && time % DAY != 0 => {
             return Err(FormulaError::TimeOfDay(time::format_time(time)));
         }
         Value::Date(time) | Value::Time(time) if field.is_date => time::format_date(time).into(),
-        Value::Date(time) | Value::Time(time) if field.format & TIME != 0 => time::format_time(time).into(),
+        Value::Date(time) | Value::Time(time) if field.format & TIME != 0 => {
+            time::format_time(time).into()
+        }
         _ => return Err(FormulaError::Type),
     })
 }

@@ -1,4 +1,5 @@
-//! The operators and functions that need all their arguments: their names, types, prices and results.
+//! The operators and functions that need all their arguments: their names, types, prices and
+//! results.
 
 use std::cmp::Ordering;
 
@@ -72,7 +73,8 @@ pub const NAMED: [(&str, Function); 18] = [
 const ORDERED: Kinds = ANY & !(LIST | MAP);
 
 impl Function {
-    /// The types of its result; none if it does not take such arguments. `items` are those in the last argument.
+    /// The types of its result; none if it does not take such arguments. `items` are those in the
+    /// last argument.
     pub fn result(self, arguments: &[Kinds], items: Kinds) -> Kinds {
         let when = |found: Kinds, result: Kinds| if found != 0 { result } else { 0 };
         let moved = |time, by| when(time & TIME, when(by & DURATION, TIME));
@@ -80,9 +82,13 @@ impl Function {
             (Not, &[a]) => a & BOOL,
             (Negate | Abs, &[a]) => a & (NUMBER | DURATION),
             (Add, &[a, b]) => a & b & (NUMBER | TEXT | LIST | DURATION) | moved(a, b) | moved(b, a),
-            (Subtract, &[a, b]) => a & b & (NUMBER | DURATION) | moved(a, b) | when(a & b & TIME, DURATION),
+            (Subtract, &[a, b]) => {
+                a & b & (NUMBER | DURATION) | moved(a, b) | when(a & b & TIME, DURATION)
+            }
             (Multiply | Divide | Remainder | Round(_), &[a, b]) => a & b & NUMBER,
-            (Compare([less, _, greater]), &[a, b]) => when(a & b & if less == greater { ANY } else { ORDERED }, BOOL),
+            (Compare([less, _, greater]), &[a, b]) => {
+                when(a & b & if less == greater { ANY } else { ORDERED }, BOOL)
+            }
             (In, &[a, b]) => when(b & MAP | when(b & LIST, a & items), BOOL),
             (Index, &[a, b]) => when(a & MAP | when(a & LIST, b & NUMBER), ANY),
             (Has, _) => when(Index.result(arguments, items), BOOL),
@@ -110,9 +116,12 @@ impl Function {
         }
     }
 
-    /// `b` is null if there is one argument. `Index` is so frequent that the evaluator does it itself.
+    /// `b` is null if there is one argument. `Index` is so frequent that the evaluator does it
+    /// itself.
     pub fn apply<'a>(self, a: &Value<'a>, b: &Value<'a>, fuel: &mut Fuel) -> Computed<Value<'a>> {
-        if let (Text(text), Add | Size | Contains | ToDecimal | ToInt | ToTime | ToDuration) = (a, self) {
+        if let (Text(text), Add | Size | Contains | ToDecimal | ToInt | ToTime | ToDuration) =
+            (a, self)
+        {
             fuel.read(text.len(), 1)?;
         }
         if let (Text(text), Add | Contains | StartsWith | EndsWith) = (b, self) {
@@ -121,7 +130,9 @@ impl Function {
         let count = |length: usize| Number((length as u64).into());
         Ok(match (self, a, b) {
             (Has, ..) => Bool(!matches!(a.get(b, fuel)?, None | Some(Null))),
-            (Compare([less, equal, greater]), ..) if less == greater => Bool(a.equals(b, 0, fuel)? == equal),
+            (Compare([less, equal, greater]), ..) if less == greater => {
+                Bool(a.equals(b, 0, fuel)? == equal)
+            }
             (Compare(results), ..) => Bool(results[(a.compare(b, fuel)? as i8 + 1) as usize]),
             (Not, Bool(a), _) => Bool(!a),
             (Negate, Number(a), _) => Number(-*a),
@@ -131,14 +142,21 @@ impl Function {
             (Multiply, Number(a), Number(b)) => Number(a.checked_mul(*b)?),
             (Divide, Number(a), Number(b)) => Number(a.checked_div(*b)?),
             (Remainder, Number(a), Number(b)) => Number(a.checked_rem(*b)?),
-            (Round(rounding), Number(a), Number(places)) => {
-                Number(a.round(places.to_units(0).and_then(|whole| whole.try_into().ok()).ok_or(WrongType)?, rounding))
-            }
+            (Round(rounding), Number(a), Number(places)) => Number(a.round(
+                places.to_units(0).and_then(|whole| whole.try_into().ok()).ok_or(WrongType)?,
+                rounding,
+            )),
             (Add, Text(a), Text(b)) => Value::text(&[&**a, b].concat()),
-            (Add, ..) if a.kinds() | b.kinds() == LIST => Value::List([a.items(fuel)?, b.items(fuel)?].concat().into()),
+            (Add, ..) if a.kinds() | b.kinds() == LIST => {
+                Value::List([a.items(fuel)?, b.items(fuel)?].concat().into())
+            }
             (In, ..) if b.kinds() == MAP => Bool(b.get(a, fuel)?.is_some()),
             (In, ..) => {
-                let found = b.items(fuel)?.iter().map(|item| a.equals(item, 0, fuel)).find(|same| *same != Ok(false));
+                let found = b
+                    .items(fuel)?
+                    .iter()
+                    .map(|item| a.equals(item, 0, fuel))
+                    .find(|same| *same != Ok(false));
                 Bool(found.unwrap_or(Ok(false))?)
             }
             (Size, Text(text), _) => count(text.chars().count()),
@@ -149,7 +167,9 @@ impl Function {
             (EndsWith, Text(a), Text(b)) => Bool(a.ends_with(&**b)),
             (Sum | Extreme(_), ..) if a.kinds() == LIST => self.fold(&a.items(fuel)?, fuel)?,
             (ToDecimal, Text(text), _) => Number(text.parse()?),
-            (ToInt, Text(text), _) => Number(Decimal::from_units(text.parse().map_err(|_| WrongType)?, 0)?),
+            (ToInt, Text(text), _) => {
+                Number(Decimal::from_units(text.parse().map_err(|_| WrongType)?, 0)?)
+            }
             (ToInt, Number(number), _) => Number(number.round(0, Rounding::Down)),
             (Dyn, ..) | (ToDecimal, Number(_), _) | (ToText, Text(_), _) => a.clone(),
             (ToText, ..) => Value::text(&a.string().ok_or(WrongType)?),
@@ -169,7 +189,9 @@ impl Function {
             (Subtract, Date(a) | Time(a), Date(b) | Time(b)) => Duration(a - b),
             (AddMonths, Date(date), Number(months)) => Date(add_months(*date, *months)?),
             (AddMonths, Time(time), Number(months)) => Time(add_months(*time, *months)?),
-            (ToInt, Date(time) | Time(time), _) => Number(Decimal::from_units(time.div_euclid(SECOND), 0)?),
+            (ToInt, Date(time) | Time(time), _) => {
+                Number(Decimal::from_units(time.div_euclid(SECOND), 0)?)
+            }
             (ToTime, Text(text), _) => Value::timestamp(text)?,
             (ToTime, Number(seconds), _) => Time(seconds.to_units(9).ok_or(Overflow)?),
             (ToDuration, Text(text), _) => Duration(time::parse_duration(text).ok_or(WrongType)?),
@@ -179,9 +201,15 @@ impl Function {
     }
 
     fn fold<'a>(self, items: &[Value<'a>], fuel: &mut Fuel) -> Computed<Value<'a>> {
-        let first = if self == Sum { Number(Decimal::ZERO) } else { items.first().ok_or(MissingValue)?.clone() };
+        let first = if self == Sum {
+            Number(Decimal::ZERO)
+        } else {
+            items.first().ok_or(MissingValue)?.clone()
+        };
         items.iter().try_fold(first, |result, item| match (self, &result, item) {
-            (Extreme(order), ..) => Ok(if result.compare(item, fuel)? == order { result } else { item.clone() }),
+            (Extreme(order), ..) => {
+                Ok(if result.compare(item, fuel)? == order { result } else { item.clone() })
+            }
             (_, Number(sum), Number(item)) => Ok(Number(sum.checked_add(*item)?)),
             _ => Err(item.unexpected()),
         })

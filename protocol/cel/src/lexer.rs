@@ -45,7 +45,9 @@ impl<'a> Lexer<'a> {
         let hint = match (self.rest().chars().next(), word(self.rest())) {
             (None, _) => ", but the rule ends",
             (Some('='), _) => "; to compare, write ==",
-            (Some('&' | '|'), _) | (_, "and" | "or" | "AND" | "OR") => "; to combine conditions, write && or ||",
+            (Some('&' | '|'), _) | (_, "and" | "or" | "AND" | "OR") => {
+                "; to combine conditions, write && or ||"
+            }
             (Some('>'), _) if self.source[..self.at].ends_with('<') => "; instead of <>, write !=",
             (Some('‘' | '’' | '“' | '”' | '„'), _) => "; use straight quotes",
             _ => "",
@@ -55,26 +57,40 @@ impl<'a> Lexer<'a> {
 
     /// An identifier, or any name in backticks.
     pub fn name(&mut self, what: &str) -> Compiled<&'a str> {
-        let (name, quotes) = match self.rest().strip_prefix('`').and_then(|rest| rest.split_once('`')) {
-            Some((name, _)) => (name, 2),
-            None if self.rest().starts_with(|first: char| first.is_ascii_alphabetic() || first == '_') => {
-                (word(self.rest()), 0)
-            }
-            None => return self.expected(what),
-        };
+        let (name, quotes) =
+            match self.rest().strip_prefix('`').and_then(|rest| rest.split_once('`')) {
+                Some((name, _)) => (name, 2),
+                None if self
+                    .rest()
+                    .starts_with(|first: char| first.is_ascii_alphabetic() || first == '_') =>
+                {
+                    (word(self.rest()), 0)
+                }
+                None => return self.expected(what),
+            };
         self.advance(name.len() + quotes);
         Ok(name)
     }
 
     pub fn literal(&mut self) -> Compiled<Option<Value<'static>>> {
         let (found, reason) = match self.rest().as_bytes() {
-            [b'0'..=b'9', ..] | [b'.', b'0'..=b'9', ..] => (number(self.rest()), "not a number of at most 38 digits"),
-            [b'\'' | b'"', ..] | [b'r' | b'R', b'\'' | b'"', ..] => {
-                (text(self.rest()), r"the text is not closed, or has an unknown escape; write a backslash as \\")
+            [b'0'..=b'9', ..] | [b'.', b'0'..=b'9', ..] => {
+                (number(self.rest()), "not a number of at most 38 digits")
             }
+            [b'\'' | b'"', ..] | [b'r' | b'R', b'\'' | b'"', ..] => (
+                text(self.rest()),
+                r"the text is not closed, or has an unknown escape; write a backslash as \\",
+            ),
             _ => {
-                let words = [("true", Value::Bool(true)), ("false", Value::Bool(false)), ("null", Value::Null)];
-                return Ok(words.into_iter().find(|(word, _)| self.eat(word)).map(|(_, value)| value));
+                let words = [
+                    ("true", Value::Bool(true)),
+                    ("false", Value::Bool(false)),
+                    ("null", Value::Null),
+                ];
+                return Ok(words
+                    .into_iter()
+                    .find(|(word, _)| self.eat(word))
+                    .map(|(_, value)| value));
             }
         };
         let Some((value, bytes)) = found else { return refuse(self.source, self.at, reason) };
@@ -119,8 +135,16 @@ fn escape(source: &str) -> Option<(char, usize)> {
         'u' => (2, 6, 16),
         'U' => (2, 10, 16),
         '0'..='3' => (1, 4, 8),
-        other => return Some((b"\x07\x08\x0c\n\r\t\x0b\\?\"'`"["abfnrtv\\?\"'`".find(other)?].into(), 2)),
+        other => {
+            return Some((
+                b"\x07\x08\x0c\n\r\t\x0b\\?\"'`"["abfnrtv\\?\"'`".find(other)?].into(),
+                2,
+            ));
+        }
     };
-    let code = source.get(start..end)?.chars().try_fold(0, |code, digit| Some(code * radix + digit.to_digit(radix)?));
+    let code = source
+        .get(start..end)?
+        .chars()
+        .try_fold(0, |code, digit| Some(code * radix + digit.to_digit(radix)?));
     Some((char::from_u32(code?)?, end))
 }

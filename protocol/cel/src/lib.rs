@@ -1,7 +1,8 @@
-//! The language of checks: a subset of CEL with exact decimals. `protocol/docs/checks.md` describes it.
+//! The language of checks: a subset of CEL with exact decimals. `protocol/docs/checks.md` describes
+//! it.
 //!
-//! A rule is parsed, checked against the [`Shape`] of its type, and evaluated on fuel. Results, failures and the fuel used
-//! are part of the protocol, so none may depend on the machine.
+//! A rule is parsed, checked against the [`Shape`] of its type, and evaluated on fuel. Results,
+//! failures and the fuel used are part of the protocol, so none may depend on the machine.
 
 #![forbid(unsafe_code)]
 
@@ -49,7 +50,8 @@ pub struct Rule {
 #[derive(Debug, PartialEq, Eq)]
 pub struct Outcome {
     pub result: Result<(), Box<Failure>>,
-    /// For any `now` in this range, the rule passes or fails alike, unless a sum or difference with `now` overflows.
+    /// For any `now` in this range, the rule passes or fails alike, unless a sum or difference with
+    /// `now` overflows.
     pub stable: RangeInclusive<Timestamp>,
 }
 
@@ -63,12 +65,14 @@ impl Rule {
         let root = parser::parse(source, patterns)?;
         let ambiguity = checker::check(source, &root, shape, refs)?.ambiguity;
         // Referenced types can change later, so nothing that evaluation uses may depend on them.
-        let untyped: Vec<_> = refs.iter().map(|one| Reference { field: one.field, shape: None }).collect();
+        let untyped: Vec<_> =
+            refs.iter().map(|one| Reference { field: one.field, shape: None }).collect();
         let checker::Findings { uses, cost, .. } = checker::check(source, &root, shape, &untyped)?;
         Ok(Self { source: source.into(), root, uses, cost, ambiguity })
     }
 
-    /// Its first part that is easily misread, such as a comparison of amounts that the schema lets be text.
+    /// Its first part that is easily misread, such as a comparison of amounts that the schema lets
+    /// be text.
     pub fn ambiguity(&self) -> Option<&CompileError> {
         self.ambiguity.as_ref()
     }
@@ -82,15 +86,26 @@ impl Rule {
         self.cost.fuel(size)
     }
 
-    /// Subtracts the looks that it takes from `fuel`. Explaining a false result takes as many again, unpaid.
+    /// Subtracts the looks that it takes from `fuel`. Explaining a false result takes as many
+    /// again, unpaid.
     pub fn evaluate(&self, input: &Input, fuel: &mut u64) -> Outcome {
         let (result, stable) = evaluator::evaluate(&self.root, input, fuel);
-        Outcome { result: result.map_err(|cause| explanation::explain(&self.source, input, &cause).into()), stable }
+        Outcome {
+            result: result
+                .map_err(|cause| explanation::explain(&self.source, input, &cause).into()),
+            stable,
+        }
     }
 
-    /// The value that `self.FIELD == FORMULA` asks for, as the schema writes that field. The rule may also be
-    /// `CONDITION ? self.FIELD == FORMULA : …`, which asks for none unless the condition holds.
-    pub fn solve(&self, field: &str, input: &Input, fuel: &mut u64) -> Result<Option<serde_json::Value>, FormulaError> {
+    /// The value that `self.FIELD == FORMULA` asks for, as the schema writes that field. The rule
+    /// may also be `CONDITION ? self.FIELD == FORMULA : …`, which asks for none unless the
+    /// condition holds.
+    pub fn solve(
+        &self,
+        field: &str,
+        input: &Input,
+        fuel: &mut u64,
+    ) -> Result<Option<serde_json::Value>, FormulaError> {
         formula::solve(&self.source, &self.root, field, input, fuel)
     }
 }
@@ -98,5 +113,6 @@ impl Rule {
 /// Whether a rule calls `addMonths`, which earlier releases do not know.
 pub fn adds_months(source: &str) -> bool {
     source.contains("addMonths")
-        && parser::parse_without_patterns(source).is_ok_and(|root| root.calls(functions::Function::AddMonths))
+        && parser::parse_without_patterns(source)
+            .is_ok_and(|root| root.calls(functions::Function::AddMonths))
 }

@@ -46,9 +46,19 @@ const LOOPS: [(&str, Loop); 5] = [
 
 pub fn parse(source: &str, patterns: &mut PatternCompiler) -> Compiled<Node> {
     if source.len() > MAX_RULE_BYTES {
-        return refuse(source, MAX_RULE_BYTES, format!("the rule is longer than {MAX_RULE_BYTES} bytes; split it"));
+        return refuse(
+            source,
+            MAX_RULE_BYTES,
+            format!("the rule is longer than {MAX_RULE_BYTES} bytes; split it"),
+        );
     }
-    let mut parser = Parser { lexer: Lexer { source, at: 0, end: 0 }, patterns, names: Vec::new(), depth: 0, slots: 0 };
+    let mut parser = Parser {
+        lexer: Lexer { source, at: 0, end: 0 },
+        patterns,
+        names: Vec::new(),
+        depth: 0,
+        slots: 0,
+    };
     parser.lexer.advance(0);
     let root = parser.expression()?;
     if parser.lexer.rest().is_empty() { Ok(root) } else { parser.lexer.expected("an operator") }
@@ -82,18 +92,34 @@ struct Parser<'a, 'p> {
 
 impl Parser<'_, '_> {
     /// Makes the node that ends with the last token.
-    fn node(&mut self, op: Op, mut arguments: Vec<Node>, start: usize, at: usize) -> Compiled<Node> {
+    fn node(
+        &mut self,
+        op: Op,
+        mut arguments: Vec<Node>,
+        start: usize,
+        at: usize,
+    ) -> Compiled<Node> {
         let height = 1 + arguments.iter().map(|argument| argument.height).max().unwrap_or(0);
         if height > MAX_RULE_DEPTH {
             return refuse(self.lexer.source, at, TOO_DEEP);
         }
-        let (own, inner) = (if let Op::Variable(level) = op { 1 << level } else { 0 }, self.names.len() + 1);
-        let variables = arguments.iter().fold(own, |all, argument| all | argument.variables) & !(1 << inner);
+        let (own, inner) =
+            (if let Op::Variable(level) = op { 1 << level } else { 0 }, self.names.len() + 1);
+        let variables =
+            arguments.iter().fold(own, |all, argument| all | argument.variables) & !(1 << inner);
         let op = self.folded(&op, &arguments)?.map_or(op, Op::Literal);
-        let mut node =
-            Node { op, arguments: Vec::new(), span: start..self.lexer.end, at, height, variables, slot: None };
+        let mut node = Node {
+            op,
+            arguments: Vec::new(),
+            span: start..self.lexer.end,
+            at,
+            height,
+            variables,
+            slot: None,
+        };
         for (index, argument) in arguments.iter_mut().enumerate() {
-            let level = if matches!(node.op, Op::Loop(_)) && index > 0 { inner } else { node.level() };
+            let level =
+                if matches!(node.op, Op::Loop(_)) && index > 0 { inner } else { node.level() };
             if argument.level() < level && argument.literal().is_none() {
                 (argument.slot, self.slots) = (Some(self.slots), self.slots + 1);
             }
@@ -104,22 +130,32 @@ impl Parser<'_, '_> {
 
     /// The value of a list, a negative number, a time or a duration that is written out.
     fn folded(&self, op: &Op, arguments: &[Node]) -> Compiled<Option<Value<'static>>> {
-        let literals: Option<Vec<_>> = arguments.iter().map(|argument| argument.literal().cloned()).collect();
+        let literals: Option<Vec<_>> =
+            arguments.iter().map(|argument| argument.literal().cloned()).collect();
         let (function, value, example) = match (op, literals.as_deref()) {
             (Op::List, Some(items)) => return Ok(Some(Value::List(items.into()))),
             (Op::Call(Negate), Some([value])) => (Negate, value, "a number"),
-            (Op::Call(ToTime), Some([value])) => (ToTime, value, "a time like '2026-03-01' or '2026-03-01T12:00:00Z'"),
-            (Op::Call(ToDuration), Some([value])) => (ToDuration, value, "a duration like '30d' or '1h30m'"),
+            (Op::Call(ToTime), Some([value])) => {
+                (ToTime, value, "a time like '2026-03-01' or '2026-03-01T12:00:00Z'")
+            }
+            (Op::Call(ToDuration), Some([value])) => {
+                (ToDuration, value, "a duration like '30d' or '1h30m'")
+            }
             _ => return Ok(None),
         };
         let folded = function.apply(value, &Value::Null, &mut Fuel(u64::MAX));
-        folded.map(Some).or_else(|_| refuse(self.lexer.source, arguments[0].at, format!("expected {example}")))
+        folded
+            .map(Some)
+            .or_else(|_| refuse(self.lexer.source, arguments[0].at, format!("expected {example}")))
     }
 
     fn deeper(&mut self, parse: impl FnOnce(&mut Self) -> Compiled<Node>) -> Compiled<Node> {
         self.depth += 1;
-        let node =
-            if self.depth > MAX_RULE_DEPTH { refuse(self.lexer.source, self.lexer.at, TOO_DEEP) } else { parse(self) };
+        let node = if self.depth > MAX_RULE_DEPTH {
+            refuse(self.lexer.source, self.lexer.at, TOO_DEEP)
+        } else {
+            parse(self)
+        };
         self.depth -= 1;
         node
     }
@@ -129,7 +165,8 @@ impl Parser<'_, '_> {
         if !self.lexer.eat("?") {
             return Ok(condition);
         }
-        let (yes, (), no) = (self.binary(0)?, self.lexer.expect(":")?, self.deeper(Self::expression)?);
+        let (yes, (), no) =
+            (self.binary(0)?, self.lexer.expect(":")?, self.deeper(Self::expression)?);
         self.node(Op::Conditional, vec![condition, yes, no], start, at)
     }
 
@@ -138,7 +175,8 @@ impl Parser<'_, '_> {
         while let Some((sign, precedence, op)) =
             OPERATORS.into_iter().find(|one| one.1 >= least && self.lexer.eat(one.0))
         {
-            let (at, right) = (self.lexer.end - sign.len(), self.deeper(|parser| parser.binary(precedence + 1))?);
+            let (at, right) =
+                (self.lexer.end - sign.len(), self.deeper(|parser| parser.binary(precedence + 1))?);
             left = self.node(op, vec![left, right], start, at)?;
         }
         Ok(left)
@@ -146,7 +184,9 @@ impl Parser<'_, '_> {
 
     fn unary(&mut self) -> Compiled<Node> {
         let start = self.lexer.at;
-        if let Some((_, function)) = [("!", Not), ("-", Negate)].into_iter().find(|(sign, _)| self.lexer.eat(sign)) {
+        if let Some((_, function)) =
+            [("!", Not), ("-", Negate)].into_iter().find(|(sign, _)| self.lexer.eat(sign))
+        {
             let operand = self.deeper(Self::unary)?;
             return self.node(Op::Call(function), vec![operand], start, start);
         }
@@ -214,7 +254,13 @@ impl Parser<'_, '_> {
     }
 
     /// `a.f(b)` and `f(a, b)` are the same, except for loops.
-    fn call(&mut self, name: &str, mut arguments: Vec<Node>, start: usize, at: usize) -> Compiled<Node> {
+    fn call(
+        &mut self,
+        name: &str,
+        mut arguments: Vec<Node>,
+        start: usize,
+        at: usize,
+    ) -> Compiled<Node> {
         let (source, loops) = (self.lexer.source, self.names.len());
         let kind = LOOPS.iter().find(|known| known.0 == name).map(|known| known.1);
         let misused = |usage: &str| refuse(source, at, format!("expected {usage}"));
@@ -222,7 +268,9 @@ impl Parser<'_, '_> {
         match kind {
             Some(_) if arguments.is_empty() => return loop_usage(),
             Some(_) if loops == MAX_RULE_LOOPS => return refuse(source, at, TOO_DEEP),
-            Some(_) => self.names.push((self.lexer.name("a name for the item")?, self.lexer.expect(",")?).0),
+            Some(_) => self
+                .names
+                .push((self.lexer.name("a name for the item")?, self.lexer.expect(",")?).0),
             None => {}
         }
         arguments.extend(self.sequence(")")?);
@@ -231,7 +279,11 @@ impl Parser<'_, '_> {
             (Some(kind), _, [_, _]) | (Some(kind @ Loop::Map), _, [_, _, _]) => Op::Loop(kind),
             (Some(_), ..) => return loop_usage(),
             (_, "has", [Node { op: Op::Call(Index), .. }]) => {
-                return Ok(Node { op: Op::Call(Has), span: start..self.lexer.end, ..arguments.remove(0) });
+                return Ok(Node {
+                    op: Op::Call(Has),
+                    span: start..self.lexer.end,
+                    ..arguments.remove(0)
+                });
             }
             (_, "has", _) => return misused("has(self.FIELD)"),
             (_, "matches", [_, Node { op: Op::Literal(Value::Text(pattern)), at, .. }]) => {
@@ -241,16 +293,25 @@ impl Parser<'_, '_> {
             _ => match NAMED.iter().find(|known| known.0 == name) {
                 Some(known) => Op::Call(known.1),
                 None => {
-                    let known = NAMED.iter().map(|one| one.0).chain(LOOPS.map(|one| one.0)).chain(["has", "matches"]);
+                    let known = NAMED
+                        .iter()
+                        .map(|one| one.0)
+                        .chain(LOOPS.map(|one| one.0))
+                        .chain(["has", "matches"]);
                     return refuse(source, at, unknown("function", name, known));
                 }
             },
         };
         match (&op, arguments.len()) {
-            (Op::Call(Extreme(_)), 2..) => arguments = vec![self.node(Op::List, arguments, start, at)?],
-            (Op::Call(Round(_)), 1) => {
-                arguments.push(self.node(Op::Literal(Value::Number(0u64.into())), vec![], at, at)?)
+            (Op::Call(Extreme(_)), 2..) => {
+                arguments = vec![self.node(Op::List, arguments, start, at)?]
             }
+            (Op::Call(Round(_)), 1) => arguments.push(self.node(
+                Op::Literal(Value::Number(0u64.into())),
+                vec![],
+                at,
+                at,
+            )?),
             _ => {}
         }
         self.node(op, arguments, start, at)

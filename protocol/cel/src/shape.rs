@@ -15,10 +15,12 @@ pub const LIST: Kinds = 32;
 pub const MAP: Kinds = 64;
 pub const ANY: Kinds = 127;
 
-/// Limit: most looks for finding the types of a schema's fields, outermost first. Checks cannot name the rest.
+/// Limit: most looks for finding the types of a schema's fields, outermost first. Checks cannot
+/// name the rest.
 const MAX_SHAPE_COST: u64 = 1 << 19;
 const LOOKS_PER_PART: u64 = 16;
-/// How pydantic's patterns for a `Decimal` begin, in the releases that write one. Clients get it from the API's description.
+/// How pydantic's patterns for a `Decimal` begin, in the releases that write one. Clients get it
+/// from the API's description.
 pub const PYDANTIC_DECIMAL: &str = "^(?!^[-+.]*$)[+-]?0*";
 
 /// The default is that of a schema that allows everything.
@@ -73,10 +75,17 @@ type Parts<'a> = Vec<(&'a Value, bool)>;
 
 impl Shape {
     pub fn of(schema: &Value) -> Self {
-        let mut builder = Builder { root: schema, places: vec![vec![(schema, true)]], known: BTreeMap::new(), cost: 0 };
+        let mut builder = Builder {
+            root: schema,
+            places: vec![vec![(schema, true)]],
+            known: BTreeMap::new(),
+            cost: 0,
+        };
         let mut fields = Vec::new();
         while let Some(parts) = builder.places.get_mut(fields.len()).map(std::mem::take) {
-            fields.push(builder.expand(parts).and_then(|parts| builder.field(&parts)).unwrap_or_default());
+            fields.push(
+                builder.expand(parts).and_then(|parts| builder.field(&parts)).unwrap_or_default(),
+            );
         }
         Self { fields, root: 0, cost: builder.cost.min(MAX_SHAPE_COST) }
     }
@@ -86,12 +95,17 @@ impl Shape {
         let end = path.fold(Place::root(self), |place, name| {
             let named = |field: &Field| field.members.get(name.as_ref()).copied();
             let member = place.follow(named);
-            if member.field().is_some() { member } else { place.follow(|list| list.items).follow(named) }
+            if member.field().is_some() {
+                member
+            } else {
+                place.follow(|list| list.items).follow(named)
+            }
         });
         end.field().is_some()
     }
 
-    /// The shape of the field at this path, or of its items if it is a list, in which text stands for nothing else.
+    /// The shape of the field at this path, or of its items if it is a list, in which text stands
+    /// for nothing else.
     pub fn unformatted_at(&self, mut path: impl Iterator<Item = impl AsRef<str>>) -> Self {
         let member = |owner: usize, name: &str| self.fields.get(owner)?.members.get(name).copied();
         let Some(end) = path.try_fold(self.root, |owner, name| member(owner, name.as_ref())) else {
@@ -137,12 +151,19 @@ impl<'a> Builder<'a> {
     /// Follows a pointer from the root, or the `$anchor` or `$id` of a definition.
     fn resolve(&mut self, reference: &str) -> Option<&'a Value> {
         self.spend(0, reference.len())?;
-        let local = reference.strip_prefix(self.root["$id"].as_str().unwrap_or_default()).unwrap_or(reference);
+        let local = reference
+            .strip_prefix(self.root["$id"].as_str().unwrap_or_default())
+            .unwrap_or(reference);
         let fragment = local.strip_prefix('#').and_then(percent_decoded);
         fragment.as_ref().and_then(|pointer| self.root.pointer(pointer)).or_else(|| {
-            let definitions = members(&self.root["$defs"]).chain(members(&self.root["definitions"]));
-            let mut paid = definitions.map_while(|(_, part)| self.spend(1, reference.len() / 16).map(|()| part));
-            paid.find(|part| part["$id"] == reference || fragment.as_ref().is_some_and(|name| part["$anchor"] == *name))
+            let definitions =
+                members(&self.root["$defs"]).chain(members(&self.root["definitions"]));
+            let mut paid = definitions
+                .map_while(|(_, part)| self.spend(1, reference.len() / 16).map(|()| part));
+            paid.find(|part| {
+                part["$id"] == reference
+                    || fragment.as_ref().is_some_and(|name| part["$anchor"] == *name)
+            })
         })
     }
 
@@ -158,16 +179,23 @@ impl<'a> Builder<'a> {
             if let Some(reference) = part["$ref"].as_str() {
                 open.push((self.resolve(reference)?, always));
             }
-            let [all, any, one, values] = ["allOf", "anyOf", "oneOf", "enum"].map(|keyword| list(&part[keyword]));
+            let [all, any, one, values] =
+                ["allOf", "anyOf", "oneOf", "enum"].map(|keyword| list(&part[keyword]));
             let dependent = members(&part["dependentSchemas"]).map(|(_, part)| part);
-            let conditional: Vec<_> = dependent.chain(part.get("then")).chain(part.get("else")).collect();
+            let conditional: Vec<_> =
+                dependent.chain(part.get("then")).chain(part.get("else")).collect();
             self.spend(
                 all.len() + any.len() + one.len() + conditional.len(),
                 values.len() + list(&part["type"]).len(),
             )?;
-            open.extend(all.iter().map(|part| (part, always)).chain(conditional.into_iter().map(|part| (part, false))));
+            open.extend(
+                all.iter()
+                    .map(|part| (part, always))
+                    .chain(conditional.into_iter().map(|part| (part, false))),
+            );
             for choices in [any, one] {
-                let choices: Vec<_> = choices.iter().filter(|choice| choice["type"] != "null").collect();
+                let choices: Vec<_> =
+                    choices.iter().filter(|choice| choice["type"] != "null").collect();
                 open.extend(choices.iter().map(|choice| (*choice, always && choices.len() == 1)));
             }
         }
@@ -175,29 +203,49 @@ impl<'a> Builder<'a> {
     }
 
     fn field(&mut self, parts: &Parts<'a>) -> Option<Field> {
-        let (mut named, mut others, mut items) = (BTreeMap::<&str, Parts>::new(), Vec::new(), Vec::new());
+        let (mut named, mut others, mut items) =
+            (BTreeMap::<&str, Parts>::new(), Vec::new(), Vec::new());
         for &(part, always) in parts {
-            let required = list(&part["required"]).iter().map(|name| (name.as_str().unwrap_or_default(), None));
-            for (name, member) in members(&part["properties"]).map(|(name, one)| (name, Some(one))).chain(required) {
+            let required = list(&part["required"])
+                .iter()
+                .map(|name| (name.as_str().unwrap_or_default(), None));
+            for (name, member) in
+                members(&part["properties"]).map(|(name, one)| (name, Some(one))).chain(required)
+            {
                 self.spend(1, name.len())?;
                 named.entry(name).or_default().extend(member.map(|member| (member, always)));
             }
             let before = others.len() + items.len();
-            let rest = ["additionalProperties", "unevaluatedProperties"].into_iter().filter_map(|name| part.get(name));
+            let rest = ["additionalProperties", "unevaluatedProperties"]
+                .into_iter()
+                .filter_map(|name| part.get(name));
             let patterned = members(&part["patternProperties"]).map(|(_, member)| (member, false));
             let is_only = always && part.get("patternProperties").is_none();
-            others.extend(rest.filter(|member| **member != false).map(|member| (member, is_only)).chain(patterned));
+            others.extend(
+                rest.filter(|member| **member != false)
+                    .map(|member| (member, is_only))
+                    .chain(patterned),
+            );
             let tuple = list(part.get("prefixItems").unwrap_or(&part["items"]));
-            items.extend(tuple.iter().chain(part.get("items")).map(|item| (item, always && tuple.is_empty())));
+            items.extend(
+                tuple
+                    .iter()
+                    .chain(part.get("items"))
+                    .map(|item| (item, always && tuple.is_empty())),
+            );
             self.spend(others.len() + items.len() - before, 0)?;
         }
         let (kinds, format) = kinds_and_format(parts);
         let bound = |part: &Value| part["maxItems"].as_u64().or(part["maxProperties"].as_u64());
-        let max_items = parts.iter().filter_map(|(part, always)| bound(part).filter(|_| *always)).min();
-        let [other_members, items] = [others, items].map(|parts| (!parts.is_empty()).then(|| self.place(parts)));
-        let members = named.into_iter().map(|(name, parts)| (name.into(), self.place(parts))).collect();
+        let max_items =
+            parts.iter().filter_map(|(part, always)| bound(part).filter(|_| *always)).min();
+        let [other_members, items] =
+            [others, items].map(|parts| (!parts.is_empty()).then(|| self.place(parts)));
+        let members =
+            named.into_iter().map(|(name, parts)| (name.into(), self.place(parts))).collect();
         let is_date = parts.iter().any(|(part, _)| part["format"] == "date");
-        let mut types = parts.iter().flat_map(|(part, _)| list(&part["type"]).iter().chain(part.get("type")));
+        let mut types =
+            parts.iter().flat_map(|(part, _)| list(&part["type"]).iter().chain(part.get("type")));
         let is_string = types.any(|name| name == "string");
         Some(Field { kinds, format, is_date, is_string, max_items, members, other_members, items })
     }
@@ -205,22 +253,29 @@ impl<'a> Builder<'a> {
 
 /// The parts that always apply decide. If they say nothing, any of the others may.
 fn kinds_and_format(parts: &Parts) -> (Kinds, Kinds) {
-    let (mut all, mut some, mut format, mut is_formatted, mut has_plain_text) = (ANY, 0, 0, false, false);
+    let (mut all, mut some, mut format, mut is_formatted, mut has_plain_text) =
+        (ANY, 0, 0, false, false);
     for &(part, always) in parts {
         let own = match part["format"].as_str() {
             Some("decimal") => NUMBER,
             Some("date" | "date-time") => TIME,
-            _ if part["pattern"].as_str().is_some_and(|pattern| pattern.starts_with(PYDANTIC_DECIMAL)) => NUMBER,
+            _ if part["pattern"]
+                .as_str()
+                .is_some_and(|pattern| pattern.starts_with(PYDANTIC_DECIMAL)) =>
+            {
+                NUMBER
+            }
             _ => 0,
         };
-        let names = list(&part["type"]).iter().chain(part.get("type")).map(|name| match name.as_str() {
-            Some("boolean") => BOOL,
-            Some("number" | "integer") => NUMBER,
-            Some("string") => TEXT,
-            Some("array") => LIST,
-            Some("object") => MAP,
-            _ => 0,
-        });
+        let names =
+            list(&part["type"]).iter().chain(part.get("type")).map(|name| match name.as_str() {
+                Some("boolean") => BOOL,
+                Some("number" | "integer") => NUMBER,
+                Some("string") => TEXT,
+                Some("array") => LIST,
+                Some("object") => MAP,
+                _ => 0,
+            });
         let values = list(&part["enum"]).iter().chain(part.get("const")).map(|value| match value {
             Value::Null => 0,
             Value::Bool(_) => BOOL,

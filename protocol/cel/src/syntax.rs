@@ -68,7 +68,8 @@ impl Node {
     }
 
     pub fn calls(&self, function: Function) -> bool {
-        matches!(self.op, Op::Call(own) if own == function) || self.arguments.iter().any(|part| part.calls(function))
+        matches!(self.op, Op::Call(own) if own == function)
+            || self.arguments.iter().any(|part| part.calls(function))
     }
 
     pub fn price(&self) -> u64 {

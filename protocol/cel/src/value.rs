@@ -1,4 +1,5 @@
-//! Values during evaluation. Lists and objects of a record stay in its CBOR until all their parts are needed.
+//! Values during evaluation. Lists and objects of a record stay in its CBOR until all their parts
+//! are needed.
 
 use std::{cmp::Ordering, ops::Deref, sync::Arc};
 
@@ -60,7 +61,9 @@ impl<'a> Value<'a> {
     }
 
     pub fn timestamp(text: &str) -> Computed<Self> {
-        let value = time::parse_date(text).map(Self::Date).or_else(|| time::parse_time(text).map(Self::Time));
+        let value = time::parse_date(text)
+            .map(Self::Date)
+            .or_else(|| time::parse_time(text).map(Self::Time));
         value.ok_or(WrongType)?.in_range()
     }
 
@@ -90,17 +93,25 @@ impl<'a> Value<'a> {
             Item::Map(_) => Self::StoredMap(cursor, place()),
             Item::Text(text) => {
                 let plain = Self::Text(Text::Borrowed(text));
-                let Some(field) = place().field().filter(|field| field.format != 0) else { return plain };
+                let Some(field) = place().field().filter(|field| field.format != 0) else {
+                    return plain;
+                };
                 let number = || Ok(Self::Number(Decimal::from_amount(text)?));
-                let parsed = if field.format & TIME != 0 { Self::timestamp(text) } else { Err(WrongType) };
-                let parsed = parsed.or_else(|kind| if field.format & NUMBER != 0 { number() } else { Err(kind) });
-                parsed.unwrap_or_else(|kind| if field.kinds & TEXT != 0 { plain } else { Self::Invalid(kind) })
+                let parsed =
+                    if field.format & TIME != 0 { Self::timestamp(text) } else { Err(WrongType) };
+                let parsed = parsed
+                    .or_else(|kind| if field.format & NUMBER != 0 { number() } else { Err(kind) });
+                parsed.unwrap_or_else(|kind| {
+                    if field.kinds & TEXT != 0 { plain } else { Self::Invalid(kind) }
+                })
             }
         }
     }
 
     pub fn map(mut entries: Vec<(Self, Self)>, fuel: &mut Fuel) -> Computed<Self> {
-        entries.iter().try_for_each(|entry| fuel.read(entry.0.key().unwrap_or_default().2.len(), 1))?;
+        entries
+            .iter()
+            .try_for_each(|entry| fuel.read(entry.0.key().unwrap_or_default().2.len(), 1))?;
         entries.sort_by(|one, other| one.0.key().cmp(&other.0.key()));
         let are_keys = entries.iter().all(|entry| entry.0.key().is_some());
         let are_distinct = entries.windows(2).all(|pair| pair[0].0.key() != pair[1].0.key());
@@ -140,7 +151,8 @@ impl<'a> Value<'a> {
 
     /// Decodes one level of a stored list or object.
     pub fn decoded(&self, fuel: &mut Fuel) -> Computed<Self> {
-        let (Self::StoredList(mut cursor, place) | Self::StoredMap(mut cursor, place)) = *self else {
+        let (Self::StoredList(mut cursor, place) | Self::StoredMap(mut cursor, place)) = *self
+        else {
             return Ok(self.clone());
         };
         let (bytes, length) = (cursor.rest().len(), cursor.step().0);
@@ -180,23 +192,30 @@ impl<'a> Value<'a> {
                     }
                     is_it
                 });
-                let found = is_found.then(|| (Self::read(cursor, || place.member(name)), cursor.step()).0);
+                let found =
+                    is_found.then(|| (Self::read(cursor, || place.member(name)), cursor.step()).0);
                 fuel.read(bytes - cursor.rest().len(), 1).map(|()| found)
             }
             (Self::StoredList(..) | Self::StoredMap(..), _) => self.decoded(fuel)?.get(key, fuel),
             (Self::List(items), Self::Number(index)) => {
-                Ok(usize::try_from(index.to_units(0).ok_or(WrongType)?).ok().and_then(|at| items.get(at).cloned()))
+                Ok(usize::try_from(index.to_units(0).ok_or(WrongType)?)
+                    .ok()
+                    .and_then(|at| items.get(at).cloned()))
             }
             (Self::Map(entries), _) => {
                 let key = key.key();
                 fuel.read(key.unwrap_or_default().2.len(), 1)?;
-                Ok(entries.binary_search_by_key(&key, |entry| entry.0.key()).ok().map(|at| entries[at].1.clone()))
+                Ok(entries
+                    .binary_search_by_key(&key, |entry| entry.0.key())
+                    .ok()
+                    .map(|at| entries[at].1.clone()))
             }
             _ => Err(self.unexpected()),
         }
     }
 
-    /// The least and the greatest difference of two times or durations. A date is each instant of its day.
+    /// The least and the greatest difference of two times or durations. A date is each instant of
+    /// its day.
     #[inline]
     pub fn differences(&self, other: &Self) -> Option<(i128, i128)> {
         let span = |value: &Self| match *value {
@@ -215,7 +234,10 @@ impl<'a> Value<'a> {
             (Self::Text(left), Self::Text(right)) => {
                 fuel.read(left.len().min(right.len()), 1).map(|()| left.cmp(right))
             }
-            _ => self.differences(other).map(|(least, most)| 0.clamp(least, most).cmp(&0)).ok_or(other.unexpected()),
+            _ => self
+                .differences(other)
+                .map(|(least, most)| 0.clamp(least, most).cmp(&0))
+                .ok_or(other.unexpected()),
         }
     }
 
@@ -237,22 +259,29 @@ impl<'a> Value<'a> {
         }
         let decoded = (self.decoded(fuel)?, other.decoded(fuel)?);
         let differ = |(left, right): (&Self, &Self)| {
-            Some(fuel.spend(1).and_then(|()| left.equals(right, depth + 1, fuel))).filter(|same| *same != Ok(true))
+            Some(fuel.spend(1).and_then(|()| left.equals(right, depth + 1, fuel)))
+                .filter(|same| *same != Ok(true))
         };
         let difference = match &decoded {
             (Self::List(left), Self::List(right)) if left.len() == right.len() => {
                 left.iter().zip(&**right).find_map(differ)
             }
-            (Self::Map(left), Self::Map(right)) if left.len() == right.len() => {
-                left.iter().zip(&**right).flat_map(|(one, two)| [(&one.0, &two.0), (&one.1, &two.1)]).find_map(differ)
-            }
+            (Self::Map(left), Self::Map(right)) if left.len() == right.len() => left
+                .iter()
+                .zip(&**right)
+                .flat_map(|(one, two)| [(&one.0, &two.0), (&one.1, &two.1)])
+                .find_map(differ),
             _ => Some(Ok(false)),
         };
         difference.unwrap_or(Ok(true))
     }
 
     pub fn cursor(&self) -> Option<Cursor<'a>> {
-        if let Self::StoredList(cursor, _) | Self::StoredMap(cursor, _) = self { Some(*cursor) } else { None }
+        if let Self::StoredList(cursor, _) | Self::StoredMap(cursor, _) = self {
+            Some(*cursor)
+        } else {
+            None
+        }
     }
 
     /// The result of `string()`.

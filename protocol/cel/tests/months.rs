@@ -26,7 +26,11 @@ print(json.dumps(cases))
 
 fn judge(case: &Value) -> Result<(), FailureKind> {
     let shape = Shape::default();
-    let rule = compile("string(addMonths(timestamp(self.start), decimal(self.months))) == self.end", &shape, &[]);
+    let rule = compile(
+        "string(addMonths(timestamp(self.start), decimal(self.months))) == self.end",
+        &shape,
+        &[],
+    );
     evaluate(&rule.unwrap(), &shape, case, 0).result.map_err(|failure| failure.kind)
 }
 

@@ -1,7 +1,8 @@
-//! Simulates networks of consensus cores with many kinds of faults. `simulation/world.rs` runs them in virtual time;
-//! `simulation/checker.rs` checks what must always hold.
+//! Simulates networks of consensus cores with many kinds of faults. `simulation/world.rs` runs them
+//! in virtual time; `simulation/checker.rs` checks what must always hold.
 //!
-//! `MINIDLT_SEED=n` runs one seed again. `MINIDLT_SEEDS=n` sets the number of seeds, for longer runs.
+//! `MINIDLT_SEED=n` runs one seed again. `MINIDLT_SEEDS=n` sets the number of seeds, for longer
+//! runs.
 
 use minidlt_core::{
     types::{Hash, Height, Round},
@@ -50,7 +51,11 @@ fn all(name: &str, seeds: &[u64], plan: impl Fn(u64) -> Plan) -> Report {
     let mut sum = Report::default();
     for seed in seeds {
         let report = run(plan(*seed));
-        assert!(report.violations.is_empty(), "{name}: MINIDLT_SEED={seed}: {:#?}", report.violations);
+        assert!(
+            report.violations.is_empty(),
+            "{name}: MINIDLT_SEED={seed}: {:#?}",
+            report.violations
+        );
         add(&mut sum, report);
     }
     println!("{name}: {} seeds, {sum:?}", seeds.len());
@@ -108,7 +113,8 @@ fn bft_survives_crashes_and_loss() {
 #[ignore = "ci"]
 fn full_consent_survives_crashes_and_loss() {
     for nodes in [1, 2, 4, 7] {
-        let report = all("full consent, crashes", &seeds(12), |seed| Plan::rough(seed, nodes, FullConsent));
+        let report =
+            all("full consent, crashes", &seeds(12), |seed| Plan::rough(seed, nodes, FullConsent));
         assert!(are_few() || report.crashes > 0);
     }
 }
@@ -117,7 +123,10 @@ fn full_consent_survives_crashes_and_loss() {
 #[ignore = "ci"]
 fn bft_survives_byzantine_nodes() {
     for (nodes, byzantine) in [(4, 1), (7, 2)] {
-        let report = all("bft, Byzantine nodes", &seeds(6), |seed| Plan { byzantine, ..Plan::rough(seed, nodes, Bft) });
+        let report = all("bft, Byzantine nodes", &seeds(6), |seed| Plan {
+            byzantine,
+            ..Plan::rough(seed, nodes, Bft)
+        });
         assert!(are_few() || report.accusations > 0);
     }
 }
@@ -141,10 +150,16 @@ fn missing_validator_costs_no_timeout_and_proposes_again_when_it_is_back() {
             let Spell { node, from, until, .. } = plan.spell.unwrap();
             let Report { blocks, violations, .. } = run(plan);
             assert_eq!(violations, [], "{kind:?}: MINIDLT_SEED={seed}");
-            let times: Vec<_> =
-                blocks.iter().map(|(at, _)| *at).filter(|at| (from + 1_500..until).contains(at)).collect();
+            let times: Vec<_> = blocks
+                .iter()
+                .map(|(at, _)| *at)
+                .filter(|at| (from + 1_500..until).contains(at))
+                .collect();
             let longest = times.windows(2).map(|pair| pair[1] - pair[0]).max();
-            assert!(longest.is_some_and(|longest| longest < 300), "{kind:?}: MINIDLT_SEED={seed}: {longest:?} ms");
+            assert!(
+                longest.is_some_and(|longest| longest < 300),
+                "{kind:?}: MINIDLT_SEED={seed}: {longest:?} ms"
+            );
             let is_back = blocks.iter().any(|(at, proposer)| *at > until && *proposer == node);
             assert!(is_back, "{kind:?}: MINIDLT_SEED={seed}: {blocks:?}");
         }
@@ -168,38 +183,54 @@ fn bft_continues_without_one_validator() {
 
 fn spell(seed: u64, mode: ConsensusMode, kind: SpellKind) -> Plan {
     let node = (seed % 4) as usize;
-    Plan { spell: Some(Spell { node, from: 1_000, until: 9_000, kind }), ..Plan::calm(seed, 4, mode) }
+    Plan {
+        spell: Some(Spell { node, from: 1_000, until: 9_000, kind }),
+        ..Plan::calm(seed, 4, mode)
+    }
 }
 
-/// A tenth of all messages is lost for a minute. All nodes must decide blocks in that time. The library alone would get
-/// stuck.
+/// A tenth of all messages is lost for a minute. All nodes must decide blocks in that time. The
+/// library alone would get stuck.
 #[test]
 #[ignore = "ci"]
 fn lossy_network_keeps_deciding() {
     for (nodes, mode) in [(4, Bft), (7, Bft), (4, FullConsent)] {
-        let lossy = Plan { faults_until: 60_000, drop_permille: 100, heights_amid: 15, ..Plan::calm(0, nodes, mode) };
+        let lossy = Plan {
+            faults_until: 60_000,
+            drop_permille: 100,
+            heights_amid: 15,
+            ..Plan::calm(0, nodes, mode)
+        };
         all("a tenth lost", &seeds(100), |seed| Plan { seed, ..lossy.clone() });
     }
 }
 
-/// A node that lost its disk, with its vote log, comes back and must not equivocate. If the network tolerates one fault
-/// and also has a Byzantine node, the others may have to wait for that one, so no progress is required there.
+/// A node that lost its disk, with its vote log, comes back and must not equivocate. If the network
+/// tolerates one fault and also has a Byzantine node, the others may have to wait for that one, so
+/// no progress is required there.
 #[test]
 #[ignore = "ci"]
 fn lost_disk_never_leads_to_equivocation() {
     for (nodes, byzantine, heights_after) in [(4, 0, 3), (4, 1, 0), (7, 1, 3)] {
-        let plan = |seed| Plan { byzantine, wipes: 3, heights_after, ..Plan::rough(seed, nodes, Bft) };
+        let plan =
+            |seed| Plan { byzantine, wipes: 3, heights_after, ..Plan::rough(seed, nodes, Bft) };
         let report = all("bft, lost disks", &seeds(6), plan);
         assert!(are_few() || report.wiped > 0);
     }
 }
 
-/// A node lost its chain but kept its vote log. It fetches blocks up to the height of the log, and must keep its lock
-/// there.
+/// A node lost its chain but kept its vote log. It fetches blocks up to the height of the log, and
+/// must keep its lock there.
 #[test]
 fn lost_chain_with_kept_vote_log_never_leads_to_equivocation() {
     for (byzantine, heights_after) in [(0, 3), (1, 0)] {
-        let plan = |seed| Plan { byzantine, wipes: 3, keeps_log: true, heights_after, ..Plan::rough(seed, 4, Bft) };
+        let plan = |seed| Plan {
+            byzantine,
+            wipes: 3,
+            keeps_log: true,
+            heights_after,
+            ..Plan::rough(seed, 4, Bft)
+        };
         let report = all("bft, lost chains", &seeds(12), plan);
         assert!(are_few() || report.lost_chains > 0);
     }
@@ -221,17 +252,25 @@ fn changed(first_voters: usize, changes: &[Vec<Change>], plan: Plan) -> Plan {
     Plan { first_voters, changes: changes.to_vec(), heights_after, ..plan }
 }
 
-/// Runs these changes in a calm network, and in one with lost messages, partitions and crashes. Nodes that are not
-/// validators must follow the chain.
+/// Runs these changes in a calm network, and in one with lost messages, partitions and crashes.
+/// Nodes that are not validators must follow the chain.
 fn changing(name: &str, (nodes, first): (usize, usize), changes: &[Vec<Change>]) {
     for mode in [Bft, FullConsent] {
         let (few, many) = (seeds(500), seeds(25));
         let calm = all(name, &few, |seed| changed(first, changes, Plan::calm(seed, nodes, mode)));
-        let rough = all(name, &many, |seed| changed(first, changes, Plan::rough(seed, nodes, mode)));
-        assert_eq!(calm.changed + rough.changed, changes.len() * (few.len() + many.len()), "{name}: all came");
+        let rough =
+            all(name, &many, |seed| changed(first, changes, Plan::rough(seed, nodes, mode)));
+        assert_eq!(
+            calm.changed + rough.changed,
+            changes.len() * (few.len() + many.len()),
+            "{name}: all came"
+        );
         assert!(are_few() || rough.crashes > 0, "{name}");
         // With full consent, no validator is more than one height behind.
-        assert!(are_few() || mode == FullConsent || rough.unknown_voters > 0, "{name}: nobody was far behind");
+        assert!(
+            are_few() || mode == FullConsent || rough.unknown_voters > 0,
+            "{name}: nobody was far behind"
+        );
     }
 }
 
@@ -276,8 +315,9 @@ fn validator_leaves_and_comes_back() {
     changing("back again", (4, 4), &changes);
 }
 
-/// This is safe only because the node counts just the latest validator set that its chain determines. Former validators
-/// may be behind, and know nothing about the heights in which this node voted.
+/// This is safe only because the node counts just the latest validator set that its chain
+/// determines. Former validators may be behind, and know nothing about the heights in which this
+/// node voted.
 #[test]
 #[ignore = "ci"]
 fn lost_disk_during_validator_changes_never_leads_to_equivocation() {
@@ -294,9 +334,11 @@ fn lost_disk_during_validator_changes_never_leads_to_equivocation() {
 #[test]
 #[ignore = "ci"]
 fn validators_change_beside_a_byzantine_node() {
-    for (first, changes) in [(4, [Add(4), Add(5), Add(6)]), (7, [Remove(4), Remove(5), Remove(6)])] {
+    for (first, changes) in [(4, [Add(4), Add(5), Add(6)]), (7, [Remove(4), Remove(5), Remove(6)])]
+    {
         let changes = changes.map(|change| vec![change]);
-        let plan = |seed| Plan { byzantine: 1, ..changed(first, &changes, Plan::rough(seed, 7, Bft)) };
+        let plan =
+            |seed| Plan { byzantine: 1, ..changed(first, &changes, Plan::rough(seed, 7, Bft)) };
         let report = all("changes beside a Byzantine node", &seeds(25), plan);
         assert!(are_few() || report.accusations > 0);
     }
@@ -321,7 +363,8 @@ fn checker_finds_a_driver_that_loses_its_vote_log() {
     }
 }
 
-/// No run above forks. So this test shows a fork to the checker: half of the validators signed both blocks.
+/// No run above forks. So this test shows a fork to the checker: half of the validators signed both
+/// blocks.
 #[test]
 fn checker_finds_a_fork_and_an_invalid_block() {
     let first = (0..4).map(|node| (node, 0)).collect();
@@ -330,9 +373,11 @@ fn checker_finds_a_fork_and_an_invalid_block() {
     for (nonce, signers) in [(1, [0, 1, 2]), (2, [0, 1, 3])] {
         let (height, previous, good) = (Height::new(1), Hash::ZERO, nonce == 1);
         let block = Block { height, proposer: 0, previous, nonce, good, changes: Vec::new() };
-        let mut certificate = Certificate { height, round: Round::ZERO, block: block.hash(), signatures: vec![] };
+        let mut certificate =
+            Certificate { height, round: Round::ZERO, block: block.hash(), signatures: vec![] };
         let digest = certificate.vote().statement(&NETWORK);
-        let sign = |i: usize| CommitSignature { voter: identity(i), signature: key(i).sign(&digest) };
+        let sign =
+            |i: usize| CommitSignature { voter: identity(i), signature: key(i).sign(&digest) };
         certificate.signatures = signers.map(sign).to_vec();
         checker.committed(signers[2], previous, &block, &certificate, &by);
     }

@@ -5,7 +5,8 @@ use std::ops::Range;
 use crate::types::Timestamp;
 
 pub const DAY_MILLIS: u64 = 86_400_000;
-/// These were meant as seconds, of 2001 and later. As milliseconds they are before 1973, and so before any ledger.
+/// These were meant as seconds, of 2001 and later. As milliseconds they are before 1973, and so
+/// before any ledger.
 const SECONDS: Range<u64> = 1_000_000_000..100_000_000_000;
 
 /// RFC 3339 in UTC, such as `2026-03-01T12:00:00.250Z`.
@@ -13,14 +14,20 @@ pub fn rfc3339(time: Timestamp) -> String {
     let (days, millis) = (time.millis() / DAY_MILLIS, time.millis() % DAY_MILLIS);
     let (year, month, day) = civil(days);
     let (hours, minutes, seconds) = (millis / 3_600_000, millis / 60_000 % 60, millis / 1000 % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{:03}Z", millis % 1000)
+    format!(
+        "{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{:03}Z",
+        millis % 1000
+    )
 }
 
-/// Parses a time in one of these forms: RFC 3339; a date alone, which is its midnight UTC; milliseconds since 1970.
+/// Parses a time in one of these forms: RFC 3339; a date alone, which is its midnight UTC;
+/// milliseconds since 1970.
 pub fn parse_time(text: &str) -> Result<Timestamp, String> {
     let Ok(millis) = text.parse() else {
         return read_rfc3339(text).map(Timestamp::from_millis).ok_or_else(|| {
-            "expected a date such as 2026-12-22, or a time with its zone such as 2026-12-22T10:00:00Z".into()
+            "expected a date such as 2026-12-22, or a time with its zone such as \
+             2026-12-22T10:00:00Z"
+                .into()
         });
     };
     let time = Timestamp::from_millis(millis);
@@ -29,7 +36,8 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
     }
     let meant = rfc3339(time);
     Err(format!(
-        "as milliseconds since 1970, this is {meant}; if it is in seconds, add 000, or write a date such as 2026-12-22"
+        "as milliseconds since 1970, this is {meant}; if it is in seconds, add 000, or write a \
+         date such as 2026-12-22"
     ))
 }
 
@@ -43,17 +51,19 @@ pub fn is_date(text: &str) -> bool {
     numbers(text, "0000-00-00").is_some()
 }
 
-/// Refuses a number in a query that was not meant as milliseconds: a year, a date without dashes, a workbook's day, or
-/// seconds.
+/// Refuses a number in a query that was not meant as milliseconds: a year, a date without dashes, a
+/// workbook's day, or seconds.
 pub fn check_millis(time: Timestamp) -> Result<(), String> {
     const QUARTER_HOUR: u64 = 900_000;
     let millis = time.millis();
     // Programs say "from the beginning" with the first day of 1970, in any time zone.
-    let is_first_day = millis < 2 * DAY_MILLIS && [0, QUARTER_HOUR - 1].contains(&(millis % QUARTER_HOUR));
+    let is_first_day =
+        millis < 2 * DAY_MILLIS && [0, QUARTER_HOUR - 1].contains(&(millis % QUARTER_HOUR));
     let is_too_small = (1_000..10_000_000_000).contains(&millis) && !is_first_day;
     // Such as 202612312359, with or without seconds.
     let is_compact = [millis / 10_000, millis / 1_000_000].into_iter().any(|date| {
-        (2000..2100).contains(&(date / 10_000)) && days(date / 10_000, date / 100 % 100, date % 100).is_some()
+        (2000..2100).contains(&(date / 10_000))
+            && days(date / 10_000, date / 100 % 100, date % 100).is_some()
     });
     if is_too_small || is_compact {
         return Err(format!(
@@ -77,7 +87,9 @@ fn read_rfc3339(text: &str) -> Option<u64> {
     };
     let time = time.strip_prefix(['T', ' '])?;
     let time = match time.split_once('.') {
-        Some((_, fraction)) if fraction.is_empty() || fraction.contains(|sign: char| !sign.is_ascii_digit()) => {
+        Some((_, fraction))
+            if fraction.is_empty() || fraction.contains(|sign: char| !sign.is_ascii_digit()) =>
+        {
             return None;
         }
         Some((whole, fraction)) => numbers(&format!("{whole}.{fraction:0<3.3}"), "00:00:00.000")?,
@@ -93,50 +105,73 @@ fn read_rfc3339(text: &str) -> Option<u64> {
 /// The milliseconds of hours, minutes and, where they are given, seconds and milliseconds.
 fn clock(parts: &[u64]) -> Option<u64> {
     let units = [(24, 3_600_000), (60, 60_000), (60, 1_000), (1_000, 1)];
-    parts.iter().zip(units).map(|(part, (below, unit))| (*part < below).then_some(part * unit)).sum()
+    parts
+        .iter()
+        .zip(units)
+        .map(|(part, (below, unit))| (*part < below).then_some(part * unit))
+        .sum()
 }
 
-/// Rewrites an RFC 3339 date and time, whose seconds may be left out, as `2026-03-01T12:00:00.25+00:00`. Such texts
-/// sort like their instants, also among dates: unlike `Z`, `+` comes before the point and the digits of a fraction.
+/// Rewrites an RFC 3339 date and time, whose seconds may be left out, as
+/// `2026-03-01T12:00:00.25+00:00`. Such texts sort like their instants, also among dates: unlike
+/// `Z`, `+` comes before the point and the digits of a fraction.
 pub fn in_utc(text: &str) -> Option<String> {
     /// The calendar repeats after 400 years. This moves all years past 1970.
     const SHIFT: u64 = 2_000;
     let (local, rest) = text.split_at_checked(16)?;
-    let [year, month, day, hour @ 0..24, minute @ 0..60] = numbers(local, "0000-00-00T00:00")?[..] else { return None };
+    let [year, month, day, hour @ 0..24, minute @ 0..60] = numbers(local, "0000-00-00T00:00")?[..]
+    else {
+        return None;
+    };
     let (seconds, offset) = rest.split_at(rest.find(['Z', 'z', '+', '-'])?);
     let seconds = if seconds.is_empty() { ":00" } else { seconds };
     let (whole, fraction) = seconds.split_once('.').unwrap_or((seconds, "0"));
     let [second @ 0..=60] = numbers(whole, ":00")?[..] else { return None };
-    let (sign, offset) = if offset.eq_ignore_ascii_case("Z") { ("+", "00:00") } else { offset.split_at(1) };
+    let (sign, offset) =
+        if offset.eq_ignore_ascii_case("Z") { ("+", "00:00") } else { offset.split_at(1) };
     let [hours @ 0..24, minutes @ 0..60] = numbers(offset, "00:00")?[..] else { return None };
     let local = (days(year + SHIFT, month, day)? * 24 + hour) * 60 + minute;
     let utc = match sign {
-        _ if fraction.is_empty() || !fraction.bytes().all(|byte| byte.is_ascii_digit()) => return None,
+        _ if fraction.is_empty() || !fraction.bytes().all(|byte| byte.is_ascii_digit()) => {
+            return None;
+        }
         "+" => local - (hours * 60 + minutes),
         "-" => local + (hours * 60 + minutes),
         _ => return None,
     };
     let ((year, month, day), hour, minute) = (civil(utc / 60 / 24), utc / 60 % 24, utc % 60);
-    let (year, fraction) = (year.checked_sub(SHIFT).filter(|year| *year < 10_000)?, fraction.trim_end_matches('0'));
+    let (year, fraction) =
+        (year.checked_sub(SHIFT).filter(|year| *year < 10_000)?, fraction.trim_end_matches('0'));
     let point = if fraction.is_empty() { "" } else { "." };
-    Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{point}{fraction}+00:00"))
+    Some(format!(
+        "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{point}{fraction}+00:00"
+    ))
 }
 
 /// The numbers in a text of this form, where `0` stands for any digit.
 pub fn numbers(text: &str, form: &str) -> Option<Vec<u64>> {
     let fits = |(found, expected): (u8, u8)| {
-        if expected == b'0' { found.is_ascii_digit() } else { found.eq_ignore_ascii_case(&expected) }
+        if expected == b'0' {
+            found.is_ascii_digit()
+        } else {
+            found.eq_ignore_ascii_case(&expected)
+        }
     };
     let all_fit = text.len() == form.len() && text.bytes().zip(form.bytes()).all(fits);
-    all_fit.then(|| text.split(|sign: char| !sign.is_ascii_digit()).filter_map(|digits| digits.parse().ok()).collect())
+    all_fit.then(|| {
+        text.split(|sign: char| !sign.is_ascii_digit())
+            .filter_map(|digits| digits.parse().ok())
+            .collect()
+    })
 }
 
-/// The Gregorian date that is this number of days after 1970-01-01. Years are counted in eras of 400 that begin in
-/// March, so that leap days come last.
+/// The Gregorian date that is this number of days after 1970-01-01. Years are counted in eras of
+/// 400 that begin in March, so that leap days come last.
 pub fn civil(days: u64) -> (u64, u64, u64) {
     let days = days + 719_468;
     let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+    let year_of_era =
+        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
     let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
     let month_from_march = (5 * day_of_year + 2) / 153;
     let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
@@ -175,26 +210,51 @@ mod tests {
         ] {
             assert_eq!(read(text).as_deref(), Ok(expected), "{text}");
         }
-        let ends = ["2026-12-22", "2026-12-22T00:00Z"].map(|text| rfc3339(parse_end(text).unwrap()));
+        let ends =
+            ["2026-12-22", "2026-12-22T00:00Z"].map(|text| rfc3339(parse_end(text).unwrap()));
         assert_eq!(ends, ["2026-12-22T23:59:59.999Z", "2026-12-22T00:00:00.000Z"]);
         let said = read("1797984000").unwrap_err();
-        assert!(said.contains("this is 1970-01-21T19:26:24.000Z; if it is in seconds, add 000"), "{said}");
-        let bad =
-            ["", "2026-02-29", "2026-00-10", "2026-12-00", "2026-12-22T10:00:00", "2026-12-22T24:00Z", "22.12.2026"];
-        for bad in bad.into_iter().chain(["2026-12-22T10:00:60Z", "2026-12-2é", "1970-01-01T00:00+01:00", "yesterday"])
-        {
+        assert!(
+            said.contains("this is 1970-01-21T19:26:24.000Z; if it is in seconds, add 000"),
+            "{said}"
+        );
+        let bad = [
+            "",
+            "2026-02-29",
+            "2026-00-10",
+            "2026-12-00",
+            "2026-12-22T10:00:00",
+            "2026-12-22T24:00Z",
+            "22.12.2026",
+        ];
+        for bad in bad.into_iter().chain([
+            "2026-12-22T10:00:60Z",
+            "2026-12-2é",
+            "1970-01-01T00:00+01:00",
+            "yesterday",
+        ]) {
             assert!(read(bad).unwrap_err().starts_with("expected a date such as"), "{bad}");
         }
     }
 
     #[test]
     fn number_that_was_not_meant_as_milliseconds_is_refused() {
-        for text in ["2026", "46387", "261231", "20261231", "31122026", "1797984000", "202612312359", "20261231235959"]
-        {
+        for text in [
+            "2026",
+            "46387",
+            "261231",
+            "20261231",
+            "31122026",
+            "1797984000",
+            "202612312359",
+            "20261231235959",
+        ] {
             assert!(parse_time(text).is_err(), "{text}");
             assert!(check_millis(Timestamp::from_millis(text.parse().unwrap())).is_err(), "{text}");
         }
-        for text in ["0", "1970-01-01", "1970-01-01T00:00-05:00", "1971-01-01", "2000-01-01", "9999-12-31"] {
+        for text in
+            ["0", "1970-01-01", "1970-01-01T00:00-05:00", "1971-01-01", "2000-01-01", "9999-12-31"]
+        {
             assert_eq!(parse_end(text).and_then(check_millis), Ok(()), "{text}");
         }
         assert_eq!(parse_time("1797897600000"), parse_time("2026-12-22"));

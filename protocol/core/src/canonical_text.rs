@@ -1,5 +1,5 @@
-//! The text form of proof files: indented JSON. A file is accepted only if writing its content again gives the same
-//! bytes. So nobody can edit it or leave something out unnoticed.
+//! The text form of proof files: indented JSON. A file is accepted only if writing its content
+//! again gives the same bytes. So nobody can edit it or leave something out unnoticed.
 
 use serde::{Serialize, de::DeserializeOwned};
 use thiserror::Error;
@@ -13,7 +13,10 @@ pub enum CanonicalTextError {
     Oversized { size: usize, limit: usize },
     #[error("not {} {what}: {reason}", article(what))]
     Malformed { what: &'static str, reason: String },
-    #[error("not spelled as this program spells {what}s: the file was edited or reformatted (line {line})")]
+    #[error(
+        "not spelled as this program spells {what}s: the file was edited or reformatted (line \
+         {line})"
+    )]
     NotCanonical { what: &'static str, line: usize },
 }
 
@@ -30,7 +33,8 @@ fn written<T: Serialize>(proof: &T) -> serde_json::Result<String> {
     Ok(serde_json::to_string_pretty(proof)? + "\n")
 }
 
-/// Reads a file that [`to_text`] wrote, of at most `limit` bytes. `what` names the kind of file in errors.
+/// Reads a file that [`to_text`] wrote, of at most `limit` bytes. `what` names the kind of file in
+/// errors.
 pub fn from_text<T: Serialize + DeserializeOwned>(
     what: &'static str,
     text: &str,
@@ -39,7 +43,10 @@ pub fn from_text<T: Serialize + DeserializeOwned>(
     if text.len() > limit {
         return Err(CanonicalTextError::Oversized { size: text.len(), limit });
     }
-    let malformed = |error: serde_json::Error| CanonicalTextError::Malformed { what, reason: clip(&error.to_string()) };
+    let malformed = |error: serde_json::Error| CanonicalTextError::Malformed {
+        what,
+        reason: clip(&error.to_string()),
+    };
     let proof: T = serde_json::from_str(text).map_err(malformed)?;
     // What came from others may be too deep or too large to be written.
     let spelled = written(&proof).map_err(malformed)?;

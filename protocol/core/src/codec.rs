@@ -1,8 +1,9 @@
 //! CBOR: the one encoding of everything that is hashed, signed, sent or stored.
 //!
-//! Only this module uses `serde_cbor`, which is no longer maintained (RUSTSEC-2021-0127), so it can be replaced in one
-//! place. All input passes [`scan`] first. It refuses values that are too large or too deep, indefinite lengths, tags,
-//! numbers that are not in their shortest form, and repeated keys (RFC 8949, sections 4.2.1 and 5.6).
+//! Only this module uses `serde_cbor`, which is no longer maintained (RUSTSEC-2021-0127), so it can
+//! be replaced in one place. All input passes [`scan`] first. It refuses values that are too large
+//! or too deep, indefinite lengths, tags, numbers that are not in their shortest form, and repeated
+//! keys (RFC 8949, sections 4.2.1 and 5.6).
 
 mod cursor;
 #[doc(hidden)]
@@ -17,14 +18,15 @@ use thiserror::Error;
 
 pub use self::{cursor::Cursor, json::Json, reader::Item};
 
-/// Limit: deepest nesting of values in CBOR. The innermost level holds no array or map, so these nest 31 deep.
+/// Limit: deepest nesting of values in CBOR. The innermost level holds no array or map, so these
+/// nest 31 deep.
 pub const MAX_DEPTH: usize = 32;
 
 /// Limit: most items in one CBOR value: numbers, strings, arrays, maps, and the items in them.
 ///
-/// One byte of input can be an item, and a decoded item takes up to 50 bytes of memory. Without this bound, a frame
-/// full of empty strings would need almost a gigabyte. In decoded JSON, a map with members takes about 640 bytes: use
-/// [`Json`] where it will do.
+/// One byte of input can be an item, and a decoded item takes up to 50 bytes of memory. Without
+/// this bound, a frame full of empty strings would need almost a gigabyte. In decoded JSON, a map
+/// with members takes about 640 bytes: use [`Json`] where it will do.
 pub const MAX_ITEMS: usize = 1 << 20;
 
 /// A map with more keys than this counts as large when repeated keys are looked for.
@@ -63,12 +65,12 @@ pub enum Profile {
     Json,
 }
 
-/// Initial capacity of the output. Most values fit, so the buffer rarely has to grow, which would take longer than
-/// encoding.
+/// Initial capacity of the output. Most values fit, so the buffer rarely has to grow, which would
+/// take longer than encoding.
 const ROOM_BYTES: usize = 256;
 
-/// Encodes a value of one of the protocol's own types. This cannot fail: their maps have valid keys, and there is no
-/// I/O.
+/// Encodes a value of one of the protocol's own types. This cannot fail: their maps have valid
+/// keys, and there is no I/O.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     encode_sized(value, ROOM_BYTES)
 }
@@ -86,7 +88,10 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8], limit: usize) -> Result<T, Code
 }
 
 /// Like [`decode`], for a type that borrows from the input.
-pub fn decode_in_place<'a, T: Deserialize<'a>>(bytes: &'a [u8], limit: usize) -> Result<T, CodecError> {
+pub fn decode_in_place<'a, T: Deserialize<'a>>(
+    bytes: &'a [u8],
+    limit: usize,
+) -> Result<T, CodecError> {
     check_size(bytes, limit)?;
     scan(bytes, Profile::Protocol)?;
     reader::read(bytes).map_err(shape)
@@ -96,8 +101,8 @@ fn shape(error: impl fmt::Display) -> CodecError {
     CodecError::Shape(clip(&error.to_string()))
 }
 
-/// Shortens a decoder's message, which may quote a whole hostile input. Control characters are escaped, so the result
-/// stays on one line, and is not much longer in a log or in JSON.
+/// Shortens a decoder's message, which may quote a whole hostile input. Control characters are
+/// escaped, so the result stays on one line, and is not much longer in a log or in JSON.
 pub fn clip(reason: &str) -> String {
     let mut clipped = String::new();
     for character in reason.chars() {
@@ -112,11 +117,18 @@ pub fn clip(reason: &str) -> String {
     clipped
 }
 
-/// Like [`decode`], but accepts only the bytes that [`encode`] gives for the value. So each value has exactly one
-/// encoding.
-pub fn decode_canonical<T: DeserializeOwned + Serialize>(bytes: &[u8], limit: usize) -> Result<T, CodecError> {
+/// Like [`decode`], but accepts only the bytes that [`encode`] gives for the value. So each value
+/// has exactly one encoding.
+pub fn decode_canonical<T: DeserializeOwned + Serialize>(
+    bytes: &[u8],
+    limit: usize,
+) -> Result<T, CodecError> {
     let value = decode(bytes, limit)?;
-    if encode_sized(&value, bytes.len()) == bytes { Ok(value) } else { Err(CodecError::NotCanonical) }
+    if encode_sized(&value, bytes.len()) == bytes {
+        Ok(value)
+    } else {
+        Err(CodecError::NotCanonical)
+    }
 }
 
 /// Converts CBOR of [`Profile::Json`] to JSON.
@@ -124,8 +136,8 @@ pub fn to_json(bytes: &[u8], limit: usize) -> Result<serde_json::Value, CodecErr
     Json::of(bytes, limit)?.decode()
 }
 
-/// Converts CBOR of [`Profile::Protocol`] to JSON for people, without knowing its type. Byte strings become hexadecimal
-/// text, as in the JSON of the protocol's own types.
+/// Converts CBOR of [`Profile::Protocol`] to JSON for people, without knowing its type. Byte
+/// strings become hexadecimal text, as in the JSON of the protocol's own types.
 pub fn to_readable(bytes: &[u8], limit: usize) -> Result<serde_json::Value, CodecError> {
     check_size(bytes, limit)?;
     scan(bytes, Profile::Protocol)?;
@@ -166,8 +178,8 @@ fn check_size(bytes: &[u8], limit: usize) -> Result<(), CodecError> {
     Ok(())
 }
 
-/// Checks that `bytes` hold exactly one acceptable item, without decoding it. Returns the number of values in it,
-/// itself included. Keys of maps do not count.
+/// Checks that `bytes` hold exactly one acceptable item, without decoding it. Returns the number of
+/// values in it, itself included. Keys of maps do not count.
 pub fn scan(bytes: &[u8], profile: Profile) -> Result<usize, CodecError> {
     let mut scanner = Scanner::new(bytes, profile);
     scanner.item(1)?;
@@ -184,7 +196,8 @@ pub fn first_item(bytes: &[u8]) -> Result<usize, CodecError> {
     Ok(scanner.at)
 }
 
-/// The content of a byte string, if `encoded` is exactly one in the encoding that [`encode`] gives it.
+/// The content of a byte string, if `encoded` is exactly one in the encoding that [`encode`] gives
+/// it.
 pub fn byte_string(encoded: &[u8]) -> Option<&[u8]> {
     let mut scanner = Scanner::new(encoded, Profile::Protocol);
     let [first] = scanner.take_array().ok()?;
@@ -197,8 +210,8 @@ struct Scanner<'a> {
     bytes: &'a [u8],
     at: usize,
     profile: Profile,
-    /// Whether to check that keys are unique. Off when keys are scanned a second time: otherwise, each level of nested
-    /// maps would double the work.
+    /// Whether to check that keys are unique. Off when keys are scanned a second time: otherwise,
+    /// each level of nested maps would double the work.
     unique_keys: bool,
     /// Number of items that were begun, and how many of them are keys of maps.
     items: usize,
@@ -236,9 +249,13 @@ impl<'a> Scanner<'a> {
         let argument = self.argument(info, start)?;
         match kind {
             major::UNSIGNED => Ok(()),
-            major::NEGATIVE if argument > i64::MAX as u64 => refused("a negative number below -2^63"),
+            major::NEGATIVE if argument > i64::MAX as u64 => {
+                refused("a negative number below -2^63")
+            }
             major::NEGATIVE => Ok(()),
-            major::BYTES if self.profile == Profile::Json => refused("a byte string where JSON has none"),
+            major::BYTES if self.profile == Profile::Json => {
+                refused("a byte string where JSON has none")
+            }
             major::BYTES => self.take_long(argument).map(|_| ()),
             major::TEXT => self.text(argument, start),
             major::ARRAY | major::MAP if depth >= MAX_DEPTH => Err(CodecError::TooDeep),
@@ -248,8 +265,9 @@ impl<'a> Scanner<'a> {
         }
     }
 
-    /// Finds repeated keys by comparing neighbours, as long as the keys are in ascending order. If they are not, the
-    /// keys of a small map are compared with each other, and those of a large one are put into a set.
+    /// Finds repeated keys by comparing neighbours, as long as the keys are in ascending order. If
+    /// they are not, the keys of a small map are compared with each other, and those of a large one
+    /// are put into a set.
     fn map(&mut self, entries: u64, depth: usize) -> Result<(), CodecError> {
         let first_key_at = self.at;
         let mut few: [&'a [u8]; FEW_KEYS] = [&[]; FEW_KEYS];
@@ -257,13 +275,16 @@ impl<'a> Scanner<'a> {
         let mut seen: Option<BTreeSet<&'a [u8]>> = None;
         for entry in 0..entries {
             let start = self.at;
-            if self.profile == Profile::Json && self.bytes.get(start).is_some_and(|b| b >> 5 != major::TEXT) {
+            if self.profile == Profile::Json
+                && self.bytes.get(start).is_some_and(|b| b >> 5 != major::TEXT)
+            {
                 return Err(CodecError::Refused { what: "a map key that is not text", at: start });
             }
             self.keys += 1;
             self.item(depth + 1)?;
             let key = &self.bytes[start..self.at];
-            // Most keys differ in their first byte, which a loop finds sooner than a call of `memcmp`.
+            // Most keys differ in their first byte, which a loop finds sooner than a call of
+            // `memcmp`.
             ascending = ascending && last.iter().lt(key);
             let before = usize::try_from(entry).ok().and_then(|entry| few.get(..entry));
             let is_repeated = match before {
@@ -288,8 +309,14 @@ impl<'a> Scanner<'a> {
         Ok(())
     }
 
-    fn keys_before(&self, from: usize, entries: u64, depth: usize) -> Result<BTreeSet<&'a [u8]>, CodecError> {
-        let mut again = Scanner { at: from, unique_keys: false, ..Scanner::new(self.bytes, self.profile) };
+    fn keys_before(
+        &self,
+        from: usize,
+        entries: u64,
+        depth: usize,
+    ) -> Result<BTreeSet<&'a [u8]>, CodecError> {
+        let mut again =
+            Scanner { at: from, unique_keys: false, ..Scanner::new(self.bytes, self.profile) };
         let mut keys = BTreeSet::new();
         for _ in 0..entries {
             let start = again.at;
@@ -306,9 +333,18 @@ impl<'a> Scanner<'a> {
             25 => u16::from_be_bytes(self.take_array()?) & 0x7c00 != 0x7c00,
             26 => f32::from_be_bytes(self.take_array()?).is_finite(),
             27 => f64::from_be_bytes(self.take_array()?).is_finite(),
-            _ => return Err(CodecError::Refused { what: "a simple value other than false, true, null", at: start }),
+            _ => {
+                return Err(CodecError::Refused {
+                    what: "a simple value other than false, true, null",
+                    at: start,
+                });
+            }
         };
-        if finite { Ok(()) } else { Err(CodecError::Refused { what: "a number that is not finite", at: start }) }
+        if finite {
+            Ok(())
+        } else {
+            Err(CodecError::Refused { what: "a number that is not finite", at: start })
+        }
     }
 
     fn argument(&mut self, info: u8, start: usize) -> Result<u64, CodecError> {
@@ -322,7 +358,10 @@ impl<'a> Scanner<'a> {
             _ => return Err(CodecError::Refused { what: "a reserved length", at: start }),
         };
         if value < least {
-            return Err(CodecError::Refused { what: "a number not in its shortest form", at: start });
+            return Err(CodecError::Refused {
+                what: "a number not in its shortest form",
+                at: start,
+            });
         }
         Ok(value)
     }
@@ -337,7 +376,8 @@ impl<'a> Scanner<'a> {
     }
 
     fn take_long(&mut self, length: u64) -> Result<&'a [u8], CodecError> {
-        let length = usize::try_from(length).map_err(|_| CodecError::Truncated { at: self.bytes.len() })?;
+        let length =
+            usize::try_from(length).map_err(|_| CodecError::Truncated { at: self.bytes.len() })?;
         self.take(length)
     }
 
@@ -400,7 +440,8 @@ mod tests {
             let at = at.index(bytes.len());
             bytes[at] ^= flip;
             if let Ok(other) = decode_canonical::<serde_json::Value>(&bytes, bytes.len()) {
-                // The bytes are compared, not the values: -0.0 equals 0.0, but has another encoding.
+                // The bytes are compared, not the values: -0.0 equals 0.0, but has another
+                // encoding.
                 prop_assert_ne!(encode(&other), encode(&value));
             }
         }
@@ -429,7 +470,8 @@ mod tests {
         }
     }
 
-    /// Nested maps with unordered keys on every level, so that the keys of every level are scanned again.
+    /// Nested maps with unordered keys on every level, so that the keys of every level are scanned
+    /// again.
     #[test]
     fn unordered_map_keys_count_once_in_the_limit_of_items() {
         let mut value = vec![0x00];
@@ -461,10 +503,16 @@ mod tests {
         let nested = [vec![0x81; MAX_DEPTH], vec![0x00]].concat();
         let cases: [(&[u8], CodecError); 11] = [
             (&nested, CodecError::TooDeep),
-            (&[0x18, 0x17], CodecError::Refused { what: "a number not in its shortest form", at: 0 }),
+            (
+                &[0x18, 0x17],
+                CodecError::Refused { what: "a number not in its shortest form", at: 0 },
+            ),
             (&[0x9f, 0xff], CodecError::Refused { what: "an indefinite length", at: 0 }),
             (&[0xc0, 0x00], CodecError::Refused { what: "a tag", at: 0 }),
-            (&[0xa2, 0x61, 0x61, 0x00, 0x61, 0x61, 0x00], CodecError::Refused { what: "a repeated map key", at: 4 }),
+            (
+                &[0xa2, 0x61, 0x61, 0x00, 0x61, 0x61, 0x00],
+                CodecError::Refused { what: "a repeated map key", at: 4 },
+            ),
             (
                 &[0xa3, 0x61, 0x62, 0x00, 0x61, 0x61, 0x00, 0x61, 0x62, 0x00],
                 CodecError::Refused { what: "a repeated map key", at: 7 },
@@ -472,8 +520,14 @@ mod tests {
             (&[0x00, 0x00], CodecError::Trailing { extra: 1 }),
             (&[0x62, 0x61], CodecError::Truncated { at: 2 }),
             (&[0x61, 0xff], CodecError::Refused { what: "text that is not UTF-8", at: 0 }),
-            (&[0xf9, 0x7e, 0x00], CodecError::Refused { what: "a number that is not finite", at: 0 }),
-            (&[0x9b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], CodecError::Truncated { at: 9 }),
+            (
+                &[0xf9, 0x7e, 0x00],
+                CodecError::Refused { what: "a number that is not finite", at: 0 },
+            ),
+            (
+                &[0x9b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff],
+                CodecError::Truncated { at: 9 },
+            ),
         ];
         for (bytes, expected) in cases {
             assert_eq!(scan(bytes, Profile::Protocol), Err(expected), "{bytes:02x?}");
@@ -488,12 +542,22 @@ mod tests {
     #[test]
     fn readable_json_equals_that_of_the_type() {
         use crate::types::{Hash, Height};
-        let value = (Height::new(u64::MAX), i64::MIN, Hash::from_bytes([0xab; 32]), [None, Some("text")], 1.5, true);
+        let value = (
+            Height::new(u64::MAX),
+            i64::MIN,
+            Hash::from_bytes([0xab; 32]),
+            [None, Some("text")],
+            1.5,
+            true,
+        );
         let shown = to_readable(&encode(&value), 100).unwrap();
         assert_eq!(shown, serde_json::to_value(value).unwrap());
         let map = BTreeMap::from([("b", 1), ("a", 2)]);
         assert_eq!(to_readable(&encode(&map), 100).unwrap().to_string(), r#"{"a":2,"b":1}"#);
-        assert!(matches!(to_readable(&encode(&BTreeMap::from([(1, 2)])), 100), Err(CodecError::Shape(_))));
+        assert!(matches!(
+            to_readable(&encode(&BTreeMap::from([(1, 2)])), 100),
+            Err(CodecError::Shape(_))
+        ));
         assert!(matches!(to_readable(&encode(&map), 3), Err(CodecError::Oversized { .. })));
         assert!(to_readable(&[0x61], 100).is_err(), "cut short");
     }

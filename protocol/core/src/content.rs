@@ -14,8 +14,8 @@ use crate::{
     limits::MAX_BULK_TRANSACTION_BYTES,
 };
 
-/// One record: any JSON value, encoded as CBOR inside a byte string. So nodes can agree on a record without decoding
-/// it. In JSON, it is shown as the value itself.
+/// One record: any JSON value, encoded as CBOR inside a byte string. So nodes can agree on a record
+/// without decoding it. In JSON, it is shown as the value itself.
 #[derive(JsonSchema)]
 #[schemars(inline, with = "serde_json::Value", description = "Any JSON.")]
 pub struct Content {
@@ -38,7 +38,8 @@ impl Content {
         Self::new(codec::encode(part))
     }
 
-    /// Equals [`Self::from_json`] for a value that writes the members of objects in order, and no byte strings.
+    /// Equals [`Self::from_json`] for a value that writes the members of objects in order, and no
+    /// byte strings.
     #[doc(hidden)]
     pub fn from_sorted(value: &impl Serialize) -> Self {
         Self::new(codec::encode(value))
@@ -53,7 +54,8 @@ impl Content {
         if self.is_scanned.load(Relaxed) {
             return Ok(Json::scanned(&self.bytes));
         }
-        Json::of(&self.bytes, MAX_BULK_TRANSACTION_BYTES).inspect(|_| self.is_scanned.store(true, Relaxed))
+        Json::of(&self.bytes, MAX_BULK_TRANSACTION_BYTES)
+            .inspect(|_| self.is_scanned.store(true, Relaxed))
     }
 
     /// Only for another copy of bytes that have passed the scan for JSON.

@@ -1,7 +1,8 @@
 //! Hashing and signing, with domain separation.
 //!
-//! Whatever is signed or hashed starts with a [`Domain`] and the id of the network. So a signature for one purpose or
-//! network is not valid for another. Members have keys of one of three kinds; each signature has 64 bytes:
+//! Whatever is signed or hashed starts with a [`Domain`] and the id of the network. So a signature
+//! for one purpose or network is not valid for another. Members have keys of one of three kinds;
+//! each signature has 64 bytes:
 //!
 //! | kind | signature |
 //! |---|---|
@@ -9,7 +10,8 @@
 //! | Ed25519 | RFC 8032, checked as ZIP-215 says, so that all nodes accept the same signatures |
 //! | P-256 | ECDSA with SHA-256 (FIPS 186-5): R, then S |
 //!
-//! For ECDSA, S must be the lower of the two possible values (BIP 146), so each signature has one encoding.
+//! For ECDSA, S must be the lower of the two possible values (BIP 146), so each signature has one
+//! encoding.
 
 mod batch;
 #[cfg(not(target_arch = "wasm32"))]
@@ -78,15 +80,20 @@ impl Domain {
     }
 }
 
-/// SHA-256 over the tag of the domain, a zero byte, the id of the network, and each part after its length (8 bytes,
-/// big-endian).
+/// SHA-256 over the tag of the domain, a zero byte, the id of the network, and each part after its
+/// length (8 bytes, big-endian).
 pub fn digest(domain: Domain, network: &Hash, parts: &[&[u8]]) -> Hash {
     let mut hasher = Sha256::new();
     put(domain, network, parts.iter().copied(), |bytes| hasher.update(bytes));
     Hash::from_bytes(hasher.finalize().into())
 }
 
-fn put<'a>(domain: Domain, network: &Hash, parts: impl Iterator<Item = &'a [u8]>, mut to: impl FnMut(&[u8])) {
+fn put<'a>(
+    domain: Domain,
+    network: &Hash,
+    parts: impl Iterator<Item = &'a [u8]>,
+    mut to: impl FnMut(&[u8]),
+) {
     to(domain.tag().as_bytes());
     to(&[0]);
     to(network.as_bytes());
@@ -106,7 +113,11 @@ pub struct Statement<'a> {
 }
 
 impl<'a> Statement<'a> {
-    pub fn new(domain: Domain, network: &Hash, parts: impl IntoIterator<Item: Into<Cow<'a, [u8]>>>) -> Self {
+    pub fn new(
+        domain: Domain,
+        network: &Hash,
+        parts: impl IntoIterator<Item: Into<Cow<'a, [u8]>>>,
+    ) -> Self {
         let parts: Vec<Cow<'a, [u8]>> = parts.into_iter().map(Into::into).collect();
         let slices: Vec<&[u8]> = parts.iter().map(|part| &**part).collect();
         let digest = digest(domain, network, &slices);
@@ -114,7 +125,12 @@ impl<'a> Statement<'a> {
     }
 
     /// The same, if the digest is known.
-    pub fn with_digest(domain: Domain, network: &Hash, parts: Vec<Cow<'a, [u8]>>, digest: Hash) -> Self {
+    pub fn with_digest(
+        domain: Domain,
+        network: &Hash,
+        parts: Vec<Cow<'a, [u8]>>,
+        digest: Hash,
+    ) -> Self {
         Self { domain, network: *network, parts, digest }
     }
 
@@ -122,14 +138,16 @@ impl<'a> Statement<'a> {
         self.digest
     }
 
-    /// The bytes that Ed25519 signs. Of a message between nodes, which may have megabytes, it signs the digest: it
-    /// would hash the message three times more.
+    /// The bytes that Ed25519 signs. Of a message between nodes, which may have megabytes, it signs
+    /// the digest: it would hash the message three times more.
     pub fn message(&self) -> Vec<u8> {
         if self.domain == Domain::Message {
             return self.digest.as_bytes().to_vec();
         }
         let mut message = Vec::new();
-        put(self.domain, &self.network, self.parts.iter().map(|part| &**part), |bytes| message.extend(bytes));
+        put(self.domain, &self.network, self.parts.iter().map(|part| &**part), |bytes| {
+            message.extend(bytes)
+        });
         message
     }
 }
@@ -179,8 +197,8 @@ impl FromStr for KeyKind {
 #[error("kinds of keys are secp256k1, ed25519 and p256")]
 pub struct UnknownKind;
 
-/// Whether a text looks like a secret key, 32 bytes as hexadecimal digits, or holds one in PEM. Such a text must not be
-/// repeated in errors or logs.
+/// Whether a text looks like a secret key, 32 bytes as hexadecimal digits, or holds one in PEM.
+/// Such a text must not be repeated in errors or logs.
 pub fn may_be_secret(text: &str) -> bool {
     let is_key = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_key || text.contains("PRIVATE KEY")
@@ -190,7 +208,8 @@ pub fn may_be_secret(text: &str) -> bool {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum CryptoError {
     #[error(
-        "a public key is 33 bytes: a point of secp256k1, compressed, or a key of Ed25519 or P-256 as minidlt writes it"
+        "a public key is 33 bytes: a point of secp256k1, compressed, or a key of Ed25519 or P-256 \
+         as minidlt writes it"
     )]
     PublicKey,
     #[error("a secret key is 32 bytes, for ECDSA not zero and below the order of the curve")]
@@ -202,7 +221,8 @@ pub enum CryptoError {
     #[error("the signature is not by this key over these bytes")]
     SignatureMismatch,
     #[error(
-        "it signs the digest, hashed once more; sign `message` with a tool that hashes, or `digest` with one that does not"
+        "it signs the digest, hashed once more; sign `message` with a tool that hashes, or \
+         `digest` with one that does not"
     )]
     HashedAgain,
     #[error("it signs the digest; with a key of Ed25519, sign `message`")]
@@ -249,14 +269,23 @@ mod tests {
             said(Domain::Vote, &network, &[b"x", b""]),
         ];
         for key in keys() {
-            let (signature, public, kind) = (key.sign(&signed), key.public_key(), key.public_key().kind());
+            let (signature, public, kind) =
+                (key.sign(&signed), key.public_key(), key.public_key().kind());
             assert_eq!(public.verify(&signed, &signature), Ok(()), "{kind}");
             assert_eq!(key.sign(&signed), signature, "{kind}: deterministic");
             for other in &others {
-                assert_eq!(public.verify(other, &signature), Err(CryptoError::SignatureMismatch), "{kind}");
+                assert_eq!(
+                    public.verify(other, &signature),
+                    Err(CryptoError::SignatureMismatch),
+                    "{kind}"
+                );
             }
             let stranger = SecretKey::of_kind(kind, &[2; 32]).unwrap().public_key();
-            assert_eq!(stranger.verify(&signed, &signature), Err(CryptoError::SignatureMismatch), "{kind}");
+            assert_eq!(
+                stranger.verify(&signed, &signature),
+                Err(CryptoError::SignatureMismatch),
+                "{kind}"
+            );
         }
     }
 
@@ -264,7 +293,10 @@ mod tests {
     fn digest_of_a_statement_is_that_of_its_message() {
         let signed = said(Domain::Vote, &Hash::from_bytes([9; 32]), &[b"x", b"yz"]);
         assert_eq!(signed.digest().as_bytes()[..], Sha256::digest(signed.message())[..]);
-        assert_eq!(signed.digest(), digest(Domain::Vote, &Hash::from_bytes([9; 32]), &[b"x", b"yz"]));
+        assert_eq!(
+            signed.digest(),
+            digest(Domain::Vote, &Hash::from_bytes([9; 32]), &[b"x", b"yz"])
+        );
     }
 
     #[test]
@@ -293,13 +325,22 @@ mod tests {
             assert_eq!(key.public_key().verify(&signed, &high), Err(CryptoError::HighS), "{kind}");
             assert_eq!(Signature::normalise(kind, high.as_bytes()), Ok(low), "{kind}");
             let der = match kind {
-                KeyKind::P256 => {
-                    p256::ecdsa::Signature::from_slice(high.as_bytes()).unwrap().to_der().as_bytes().to_vec()
-                }
-                _ => secp256k1::ecdsa::Signature::from_compact(high.as_bytes()).unwrap().serialize_der().to_vec(),
+                KeyKind::P256 => p256::ecdsa::Signature::from_slice(high.as_bytes())
+                    .unwrap()
+                    .to_der()
+                    .as_bytes()
+                    .to_vec(),
+                _ => secp256k1::ecdsa::Signature::from_compact(high.as_bytes())
+                    .unwrap()
+                    .serialize_der()
+                    .to_vec(),
             };
             assert_eq!(Signature::normalise(kind, &der), Ok(low), "{kind}");
-            assert_eq!(Signature::normalise(kind, b"junk"), Err(CryptoError::SignatureEncoding), "{kind}");
+            assert_eq!(
+                Signature::normalise(kind, b"junk"),
+                Err(CryptoError::SignatureEncoding),
+                "{kind}"
+            );
         }
     }
 
@@ -321,7 +362,8 @@ mod tests {
         }
     }
 
-    /// Libraries for RFC 8032 disagree on these. By ZIP-215 all are good, except those with an S that is not reduced.
+    /// Libraries for RFC 8032 disagree on these. By ZIP-215 all are good, except those with an S
+    /// that is not reduced.
     #[test]
     fn ed25519_is_checked_by_zip_215() {
         use unusual::Unusual;
@@ -348,7 +390,10 @@ mod tests {
             assert_eq!(check(Unusual { r_is_below_prime: false, ..small }), Ok(()), "{part_of_r}");
             assert_eq!(check(Unusual { zero_has_no_sign: false, ..small }), Ok(()), "{part_of_r}");
         }
-        assert_eq!(check(Unusual { s_is_reduced: false, ..usual }), Err(CryptoError::SignatureMismatch));
+        assert_eq!(
+            check(Unusual { s_is_reduced: false, ..usual }),
+            Err(CryptoError::SignatureMismatch)
+        );
     }
 
     #[test]

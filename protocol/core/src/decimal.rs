@@ -1,4 +1,5 @@
-//! Exact decimal arithmetic. Only division and [`Decimal::round`] round; any other result that does not fit is an error.
+//! Exact decimal arithmetic. Only division and [`Decimal::round`] round; any other result that does
+//! not fit is an error.
 
 use std::{cmp::Ordering, fmt, ops::Neg, str::FromStr};
 
@@ -91,7 +92,8 @@ impl Decimal {
         Self { units: self.units.abs(), ..self }
     }
 
-    /// The units without their sign, with at least these places. On overflow, it is more than three times any units.
+    /// The units without their sign, with at least these places. On overflow, it is more than three
+    /// times any units.
     fn magnitude(self, places: u32) -> Result<u128, DecimalError> {
         shifted(self.units.unsigned_abs(), places.saturating_sub(self.places))
     }
@@ -101,7 +103,11 @@ impl Decimal {
             return Ok(if other == Self::ZERO { self } else { other });
         }
         let (left, right) = (self.magnitude(other.places)?, other.magnitude(self.places)?);
-        let units = if self.units ^ other.units < 0 { left.abs_diff(right) } else { left.saturating_add(right) };
+        let units = if self.units ^ other.units < 0 {
+            left.abs_diff(right)
+        } else {
+            left.saturating_add(right)
+        };
         let larger = if left > right { self } else { other };
         Self::new(larger.units < 0, units, self.places.max(other.places))
     }
@@ -118,7 +124,10 @@ impl Decimal {
             }
             // The product may still fit if its decimals end in zeros.
             for prime in [2, 5] {
-                *factors.iter_mut().find(|factor| factor.is_multiple_of(prime)).ok_or(Overflow)? /= prime;
+                *factors
+                    .iter_mut()
+                    .find(|factor| factor.is_multiple_of(prime))
+                    .ok_or(Overflow)? /= prime;
             }
         }
         Err(Overflow)
@@ -126,12 +135,15 @@ impl Decimal {
 
     /// Rounds to 18 decimals, half to even. So a quotient that needs rounding must be below 10^20.
     pub fn checked_div(self, other: Self) -> Result<Self, DecimalError> {
-        let Ok(divisor) = other.magnitude(self.places.saturating_sub(QUOTIENT_PLACES)) else { return Ok(Self::ZERO) };
+        let Ok(divisor) = other.magnitude(self.places.saturating_sub(QUOTIENT_PLACES)) else {
+            return Ok(Self::ZERO);
+        };
         let mut remainder = self.magnitude(0)?.checked_rem(divisor).ok_or(DivisionByZero)?;
         let mut quotient = self.magnitude(0)? / divisor;
         let mut missing = (QUOTIENT_PLACES + other.places).saturating_sub(self.places);
         while missing > QUOTIENT_PLACES || (missing > 0 && remainder > 0) {
-            quotient = quotient.saturating_mul(10).saturating_add(next_digit(&mut remainder, divisor));
+            quotient =
+                quotient.saturating_mul(10).saturating_add(next_digit(&mut remainder, divisor));
             if quotient >= UNITS_END {
                 return Err(Overflow);
             }
@@ -165,8 +177,8 @@ impl Decimal {
     }
 }
 
-/// The one grammar of amounts in records, such as `-1250.00`: a JSON number without an exponent. So `007` and `12E3`
-/// are not amounts.
+/// The one grammar of amounts in records, such as `-1250.00`: a JSON number without an exponent. So
+/// `007` and `12E3` are not amounts.
 pub fn is_amount(text: &str) -> bool {
     let unsigned = text.strip_prefix('-').unwrap_or(text);
     let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
@@ -178,7 +190,11 @@ pub fn is_amount(text: &str) -> bool {
 }
 
 fn shifted(units: u128, digits: u32) -> Result<u128, DecimalError> {
-    if units == 0 { Ok(0) } else { 10u128.checked_pow(digits).and_then(|ten| units.checked_mul(ten)).ok_or(Overflow) }
+    if units == 0 {
+        Ok(0)
+    } else {
+        10u128.checked_pow(digits).and_then(|ten| units.checked_mul(ten)).ok_or(Overflow)
+    }
 }
 
 /// A step of long division. It adds ten times, because ten times the remainder may not fit.
@@ -206,8 +222,9 @@ impl Ord for Decimal {
         if self.places == other.places || self.units.signum() != other.units.signum() {
             return self.units.cmp(&other.units);
         }
-        let aligned =
-            |one: &Self| one.to_units(self.places.max(other.places)).unwrap_or(one.units.signum() * i128::MAX);
+        let aligned = |one: &Self| {
+            one.to_units(self.places.max(other.places)).unwrap_or(one.units.signum() * i128::MAX)
+        };
         aligned(self).cmp(&aligned(other))
     }
 }
@@ -230,7 +247,8 @@ impl From<u64> for Decimal {
     }
 }
 
-/// The shortest decimal that reads back as the float. From 2^53 on, floats have lost digits of the whole part.
+/// The shortest decimal that reads back as the float. From 2^53 on, floats have lost digits of the
+/// whole part.
 impl TryFrom<f64> for Decimal {
     type Error = DecimalError;
 
@@ -240,7 +258,11 @@ impl TryFrom<f64> for Decimal {
         if float.abs() < 1e11 && units as f64 / 1e4 == float {
             return Self::from_units(units.into(), 4);
         }
-        Number::from_f64(float).filter(|_| float.abs() < (1u64 << 53) as f64).ok_or(Overflow)?.to_string().parse()
+        Number::from_f64(float)
+            .filter(|_| float.abs() < (1u64 << 53) as f64)
+            .ok_or(Overflow)?
+            .to_string()
+            .parse()
     }
 }
 
@@ -248,7 +270,10 @@ impl TryFrom<&Number> for Decimal {
     type Error = DecimalError;
 
     fn try_from(number: &Number) -> Result<Self, DecimalError> {
-        number.as_i128().map_or_else(|| number.as_f64().ok_or(Syntax)?.try_into(), |whole| Self::from_units(whole, 0))
+        number.as_i128().map_or_else(
+            || number.as_f64().ok_or(Syntax)?.try_into(),
+            |whole| Self::from_units(whole, 0),
+        )
     }
 }
 
@@ -256,11 +281,14 @@ impl TryFrom<&Value> for Decimal {
     type Error = DecimalError;
 
     fn try_from(value: &Value) -> Result<Self, DecimalError> {
-        value.as_number().map_or_else(|| Self::from_amount(value.as_str().ok_or(Syntax)?), Self::try_from)
+        value
+            .as_number()
+            .map_or_else(|| Self::from_amount(value.as_str().ok_or(Syntax)?), Self::try_from)
     }
 }
 
-/// Also reads `+5`, `.5`, `5.`, `007` and `1E-7`, as Python does. For records, use [`Decimal::from_amount`].
+/// Also reads `+5`, `.5`, `5.`, `007` and `1E-7`, as Python does. For records, use
+/// [`Decimal::from_amount`].
 impl FromStr for Decimal {
     type Err = DecimalError;
 
@@ -274,7 +302,8 @@ impl FromStr for Decimal {
         }
         let exponent = i64::from(exponent.parse::<i32>().map_err(|_| Syntax)?);
         let length = digits().count() - digits().rev().take_while(|digit| *digit == b'0').count();
-        let append = |units: u128, digit: u8| units.checked_mul(10)?.checked_add((digit - b'0').into());
+        let append =
+            |units: u128, digit: u8| units.checked_mul(10)?.checked_add((digit - b'0').into());
         let units = digits().take(length).try_fold(0, append).ok_or(Overflow)?;
         let places = length as i64 - whole.len() as i64 - exponent;
         let [zeros, places] = [-places, places].map(|count| count.clamp(0, u32::MAX.into()) as u32);

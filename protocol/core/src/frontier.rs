@@ -1,7 +1,8 @@
-//! The right edge of a [Merkle tree](crate::merkle) that grows: all that it takes to add leaves, and to compute the root.
+//! The right edge of a [Merkle tree](crate::merkle) that grows: all that it takes to add leaves,
+//! and to compute the root.
 //!
-//! A tree of 13 leaves consists of perfect subtrees of 8, 4 and 1, one for each bit of the number. Their roots are its
-//! *peaks*.
+//! A tree of 13 leaves consists of perfect subtrees of 8, 4 and 1, one for each bit of the number.
+//! Their roots are its *peaks*.
 
 use std::iter;
 
@@ -31,8 +32,8 @@ pub struct Frontier {
 }
 
 impl Frontier {
-    /// The same tree with more leaves, up to `count`. `hashes` are the roots of their [`subtrees`]. `None` if there are
-    /// more or fewer of them.
+    /// The same tree with more leaves, up to `count`. `hashes` are the roots of their [`subtrees`].
+    /// `None` if there are more or fewer of them.
     pub fn extended(mut self, count: u64, hashes: &[Hash]) -> Option<Self> {
         let levels: Vec<u32> = subtrees(self.count, count).map(|subtree| subtree.level).collect();
         if count < self.count || levels.len() != hashes.len() {
@@ -75,7 +76,12 @@ impl Frontier {
     }
 
     pub fn root(&self) -> Hash {
-        let root = self.peaks.iter().rev().copied().reduce(|right, left| merkle::inner_hash(&left, &right));
+        let root = self
+            .peaks
+            .iter()
+            .rev()
+            .copied()
+            .reduce(|right, left| merkle::inner_hash(&left, &right));
         root.unwrap_or_else(|| merkle::root(&[]))
     }
 }
@@ -87,17 +93,23 @@ mod tests {
     #[test]
     fn frontier_has_the_root_of_all_leaves_however_they_came() {
         let leaves: Vec<Hash> = (0..40_u8).map(|n| merkle::leaf_hash(&[n])).collect();
-        let root = |Subtree { level, end }| merkle::root(&leaves[end as usize - (1 << level)..end as usize]);
+        let root = |Subtree { level, end }| {
+            merkle::root(&leaves[end as usize - (1 << level)..end as usize])
+        };
         let roots = |from, to| subtrees(from, to).map(root).collect::<Vec<_>>();
         for (at, count) in (1..=40).flat_map(|count| (0..count).map(move |at| (at, count))) {
             let mut frontier = Frontier::default().extended(at, &roots(0, at)).unwrap();
-            let ended: Vec<_> =
-                (0..=(at + 1).trailing_zeros()).map(|level| root(Subtree { level, end: at + 1 })).collect();
+            let ended: Vec<_> = (0..=(at + 1).trailing_zeros())
+                .map(|level| root(Subtree { level, end: at + 1 }))
+                .collect();
             assert_eq!(frontier.push(leaves[at as usize]), ended);
             assert_eq!(frontier.clone().extended(at, &[]), None, "it cannot shrink");
             assert_eq!(frontier.clone().extended(count + 64, &[]), None);
             let whole = frontier.extended(count, &roots(at + 1, count)).unwrap();
-            assert_eq!((whole.count(), whole.root()), (count, merkle::root(&leaves[..count as usize])));
+            assert_eq!(
+                (whole.count(), whole.root()),
+                (count, merkle::root(&leaves[..count as usize]))
+            );
         }
     }
 

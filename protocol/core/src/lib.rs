@@ -1,5 +1,5 @@
-//! The foundation of the protocol: types, encoding, digests, keys, Merkle trees, votes, hidden fields, and the limits
-//! that all nodes share.
+//! The foundation of the protocol: types, encoding, digests, keys, Merkle trees, votes, hidden
+//! fields, and the limits that all nodes share.
 
 #![forbid(unsafe_code)]
 

@@ -1,7 +1,7 @@
 //! Merkle trees and inclusion proofs of RFC 6962, section 2.1.
 //!
-//! Leaves are hashed after a zero byte and inner nodes after a one, so a leaf cannot pass as an inner node. The root of
-//! an empty tree is the hash of the empty string.
+//! Leaves are hashed after a zero byte and inner nodes after a one, so a leaf cannot pass as an
+//! inner node. The root of an empty tree is the hash of the empty string.
 
 use crate::{sha256::sha256, types::Hash};
 
@@ -19,8 +19,8 @@ pub fn inner_hash(left: &Hash, right: &Hash) -> Hash {
 
 /// The root of a tree over leaves that were hashed with [`leaf_hash`].
 ///
-/// Each level pairs neighbours and moves an odd last node up. This gives the same tree as the recursive split at the
-/// largest power of two in the RFC.
+/// Each level pairs neighbours and moves an odd last node up. This gives the same tree as the
+/// recursive split at the largest power of two in the RFC.
 pub fn root(leaves: &[Hash]) -> Hash {
     if leaves.is_empty() {
         return sha256(&[]);
@@ -33,7 +33,10 @@ pub fn root(leaves: &[Hash]) -> Hash {
 }
 
 fn parents(level: &[Hash]) -> Vec<Hash> {
-    level.chunks(2).map(|pair| if let [left, right] = pair { inner_hash(left, right) } else { pair[0] }).collect()
+    level
+        .chunks(2)
+        .map(|pair| if let [left, right] = pair { inner_hash(left, right) } else { pair[0] })
+        .collect()
 }
 
 /// The inclusion path of leaf `index`, from the bottom up. `None` if there is no such leaf.
@@ -52,8 +55,8 @@ pub fn path(leaves: &[Hash], index: usize) -> Option<Vec<Hash>> {
     Some(path)
 }
 
-/// Computes the root from the leaf at `index` of `count` leaves and its inclusion path. `None` if the path does not
-/// have the length that this position needs (RFC 9162, section 2.1.3.2).
+/// Computes the root from the leaf at `index` of `count` leaves and its inclusion path. `None` if
+/// the path does not have the length that this position needs (RFC 9162, section 2.1.3.2).
 pub fn root_from_path(leaf: Hash, index: u64, count: u64, path: &[Hash]) -> Option<Hash> {
     if index >= count || path.len() > MAX_PATH {
         return None;
@@ -84,7 +87,10 @@ mod tests {
             [leaf] => *leaf,
             _ => {
                 let split = leaves.len().next_power_of_two() / 2;
-                inner_hash(&root_by_definition(&leaves[..split]), &root_by_definition(&leaves[split..]))
+                inner_hash(
+                    &root_by_definition(&leaves[..split]),
+                    &root_by_definition(&leaves[split..]),
+                )
             }
         }
     }
@@ -119,7 +125,8 @@ mod tests {
 
     #[test]
     fn root_equals_known_values() {
-        // The test tree of RFC 6962, as published with the reference code of Certificate Transparency.
+        // The test tree of RFC 6962, as published with the reference code of Certificate
+        // Transparency.
         let empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
         assert_eq!(root(&[]).to_string(), empty);
         let one = "6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d";

@@ -1,14 +1,15 @@
 //! The content of a private record, and the root by which the ledger commits to it.
 //!
-//! The root is that of a Merkle tree with a leaf for each field: its name, its value and a salt. An attachment is a field,
-//! too; its value is the size and the SHA-256 of the file. Without the salt, nobody
-//! can guess a field from its leaf, however few values it may have. All salts come from one secret seed. A salt tells
-//! nothing about the seed, so single fields can be disclosed. Leaves without a field fill the tree up, and all leaves
-//! are in the order of their hashes. So the proof of a field tells little about the number of fields, and nothing about
-//! their names.
+//! The root is that of a Merkle tree with a leaf for each field: its name, its value and a salt. An
+//! attachment is a field, too; its value is the size and the SHA-256 of the file. Without the salt,
+//! nobody can guess a field from its leaf, however few values it may have. All salts come from one
+//! secret seed. A salt tells nothing about the seed, so single fields can be disclosed. Leaves
+//! without a field fill the tree up, and all leaves are in the order of their hashes. So the proof
+//! of a field tells little about the number of fields, and nothing about their names.
 //!
-//! The author is hashed together with the root of this tree. Otherwise, anybody could submit the root that he finds on the
-//! ledger as his own record, and prove its fields once they are disclosed.
+//! The author is hashed together with the root of this tree. Otherwise, anybody could submit the
+//! root that he finds on the ledger as his own record, and prove its fields once they are
+//! disclosed.
 
 mod canonical;
 mod contents;
@@ -35,7 +36,8 @@ use crate::{
 /// The fewest leaves of a tree.
 const LEAST_LEAVES: usize = 16;
 
-/// The content of a private record: the record itself, which is a JSON object, and the seed of its salts.
+/// The content of a private record: the record itself, which is a JSON object, and the seed of its
+/// salts.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
@@ -125,8 +127,8 @@ impl PrivateContent {
         Self { attachments, ..self }
     }
 
-    /// Whether it stands for the documents of this transaction, which are for all members. Its seed is the id then. That of
-    /// a private record cannot be, because the id depends on the seed.
+    /// Whether it stands for the documents of this transaction, which are for all members. Its seed
+    /// is the id then. That of a private record cannot be, because the id depends on the seed.
     pub fn is_public(&self, transaction: &Hash) -> bool {
         self.seed == *transaction
     }
@@ -135,18 +137,16 @@ impl PrivateContent {
     pub fn fields(&self) -> Result<Vec<SaltedField>, PrivateError> {
         let fields = fields_of(&self.record, &self.attachments)?;
         let attachments = self.attachments.iter().map(|one| (one.name.clone(), one.value(), true));
-        let fields = fields.into_iter().map(|(name, value)| (name.to_owned(), Content::of(&value), false));
-        let salted = fields.chain(attachments).zip(0..).map(|((name, value, attachment), at)| SaltedField {
-            name,
-            value,
-            salt: self.salt(at),
-            attachment,
+        let fields =
+            fields.into_iter().map(|(name, value)| (name.to_owned(), Content::of(&value), false));
+        let salted = fields.chain(attachments).zip(0..).map(|((name, value, attachment), at)| {
+            SaltedField { name, value, salt: self.salt(at), attachment }
         });
         Ok(salted.collect())
     }
 
-    /// The attachments, each with its leaf in the tree. The leaf names the file: nobody can guess it, so it tells nothing
-    /// to others.
+    /// The attachments, each with its leaf in the tree. The leaf names the file: nobody can guess
+    /// it, so it tells nothing to others.
     pub fn attached(&self) -> Result<Vec<(Hash, &Attachment)>, PrivateError> {
         if self.attachments.is_empty() {
             return Ok(Vec::new());
@@ -162,7 +162,12 @@ impl PrivateContent {
         let count = (fields.len() + self.attachments.len()).next_power_of_two().max(LEAST_LEAVES);
         let mut leaves = Vec::with_capacity(count);
         let mut add = |name: &str, value: &[u8], attachment| {
-            let leaf = Leaf { name, value: Bytes::new(value), salt: self.salt(leaves.len() as u64), attachment };
+            let leaf = Leaf {
+                name,
+                value: Bytes::new(value),
+                salt: self.salt(leaves.len() as u64),
+                attachment,
+            };
             leaves.push(merkle::leaf_hash(&codec::encode(&leaf)));
         };
         fields.iter().for_each(|(name, value)| add(name, &canonical_bytes(*value), false));
@@ -202,12 +207,17 @@ pub fn fields_of<'a>(
     if fields.is_empty() {
         return Err(PrivateError::NoFields);
     }
-    check_names(attachments, |name| fields.binary_search_by_key(&name, |(field, _)| field).is_ok())?;
+    check_names(attachments, |name| {
+        fields.binary_search_by_key(&name, |(field, _)| field).is_ok()
+    })?;
     Ok(fields)
 }
 
 /// Checks the number of attachments, and that each can be written to a file of its name.
-pub fn check_names(attachments: &[Attachment], is_field: impl Fn(&str) -> bool) -> Result<(), PrivateError> {
+pub fn check_names(
+    attachments: &[Attachment],
+    is_field: impl Fn(&str) -> bool,
+) -> Result<(), PrivateError> {
     let count = attachments.len();
     if count > MAX_ATTACHMENTS {
         return Err(PrivateError::TooManyAttachments(count));
@@ -217,7 +227,9 @@ pub fn check_names(attachments: &[Attachment], is_field: impl Fn(&str) -> bool) 
         let reason = match name.as_str() {
             "" | "." | ".." => "it is no name of a file",
             _ if name.len() > MAX_ATTACHMENT_NAME_BYTES => "it is too long",
-            _ if name.contains('/') || name.chars().any(char::is_control) => "it has a character that no file has",
+            _ if name.contains('/') || name.chars().any(char::is_control) => {
+                "it has a character that no file has"
+            }
             _ if is_field(name) => "a field of the record has it",
             _ if is_repeated => "another attachment has it",
             _ => continue,
@@ -259,8 +271,13 @@ mod tests {
     fn root_depends_on_each_field_and_on_the_seed() {
         let record = json!({"price": "27.18", "buyer": "Org01"});
         let root = content(1, &record).root().unwrap();
-        assert_eq!(root, content(1, &json!({"buyer": "Org01", "price": "27.18"})).root().unwrap(), "in any order");
-        let by_other = PrivateContent { author: "trader@Org02".parse().unwrap(), ..content(1, &record) };
+        assert_eq!(
+            root,
+            content(1, &json!({"buyer": "Org01", "price": "27.18"})).root().unwrap(),
+            "in any order"
+        );
+        let by_other =
+            PrivateContent { author: "trader@Org02".parse().unwrap(), ..content(1, &record) };
         assert_ne!(root, by_other.root().unwrap());
         for (seed, other) in [
             (2, record),
@@ -281,9 +298,15 @@ mod tests {
             let at = leaves.iter().position(|leaf| *leaf == field.leaf()).unwrap();
             let path = merkle::path(&leaves, at).unwrap();
             let root = merkle::root_from_path(field.leaf(), at as u64, leaves.len() as u64, &path);
-            assert_eq!(root_by(&content.author, &root.unwrap()), content.root().unwrap(), "{}", field.name);
+            assert_eq!(
+                root_by(&content.author, &root.unwrap()),
+                content.root().unwrap(),
+                "{}",
+                field.name
+            );
         }
-        let salts: std::collections::BTreeSet<Hash> = fields.iter().map(|field| field.salt).collect();
+        let salts: std::collections::BTreeSet<Hash> =
+            fields.iter().map(|field| field.salt).collect();
         assert_eq!(salts.len(), 3);
         let many: serde_json::Map<_, _> = (0..17).map(|at| (at.to_string(), json!(at))).collect();
         assert_eq!(self::content(1, &many.into()).leaves().unwrap().len(), 32);
@@ -296,14 +319,23 @@ mod tests {
         let with = |attachments| content(1, &record).with_attachments(attachments);
         let both = with(vec![file("b.pdf"), file("a.pdf")]);
         let fields = both.fields().unwrap();
-        assert_eq!(fields.iter().map(|one| one.name.as_str()).collect::<Vec<_>>(), ["a", "b.pdf", "a.pdf"]);
+        assert_eq!(
+            fields.iter().map(|one| one.name.as_str()).collect::<Vec<_>>(),
+            ["a", "b.pdf", "a.pdf"]
+        );
         let attached = both.attached().unwrap();
-        assert_eq!(attached.iter().map(|(leaf, _)| *leaf).collect::<Vec<_>>(), [fields[1].leaf(), fields[2].leaf()]);
+        assert_eq!(
+            attached.iter().map(|(leaf, _)| *leaf).collect::<Vec<_>>(),
+            [fields[1].leaf(), fields[2].leaf()]
+        );
         // Nobody can make a field of the record of it, for which no file would be needed.
         let field = json!({"a": 1, "b.pdf": {"bytes": 3, "sha256": Hash::ZERO}});
         assert_ne!(content(1, &field).root(), with(vec![file("b.pdf")]).root());
         for bad in ["", "..", "a/b", "a\n", "a", &"x".repeat(256)] {
-            assert!(matches!(with(vec![file(bad)]).root(), Err(PrivateError::AttachmentName(..))), "{bad:?}");
+            assert!(
+                matches!(with(vec![file(bad)]).root(), Err(PrivateError::AttachmentName(..))),
+                "{bad:?}"
+            );
         }
         assert!(with(vec![file("b"), file("b")]).root().is_err());
         let many = (0..=MAX_ATTACHMENTS).map(|at| file(&format!("{at}.pdf"))).collect();

@@ -1,5 +1,5 @@
-//! SHA-256 for Merkle trees, where a node does most of its hashing. On processors without SHA instructions, OpenSSL is
-//! faster than the crate `sha2`. Browsers have only the crate.
+//! SHA-256 for Merkle trees, where a node does most of its hashing. On processors without SHA
+//! instructions, OpenSSL is faster than the crate `sha2`. Browsers have only the crate.
 
 use crate::types::Hash;
 

@@ -1,7 +1,7 @@
 //! Types for values that must not be confused: heights, rounds, times, hashes, names.
 //!
-//! A hash is 32 bytes in CBOR, and 64 hexadecimal digits in JSON and YAML. Numbers do not convert to heights and rounds
-//! implicitly, and their arithmetic does not overflow.
+//! A hash is 32 bytes in CBOR, and 64 hexadecimal digits in JSON and YAML. Numbers do not convert
+//! to heights and rounds implicitly, and their arithmetic does not overflow.
 
 use std::{fmt, str::FromStr, sync::Arc};
 
@@ -15,7 +15,20 @@ use thiserror::Error;
 use crate::codec::clip;
 
 /// The position of a block in the chain. Genesis has height 0.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Default,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+)]
 #[serde(transparent)]
 #[schemars(inline, description = "")]
 pub struct Height(u64);
@@ -48,9 +61,11 @@ impl fmt::Display for Height {
     }
 }
 
-/// A version of the rules by which all nodes judge a block and compute its results. `rules/src/registry/rules.rs` tells
-/// how another version comes in force.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+/// A version of the rules by which all nodes judge a block and compute its results.
+/// `rules/src/registry/rules.rs` tells how another version comes in force.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(transparent)]
 #[schemars(inline, description = "")]
 pub struct RulesVersion(u32);
@@ -83,7 +98,8 @@ impl RulesVersion {
         *self == Self::FIRST
     }
 
-    /// The first release that knows this version: each new version of the rules comes with a new minor version.
+    /// The first release that knows this version: each new version of the rules comes with a new
+    /// minor version.
     pub fn release(self) -> String {
         format!("0.{}.0", self.0)
     }
@@ -102,7 +118,20 @@ impl fmt::Display for RulesVersion {
 }
 
 /// One attempt to decide a height. The first one is round 0.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Default,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+)]
 #[serde(transparent)]
 #[schemars(inline, description = "")]
 pub struct Round(u32);
@@ -126,7 +155,20 @@ impl fmt::Display for Round {
 }
 
 /// Milliseconds since 1970-01-01 UTC.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Default,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+)]
 #[serde(transparent)]
 #[schemars(rename = "Time")]
 pub struct Timestamp(u64);
@@ -227,11 +269,14 @@ pub mod fixed_bytes {
     /// The length of a signature, which is the longest of these values.
     const MAX_FIXED_BYTES: usize = 64;
 
-    pub fn serialize<S: Serializer, const N: usize>(bytes: &[u8; N], serializer: S) -> Result<S::Ok, S::Error> {
+    pub fn serialize<S: Serializer, const N: usize>(
+        bytes: &[u8; N],
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         const { assert!(N <= MAX_FIXED_BYTES) };
         if serializer.is_human_readable() {
-            // On the stack: responses of the API contain many hashes, and a heap allocation for each would take most of
-            // the time.
+            // On the stack: responses of the API contain many hashes, and a heap allocation for
+            // each would take most of the time.
             let mut room = [0; 2 * MAX_FIXED_BYTES];
             let digits = &mut room[..2 * bytes.len()];
             hex::encode_to_slice(bytes, digits).map_err(serde::ser::Error::custom)?;
@@ -241,13 +286,20 @@ pub mod fixed_bytes {
         }
     }
 
-    pub fn deserialize<'de, const N: usize, D: Deserializer<'de>>(deserializer: D) -> Result<[u8; N], D::Error> {
+    pub fn deserialize<'de, const N: usize, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<[u8; N], D::Error> {
         if deserializer.is_human_readable() {
             let text = String::deserialize(deserializer)?;
             let mut bytes = [0; N];
-            // The text is not quoted: somebody may have put a private key where a public one belongs.
+            // The text is not quoted: somebody may have put a private key where a public one
+            // belongs.
             hex::decode_to_slice(&text, &mut bytes).map_err(|_| {
-                D::Error::custom(format!("expected {} hexadecimal digits, got a text of {} bytes", 2 * N, text.len()))
+                D::Error::custom(format!(
+                    "expected {} hexadecimal digits, got a text of {} bytes",
+                    2 * N,
+                    text.len()
+                ))
             })?;
             Ok(bytes)
         } else {
@@ -266,7 +318,9 @@ pub mod fixed_bytes {
         }
 
         fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<[u8; N], E> {
-            bytes.try_into().map_err(|_| E::custom(format!("expected {N} bytes, got {}", bytes.len())))
+            bytes
+                .try_into()
+                .map_err(|_| E::custom(format!("expected {N} bytes, got {}", bytes.len())))
         }
 
         fn visit_str<E: de::Error>(self, text: &str) -> Result<[u8; N], E> {
@@ -286,8 +340,9 @@ pub mod fixed_bytes {
 /// Limit: most characters in a name.
 pub const MAX_NAME_CHARS: usize = 64;
 
-/// The name of a node, user, organisation, network or policy: 1 to 64 of `A-Z a-z 0-9 . _ -`, starting with a letter or
-/// digit. So it is safe in a file name, a URL and the subject of a certificate.
+/// The name of a node, user, organisation, network or policy: 1 to 64 of `A-Z a-z 0-9 . _ -`,
+/// starting with a letter or digit. So it is safe in a file name, a URL and the subject of a
+/// certificate.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
 #[schemars(with = "String", extend("pattern" = "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"))]
 pub struct Name(Arc<str>);
@@ -295,9 +350,14 @@ pub struct Name(Arc<str>);
 /// The error for a text that is not a name or an identity.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum InvalidName {
-    #[error("{0:?} is not a name: 1 to {MAX_NAME_CHARS} letters, digits, '.', '_' or '-', a letter or digit first")]
+    #[error(
+        "{0:?} is not a name: 1 to {MAX_NAME_CHARS} letters, digits, '.', '_' or '-', a letter or \
+         digit first"
+    )]
     Name(String),
-    #[error("{0:?} does not say of which organisation: write NAME@ORGANISATION, such as trader@Org01")]
+    #[error(
+        "{0:?} does not say of which organisation: write NAME@ORGANISATION, such as trader@Org01"
+    )]
     NoOrganisation(String),
 }
 
@@ -311,7 +371,8 @@ impl FromStr for Name {
     type Err = InvalidName;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let allowed = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
+        let allowed =
+            |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
         let first_ok = text.as_bytes().first().is_some_and(u8::is_ascii_alphanumeric);
         if first_ok && text.len() <= MAX_NAME_CHARS && text.as_bytes().iter().all(allowed) {
             Ok(Self(text.into()))
@@ -360,13 +421,17 @@ impl de::Visitor<'_> for NameVisitor {
     }
 
     fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<Name, E> {
-        let text = str::from_utf8(bytes).map_err(|_| E::invalid_value(de::Unexpected::Bytes(bytes), &self))?;
+        let text = str::from_utf8(bytes)
+            .map_err(|_| E::invalid_value(de::Unexpected::Bytes(bytes), &self))?;
         self.visit_str(text)
     }
 }
 
-/// The identity of a node or user: its name within its organisation. In text, it is `name@organisation`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+/// The identity of a node or user: its name within its organisation. In text, it is
+/// `name@organisation`.
+#[derive(
+    Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {
     pub name: Name,
@@ -389,7 +454,8 @@ impl FromStr for Identity {
     type Err = InvalidName;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (name, organisation) = text.split_once('@').ok_or_else(|| InvalidName::NoOrganisation(clip(text)))?;
+        let (name, organisation) =
+            text.split_once('@').ok_or_else(|| InvalidName::NoOrganisation(clip(text)))?;
         Ok(Self::new(name.parse()?, organisation.parse()?))
     }
 }
@@ -446,8 +512,9 @@ mod tests {
                 hash.map_err(|_| shape(format!("expected 32 bytes, got {count}")))
             });
             assert_eq!(decode::<Hash>(form, 100), hash, "{form:02x?}");
-            let name = decode::<String>(form, 100)
-                .and_then(|text| text.parse().map_err(|error: InvalidName| shape(clip(&error.to_string()))));
+            let name = decode::<String>(form, 100).and_then(|text| {
+                text.parse().map_err(|error: InvalidName| shape(clip(&error.to_string())))
+            });
             assert_eq!(decode::<Name>(form, 100), name, "{form:02x?}");
         }
     }

@@ -33,8 +33,8 @@ impl ConsensusMode {
     }
 }
 
-/// How many validators must match before a node takes part after a start. A validator matches if it has proven its last
-/// block, and this node has that block, too. This node counts as one of them.
+/// How many validators must match before a node takes part after a start. A validator matches if it
+/// has proven its last block, and this node has that block, too. This node counts as one of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
@@ -87,8 +87,8 @@ impl ValidatorSet {
         self.validators.get(at)
     }
 
-    /// The proposer of a round. Validators take turns: the next height and the next round each move on by one. `None`
-    /// only if there are no validators.
+    /// The proposer of a round. Validators take turns: the next height and the next round each move
+    /// on by one. `None` only if there are no validators.
     pub fn proposer(&self, height: Height, round: Round) -> Option<&Validator> {
         self.validators.get(self.turn(height, round)?)
     }
@@ -102,7 +102,9 @@ impl ValidatorSet {
 }
 
 /// The two voting steps of a round.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
 pub enum Phase {
@@ -127,8 +129,8 @@ impl Vote {
     }
 }
 
-/// A proposal of a block. `polka_round` is the round of an earlier polka for this block, if there was one: it lets
-/// validators that are locked on another block accept it.
+/// A proposal of a block. `polka_round` is the round of an earlier polka for this block, if there
+/// was one: it lets validators that are locked on another block accept it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Proposal {
@@ -155,7 +157,11 @@ pub struct SignedVote {
 }
 
 impl SignedVote {
-    pub fn verify(&self, network: &Hash, validators: &ValidatorSet) -> Result<(), CertificateError> {
+    pub fn verify(
+        &self,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<(), CertificateError> {
         verify_one(validators, &self.voter, &self.vote.statement(network), &self.signature)
     }
 }
@@ -170,7 +176,11 @@ pub struct SignedProposal {
 }
 
 impl SignedProposal {
-    pub fn verify(&self, network: &Hash, validators: &ValidatorSet) -> Result<(), CertificateError> {
+    pub fn verify(
+        &self,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<(), CertificateError> {
         verify_one(validators, &self.proposer, &self.proposal.statement(network), &self.signature)
     }
 }
@@ -183,8 +193,8 @@ pub struct CommitSignature {
     pub signature: Signature,
 }
 
-/// A commit certificate: the precommits of a quorum for a block. It proves the decision to everybody who knows the
-/// validators.
+/// A commit certificate: the precommits of a quorum for a block. It proves the decision to
+/// everybody who knows the validators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
@@ -209,22 +219,32 @@ pub enum CertificateError {
 }
 
 impl Certificate {
-    /// Checks the quorum and every signature. A certificate with one bad signature is refused as a whole, because a
-    /// correct node never makes one.
-    pub fn verify(&self, network: &Hash, validators: &ValidatorSet) -> Result<(), CertificateError> {
+    /// Checks the quorum and every signature. A certificate with one bad signature is refused as a
+    /// whole, because a correct node never makes one.
+    pub fn verify(
+        &self,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<(), CertificateError> {
         self.check_quorum(validators)?;
         let digest = self.vote().statement(network);
-        self.signatures.iter().try_for_each(|commit| verify_one(validators, &commit.voter, &digest, &commit.signature))
+        self.signatures.iter().try_for_each(|commit| {
+            verify_one(validators, &commit.voter, &digest, &commit.signature)
+        })
     }
 
-    /// Verifies several certificates, each with its network and validators, with the same results. The signatures are
-    /// checked together, which takes less time for those of Ed25519.
-    pub fn verify_each(certificates: &[(&Self, &Hash, &ValidatorSet)]) -> Vec<Result<(), CertificateError>> {
-        let statements: Vec<_> = certificates.iter().map(|(one, network, _)| one.vote().statement(network)).collect();
+    /// Verifies several certificates, each with its network and validators, with the same results.
+    /// The signatures are checked together, which takes less time for those of Ed25519.
+    pub fn verify_each(
+        certificates: &[(&Self, &Hash, &ValidatorSet)],
+    ) -> Vec<Result<(), CertificateError>> {
+        let statements: Vec<_> =
+            certificates.iter().map(|(one, network, _)| one.vote().statement(network)).collect();
         let mut results: Vec<_> =
             certificates.iter().map(|(one, _, validators)| one.check_quorum(validators)).collect();
         let (mut claims, mut owners) = (Vec::new(), Vec::new());
-        for (at, (certificate, _, validators)) in certificates.iter().enumerate().filter(|(at, _)| results[*at].is_ok())
+        for (at, (certificate, _, validators)) in
+            certificates.iter().enumerate().filter(|(at, _)| results[*at].is_ok())
         {
             for CommitSignature { voter, signature } in &certificate.signatures {
                 let Some(Validator { key, .. }) = validators.get(voter) else { continue };
@@ -261,7 +281,12 @@ impl Certificate {
 
     /// The vote that every signature in the certificate is for.
     pub fn vote(&self) -> Vote {
-        Vote { phase: Phase::Precommit, height: self.height, round: self.round, block: Some(self.block) }
+        Vote {
+            phase: Phase::Precommit,
+            height: self.height,
+            round: self.round,
+            block: Some(self.block),
+        }
     }
 }
 
@@ -271,7 +296,8 @@ fn verify_one(
     statement: &Statement<'_>,
     signature: &Signature,
 ) -> Result<(), CertificateError> {
-    let known = validators.get(voter).ok_or_else(|| CertificateError::NotAValidator(voter.clone()))?;
+    let known =
+        validators.get(voter).ok_or_else(|| CertificateError::NotAValidator(voter.clone()))?;
     known
         .key
         .verify(statement, signature)
@@ -293,7 +319,11 @@ mod tests {
     const NETWORK: Hash = Hash::from_bytes([3; 32]);
 
     fn key(node: u8) -> SecretKey {
-        SecretKey::of_kind(if node == 0 { KeyKind::Secp256k1 } else { KeyKind::Ed25519 }, &[node + 1; 32]).unwrap()
+        SecretKey::of_kind(
+            if node == 0 { KeyKind::Secp256k1 } else { KeyKind::Ed25519 },
+            &[node + 1; 32],
+        )
+        .unwrap()
     }
 
     fn identity(node: u8) -> Identity {
@@ -301,15 +331,24 @@ mod tests {
     }
 
     fn validators(mode: ConsensusMode) -> ValidatorSet {
-        ValidatorSet::new(mode, (0..4).map(|i| Validator { identity: identity(i), key: key(i).public_key() }).collect())
+        ValidatorSet::new(
+            mode,
+            (0..4).map(|i| Validator { identity: identity(i), key: key(i).public_key() }).collect(),
+        )
     }
 
     fn certificate(signers: &[u8]) -> Certificate {
-        let mut certificate =
-            Certificate { height: Height::new(1), round: Round::ZERO, block: Hash::ZERO, signatures: vec![] };
+        let mut certificate = Certificate {
+            height: Height::new(1),
+            round: Round::ZERO,
+            block: Hash::ZERO,
+            signatures: vec![],
+        };
         let digest = certificate.vote().statement(&NETWORK);
-        certificate.signatures =
-            signers.iter().map(|i| CommitSignature { voter: identity(*i), signature: key(*i).sign(&digest) }).collect();
+        certificate.signatures = signers
+            .iter()
+            .map(|i| CommitSignature { voter: identity(*i), signature: key(*i).sign(&digest) })
+            .collect();
         certificate
     }
 
@@ -336,7 +375,11 @@ mod tests {
         let mut moved = certificate(&[0, 1, 3]);
         moved.round = Round::new(1);
         assert!(matches!(moved.verify(&NETWORK, &bft), Err(CertificateError::Signature { .. })));
-        assert!(certificate(&[]).verify(&NETWORK, &ValidatorSet::new(ConsensusMode::FullConsent, vec![])).is_err());
+        assert!(
+            certificate(&[])
+                .verify(&NETWORK, &ValidatorSet::new(ConsensusMode::FullConsent, vec![]))
+                .is_err()
+        );
     }
 
     #[test]
@@ -348,7 +391,10 @@ mod tests {
         all.splice(2..2, [&[1, 2][..], &[1, 2, 2], &[1, 2, 7]].map(certificate));
         let mut asked: Vec<_> = all.iter().map(|one| (one, &NETWORK, &bft)).collect();
         asked.push((&good, &Hash::ZERO, &bft));
-        let alone: Vec<_> = asked.iter().map(|(one, network, validators)| one.verify(network, validators)).collect();
+        let alone: Vec<_> = asked
+            .iter()
+            .map(|(one, network, validators)| one.verify(network, validators))
+            .collect();
         assert_eq!(alone.iter().filter(|result| result.is_err()).count(), 6);
         assert_eq!(Certificate::verify_each(&asked), alone);
     }
@@ -356,7 +402,8 @@ mod tests {
     #[test]
     fn proposer_rotates_and_exists_for_every_height_and_round() {
         let validators = validators(ConsensusMode::Bft);
-        let at = |h, r| validators.proposer(Height::new(h), Round::new(r)).unwrap().identity.clone();
+        let at =
+            |h, r| validators.proposer(Height::new(h), Round::new(r)).unwrap().identity.clone();
         assert_eq!(at(1, 0), identity(1));
         assert_eq!(at(1, 1), identity(2));
         assert_eq!(at(4, 0), identity(0));

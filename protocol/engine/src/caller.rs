@@ -4,7 +4,8 @@ use minidlt_core::types::{Identity, Name};
 use minidlt_rules::registry::{Registry, SignerRole};
 use serde::Serialize;
 
-/// A signer, as a contract reads it. Fields are in alphabetical order, as in all JSON that contracts get.
+/// A signer, as a contract reads it. Fields are in alphabetical order, as in all JSON that
+/// contracts get.
 #[derive(Serialize)]
 struct Member<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -18,7 +19,13 @@ struct Member<'a> {
 impl<'a> Member<'a> {
     fn of(who: &'a Identity, registry: &Registry) -> Self {
         let Identity { name, organisation } = who;
-        Self { endorsers: None, identity: who.to_string(), name, organisation, roles: registry.roles_of(who).collect() }
+        Self {
+            endorsers: None,
+            identity: who.to_string(),
+            name,
+            organisation,
+            roles: registry.roles_of(who).collect(),
+        }
     }
 }
 

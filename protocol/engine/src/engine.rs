@@ -8,13 +8,15 @@
 //! | when memory is used up | `memory.grow` fails at a fixed limit, not when the machine has no more |
 //! | error texts | errors are mapped to [`Stop`] |
 //!
-//! The hardware detects accesses outside of a module's memory, as is usual with wasmtime. Each memory is surrounded by
-//! pages that cannot be accessed, and a signal handler turns an access into a trap. Therefore an engine reserves 4 GiB
-//! of address space for each call that may run at the same time: some 130 GiB in total, but no memory.
+//! The hardware detects accesses outside of a module's memory, as is usual with wasmtime. Each
+//! memory is surrounded by pages that cannot be accessed, and a signal handler turns an access into
+//! a trap. Therefore an engine reserves 4 GiB of address space for each call that may run at the
+//! same time: some 130 GiB in total, but no memory.
 //!
-//! One module is compiled at a time, and only once, however many threads need it. Others wait. If a module on the
-//! ledger does not compile, its calls fail. This is the same on all nodes, because they have the same compiler. If one
-//! node has not enough memory to compile a module, this is an error of the node, and never the result of a call.
+//! One module is compiled at a time, and only once, however many threads need it. Others wait. If a
+//! module on the ledger does not compile, its calls fail. This is the same on all nodes, because
+//! they have the same compiler. If one node has not enough memory to compile a module, this is an
+//! error of the node, and never the result of a call.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,8 +28,8 @@ use std::{
 use sha2::{Digest as _, Sha256};
 use wasmparser::WasmFeatures;
 use wasmtime::{
-    Config, Enabled, Extern, Inlining, InstancePre, Linker, Module, ModuleExport, OperatorCost, OptLevel, OutOfMemory,
-    PoolingAllocationConfig, Store, Trap, TypedFunc, VariableOperatorCost,
+    Config, Enabled, Extern, Inlining, InstancePre, Linker, Module, ModuleExport, OperatorCost,
+    OptLevel, OutOfMemory, PoolingAllocationConfig, Store, Trap, TypedFunc, VariableOperatorCost,
 };
 
 use super::{
@@ -40,8 +42,8 @@ use super::{
 use minidlt_core::{
     codec,
     limits::contracts::{
-        FUEL_PER_PAGE, FUEL_PER_START, MAX_DEPTH_BYTES, MAX_PAGES, MAX_TABLE_ELEMENTS, MODULE_BYTES_PER_FUEL,
-        PAGE_BYTES,
+        FUEL_PER_PAGE, FUEL_PER_START, MAX_DEPTH_BYTES, MAX_PAGES, MAX_TABLE_ELEMENTS,
+        MODULE_BYTES_PER_FUEL, PAGE_BYTES,
     },
     types::{Hash, Name},
 };
@@ -50,12 +52,12 @@ use minidlt_rules::result::CallOutput;
 use minidlt_state::StateError;
 use minidlt_wasm::{self as wasm, MEMORY, ModuleRefused};
 
-/// Limit: stack that the frames of a module may use: the nested calls, and the one that is about to be stopped. Threads
-/// that run contracts have at least the usual 2 MiB.
+/// Limit: stack that the frames of a module may use: the nested calls, and the one that is about to
+/// be stopped. Threads that run contracts have at least the usual 2 MiB.
 pub const STACK_BYTES: usize = 2 * MAX_DEPTH_BYTES as usize + (64 << 10);
 
-/// Limit: most calls that an engine can run at the same time. A further call is an error, so whoever has an engine must
-/// limit its calls.
+/// Limit: most calls that an engine can run at the same time. A further call is an error, so
+/// whoever has an engine must limit its calls.
 pub const MAX_CALLS: u32 = 32;
 /// How much memory of a finished call stays in place for the next one.
 const KEPT_BYTES: usize = 128 << 10;
@@ -66,8 +68,9 @@ const SMALLEST: &[u8] = b"\0asm\x01\0\0\0\x01\x04\x01\x60\0\0\x03\x02\x01\0\x0a\
 /// How much the compiler optimises. The results of contracts do not depend on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Effort {
-    /// Nodes use this. The optimiser copies a computation into each branch that needs it, so 64 KiB of code could
-    /// become gigabytes. It would gain less time than it takes, because most of a call's time is spent in the host.
+    /// Nodes use this. The optimiser copies a computation into each branch that needs it, so 64 KiB
+    /// of code could become gigabytes. It would gain less time than it takes, because most of a
+    /// call's time is spent in the host.
     #[default]
     None,
     /// For tests that compare the results.
@@ -95,7 +98,9 @@ impl Start {
         let find = |name: &str| instance.module().get_export_index(name);
         let function = |name: Name| match find(name.as_str()) {
             Some(found) => Ok((name, found)),
-            None => Err(StateError(format!("the engine of contracts: function '{name}' of a module is gone"))),
+            None => Err(StateError(format!(
+                "the engine of contracts: function '{name}' of a module is gone"
+            ))),
         };
         let functions = functions.into_iter().map(function).collect::<Result<_, _>>()?;
         Ok(Self { memory: find(MEMORY), functions, instance })
@@ -103,13 +108,14 @@ impl Start {
 }
 
 impl CompiledModule {
-    /// Whether the module can be called. The error text of the compiler is for people, and is in no block.
+    /// Whether the module can be called. The error text of the compiler is for people, and is in no
+    /// block.
     pub fn check(&self) -> Result<(), ModuleRefused> {
         self.start.as_ref().map(drop).map_err(Clone::clone)
     }
 
-    /// The hash of the module after the depth counter was added, and of the compiler's exact version and settings.
-    /// Modules with the same hash have the same native code.
+    /// The hash of the module after the depth counter was added, and of the compiler's exact
+    /// version and settings. Modules with the same hash have the same native code.
     pub fn code(&self) -> &Hash {
         &self.code
     }
@@ -123,11 +129,16 @@ impl CompiledModule {
         self.bytes.max(native as u64)
     }
 
-    /// The native code. It is valid only for this engine, with these settings, on this type of machine. `None` if the
-    /// module cannot be called.
+    /// The native code. It is valid only for this engine, with these settings, on this type of
+    /// machine. `None` if the module cannot be called.
     pub fn serialize(&self) -> Result<Option<Vec<u8>>, StateError> {
-        let failed = |error| StateError(format!("module {} cannot be written down: {error}", self.code));
-        self.start.as_ref().ok().map(|start| start.instance.module().serialize().map_err(failed)).transpose()
+        let failed =
+            |error| StateError(format!("module {} cannot be written down: {error}", self.code));
+        self.start
+            .as_ref()
+            .ok()
+            .map(|start| start.instance.module().serialize().map_err(failed))
+            .transpose()
     }
 }
 
@@ -178,8 +189,8 @@ impl Engine {
         Self { before: Some(Box::new(before)), ..self }
     }
 
-    /// Whether this node can run contracts. Checked before there are any, because a node that cannot run them cannot
-    /// follow the chain.
+    /// Whether this node can run contracts. Checked before there are any, because a node that
+    /// cannot run them cannot follow the chain.
     pub fn check_node(&self) -> Result<(), StateError> {
         let tried = self.machine()?.translate(SMALLEST)?;
         tried.map(drop).map_err(|refused| StateError(format!("the engine of contracts: {refused}")))
@@ -187,12 +198,14 @@ impl Engine {
 
     fn machine(&self) -> Result<&Machine, StateError> {
         let made = self.machine.get_or_init(|| {
-            Machine::new(self.effort).map_err(|error| StateError(format!("the engine of contracts: {error}")))
+            Machine::new(self.effort)
+                .map_err(|error| StateError(format!("the engine of contracts: {error}")))
         });
         made.as_ref().map_err(Clone::clone)
     }
 
-    /// A module of the state, ready to be called. `read` is called only if the module must be compiled.
+    /// A module of the state, ready to be called. `read` is called only if the module must be
+    /// compiled.
     pub fn get(
         &self,
         hash: &Hash,
@@ -217,7 +230,12 @@ impl Engine {
         self.compile(hash, module, Need::Check)
     }
 
-    fn compile(&self, hash: Hash, module: &[u8], need: Need) -> Result<Arc<CompiledModule>, StateError> {
+    fn compile(
+        &self,
+        hash: Hash,
+        module: &[u8],
+        need: Need,
+    ) -> Result<Arc<CompiledModule>, StateError> {
         let machine = self.machine()?;
         let _turn = lock(&machine.turn);
         if let Some(compiled) = lock(&machine.kept).find(&hash, need) {
@@ -231,11 +249,16 @@ impl Engine {
     /// Runs a function. This can take seconds if the call has much fuel.
     pub fn run(&self, compiled: &CompiledModule, call: Call) -> Result<CallResult, StateError> {
         let Call { contract, function, context, fuel, overlay } = call;
-        let (needed, cost) = (compiled.pages * FUEL_PER_PAGE, FUEL_PER_START + compiled.bytes / MODULE_BYTES_PER_FUEL);
+        let (needed, cost) = (
+            compiled.pages * FUEL_PER_PAGE,
+            FUEL_PER_START + compiled.bytes / MODULE_BYTES_PER_FUEL,
+        );
         let stopped = |stop, fuel, overlay| Ok(CallResult { outcome: Err(stop), fuel, overlay });
         let start = match &compiled.start {
             Err(_) => return stopped(Stop::NotCompiled, 0, overlay),
-            _ if needed > fuel => return stopped(Stop::Memory { pages: compiled.pages, needed }, 0, overlay),
+            _ if needed > fuel => {
+                return stopped(Stop::Memory { pages: compiled.pages, needed }, 0, overlay);
+            }
             _ if cost > fuel => return stopped(Stop::OutOfFuel, fuel, overlay),
             Ok(start) => start,
         };
@@ -260,8 +283,8 @@ impl Engine {
         store.set_fuel(fuel - cost).map_err(broken)?;
         let stopped = call_in(&mut store, start, entry)?;
         let used = match stopped {
-            // All fuel counts as used. If the native stack ended after all, the exact place would differ between
-            // machines.
+            // All fuel counts as used. If the native stack ended after all, the exact place would
+            // differ between machines.
             Some(Stop::TooDeep { .. }) => fuel,
             _ => fuel - store.get_fuel().map_err(broken)?,
         };
@@ -282,30 +305,39 @@ fn broken(error: wasmtime::Error) -> StateError {
     StateError(format!("the engine of contracts: {error}"))
 }
 
-/// Calls a function in a fresh instance. Returns the reason if the call was stopped. Returns an error if the module did
-/// not cause it.
-fn call_in(store: &mut Store<Host>, start: &Start, function: &ModuleExport) -> Result<Option<Stop>, StateError> {
+/// Calls a function in a fresh instance. Returns the reason if the call was stopped. Returns an
+/// error if the module did not cause it.
+fn call_in(
+    store: &mut Store<Host>,
+    start: &Start,
+    function: &ModuleExport,
+) -> Result<Option<Stop>, StateError> {
     let instance = match start.instance.instantiate(&mut *store) {
         Ok(instance) => instance,
         Err(error) => return why(error, false).map(Some),
     };
-    let memory = start.memory.as_ref().and_then(|memory| instance.get_module_export(&mut *store, memory));
+    let memory =
+        start.memory.as_ref().and_then(|memory| instance.get_module_export(&mut *store, memory));
     store.data_mut().memory = memory.and_then(Extern::into_memory);
     let function = instance.get_module_export(&mut *store, function).and_then(Extern::into_func);
-    let function = function.ok_or_else(|| StateError("the engine of contracts: a function is gone".into()))?;
+    let function =
+        function.ok_or_else(|| StateError("the engine of contracts: a function is gone".into()))?;
     let function: TypedFunc<(), ()> = function.typed(&*store).map_err(broken)?;
     let Err(error) = function.call(&mut *store, ()) else { return Ok(None) };
-    let depth = instance.get_global(&mut *store, DEPTH).and_then(|depth| depth.get(&mut *store).i32());
+    let depth =
+        instance.get_global(&mut *store, DEPTH).and_then(|depth| depth.get(&mut *store).i32());
     why(error, depth.is_none_or(|depth| depth as u32 > MAX_DEPTH_BYTES)).map(Some)
 }
 
-/// The reason why a call was stopped. Only what the module or the host interface caused is a result; everything else is
-/// an error of this node.
+/// The reason why a call was stopped. Only what the module or the host interface caused is a
+/// result; everything else is an error of this node.
 fn why(error: wasmtime::Error, is_too_deep: bool) -> Result<Stop, StateError> {
     match (error.downcast_ref::<Stop>(), error.downcast_ref::<Trap>()) {
         (Some(Stop::Unreadable(error)), _) => Err(error.clone()),
         (Some(stop), _) => Ok(stop.clone()),
-        (None, Some(Trap::UnreachableCodeReached)) if is_too_deep => Ok(Stop::TooDeep { by_count: true }),
+        (None, Some(Trap::UnreachableCodeReached)) if is_too_deep => {
+            Ok(Stop::TooDeep { by_count: true })
+        }
         (None, Some(trap)) => Ok(words(*trap)),
         (None, None) => Err(broken(error)),
     }
@@ -314,7 +346,8 @@ fn why(error: wasmtime::Error, is_too_deep: bool) -> Result<Stop, StateError> {
 fn words(trap: Trap) -> Stop {
     match trap {
         Trap::OutOfFuel => Stop::OutOfFuel,
-        // Does not happen, as `depth` explains. If it did, the counter would have stopped the same call.
+        // Does not happen, as `depth` explains. If it did, the counter would have stopped the same
+        // call.
         Trap::StackOverflow => Stop::TooDeep { by_count: false },
         Trap::MemoryOutOfBounds => Stop::Trap("access outside of its memory"),
         Trap::TableOutOfBounds => Stop::Trap("access outside of its table"),
@@ -339,9 +372,14 @@ impl Machine {
         Ok(Self { engine, build, linker, kept: Mutex::default(), turn: Mutex::default() })
     }
 
-    fn compile(&self, module: &[u8], before: Option<&dyn CompiledBefore>) -> Result<CompiledModule, StateError> {
+    fn compile(
+        &self,
+        module: &[u8],
+        before: Option<&dyn CompiledBefore>,
+    ) -> Result<CompiledModule, StateError> {
         let bytes = module.len() as u64;
-        let refused = |refused| CompiledModule { bytes, pages: 0, code: Hash::ZERO, start: Err(refused) };
+        let refused =
+            |refused| CompiledModule { bytes, pages: 0, code: Hash::ZERO, start: Err(refused) };
         let accepted = match wasm::accept(module) {
             Ok(accepted) => accepted,
             Err(reason) => return Ok(refused(reason)),
@@ -350,9 +388,12 @@ impl Machine {
             Ok(code) => code,
             Err(error) => return Ok(refused(not_compiled(&error))),
         };
-        // The engine itself takes native code of all versions with the same first number. But a later one may have
-        // corrected what the compiler makes, and then no node may go on with the old code.
-        let hash = Hash::from_bytes(Sha256::new().chain_update(self.build).chain_update(&code).finalize().into());
+        // The engine itself takes native code of all versions with the same first number. But a
+        // later one may have corrected what the compiler makes, and then no node may go on with the
+        // old code.
+        let hash = Hash::from_bytes(
+            Sha256::new().chain_update(self.build).chain_update(&code).finalize().into(),
+        );
         let native = match before.and_then(|before| native::find(before, &hash, &self.engine)) {
             Some(native) => Ok(native),
             None => self.translate(&code)?,
@@ -372,8 +413,8 @@ impl Machine {
             Ok(native) => return Ok(Ok(native)),
             Err(error) => error,
         };
-        // The reason may be a lack of memory for the native code. The compiler alone does not need this memory, so it
-        // tells whether the module is the cause.
+        // The reason may be a lack of memory for the native code. The compiler alone does not need
+        // this memory, so it tells whether the module is the cause.
         match self.engine.precompile_module(code) {
             Err(again) if !again.is::<OutOfMemory>() => Ok(Err(not_compiled(&again))),
             _ => Err(broken(error)),
@@ -402,26 +443,34 @@ fn config(effort: Effort) -> Config {
     config
 }
 
-/// Memory and tables are reused for later calls. Mapping them again, with a page fault for each page, would take longer
-/// than most calls.
+/// Memory and tables are reused for later calls. Mapping them again, with a page fault for each
+/// page, would take longer than most calls.
 fn places() -> PoolingAllocationConfig {
     let mut places = PoolingAllocationConfig::new();
     places.total_core_instances(MAX_CALLS).total_memories(MAX_CALLS).total_tables(MAX_CALLS);
-    places.max_memory_size((MAX_PAGES * PAGE_BYTES) as usize).table_elements(MAX_TABLE_ELEMENTS as usize);
+    places
+        .max_memory_size((MAX_PAGES * PAGE_BYTES) as usize)
+        .table_elements(MAX_TABLE_ELEMENTS as usize);
     // Only as many slots are used as calls run at the same time, and each keeps this much memory.
-    places.max_unused_warm_slots(0).linear_memory_keep_resident(KEPT_BYTES).table_keep_resident(KEPT_BYTES);
-    // Otherwise, only the pages that the kernel reports as written would be cleared, and a page that is swapped out at
-    // that moment would be missed.
+    places
+        .max_unused_warm_slots(0)
+        .linear_memory_keep_resident(KEPT_BYTES)
+        .table_keep_resident(KEPT_BYTES);
+    // Otherwise, only the pages that the kernel reports as written would be cleared, and a page
+    // that is swapped out at that moment would be missed.
     places.pagemap_scan(Enabled::No);
     places
 }
 
-/// The fuel that each instruction costs: 1, or more if it takes much longer. All nodes must have the same costs.
+/// The fuel that each instruction costs: 1, or more if it takes much longer. All nodes must have
+/// the same costs.
 fn costs() -> OperatorCost {
     const CALL_OF_THE_ENGINE: u8 = 200;
     const SLOW: u8 = 5;
     let mut costs = OperatorCost::new();
-    for cost in [&mut costs.MemoryCopy, &mut costs.MemoryFill, &mut costs.MemoryInit, &mut costs.MemoryGrow] {
+    for cost in
+        [&mut costs.MemoryCopy, &mut costs.MemoryFill, &mut costs.MemoryInit, &mut costs.MemoryGrow]
+    {
         *cost = CALL_OF_THE_ENGINE;
     }
     let slow = [
@@ -443,8 +492,8 @@ fn costs() -> OperatorCost {
     costs
 }
 
-/// What instructions cost for each byte, page or element. All are given, because later versions of the engine have
-/// other defaults. Contracts may not use those on tables and arrays.
+/// What instructions cost for each byte, page or element. All are given, because later versions of
+/// the engine have other defaults. Contracts may not use those on tables and arrays.
 fn by_size() -> VariableOperatorCost {
     VariableOperatorCost {
         memory_copy_per_byte: 1,
@@ -472,7 +521,8 @@ mod tests {
 
     #[test]
     fn native_code_of_another_compiler_has_another_name() {
-        let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
+        let module =
+            wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
         let [one, same, other] = [Effort::None, Effort::None, Effort::Speed]
             .map(|effort| *Engine::new(effort).check(Hash::ZERO, &module).unwrap().code());
         assert!(one == same && one != other);
@@ -482,16 +532,24 @@ mod tests {
     fn module_that_does_not_compile_is_refused_and_cached() {
         let engine = Engine::default();
         let machine = engine.machine().unwrap();
-        // One target more than the compiler accepts, besides the default target. `accept` refuses such a module
-        // earlier.
+        // One target more than the compiler accepts, besides the default target. `accept` refuses
+        // such a module earlier.
         let targets = "0 ".repeat(65_522);
-        let code = wat::parse_str(format!("(module (func (block (br_table {targets} (i32.const 0)))))")).unwrap();
+        let code =
+            wat::parse_str(format!("(module (func (block (br_table {targets} (i32.const 0)))))"))
+                .unwrap();
         let refused = machine.translate(&code).unwrap().err().unwrap();
-        assert!(matches!(&refused, ModuleRefused::NotCompiled(reason) if !reason.is_empty()), "{refused}");
+        assert!(
+            matches!(&refused, ModuleRefused::NotCompiled(reason) if !reason.is_empty()),
+            "{refused}"
+        );
         let hash = Hash::from_bytes([1; 32]);
         let first = engine.check(hash, &code).unwrap();
         assert!(first.check().is_err() && first.serialize().unwrap().is_none());
-        assert!(Arc::ptr_eq(&first, &engine.get(&hash, || panic!("it is not read again")).unwrap()));
+        assert!(Arc::ptr_eq(
+            &first,
+            &engine.get(&hash, || panic!("it is not read again")).unwrap()
+        ));
     }
 
     #[test]
@@ -507,7 +565,8 @@ mod tests {
         }
         let compiled = Arc::new(Mutex::new(0));
         let engine = Engine::default().with(CountingCache(compiled.clone()));
-        let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
+        let module =
+            wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
         std::thread::scope(|scope| {
             for n in 0..8 {
                 let (engine, module) = (&engine, module.clone());
@@ -526,7 +585,10 @@ mod tests {
         assert_eq!(reason(Trap::OutOfFuel.into()), Ok(Stop::OutOfFuel));
         assert_eq!(reason(wasmtime::Error::new(Stop::Query)), Ok(Stop::Query));
         let unreadable = StateError("no disk".into());
-        assert_eq!(reason(wasmtime::Error::new(Stop::Unreadable(unreadable.clone()))), Err(unreadable));
+        assert_eq!(
+            reason(wasmtime::Error::new(Stop::Unreadable(unreadable.clone()))),
+            Err(unreadable)
+        );
         assert!(reason(wasmtime::Error::msg("memory cannot be mapped")).is_err());
     }
 }

@@ -1,8 +1,9 @@
-//! The host interface: the functions that a module may import. `README.md` of this crate describes what each of them
-//! does.
+//! The host interface: the functions that a module may import. `README.md` of this crate describes
+//! what each of them does.
 //!
-//! Every pointer and length is checked before it is used. Fuel is charged before the work if the cost is known by then.
-//! So a call that runs out of fuel has done at most one piece of work too much.
+//! Every pointer and length is checked before it is used. Fuel is charged before the work if the
+//! cost is known by then. So a call that runs out of fuel has done at most one piece of work too
+//! much.
 
 use std::sync::Arc;
 
@@ -18,9 +19,10 @@ use minidlt_core::{
     codec,
     content::Content,
     limits::contracts::{
-        BYTES_PER_FUEL, FUEL_PER_BALANCE, FUEL_PER_GET, FUEL_PER_HOST_CALL, FUEL_PER_KEPT_BYTE, FUEL_PER_KEYED_RECORD,
-        FUEL_PER_RECORD, FUEL_PER_RECORD_BYTE, FUEL_PER_WRITE, MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES,
-        MAX_OUTPUT_BYTES, MAX_RECORD_LOOKS, MAX_TABLE_ELEMENTS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
+        BYTES_PER_FUEL, FUEL_PER_BALANCE, FUEL_PER_GET, FUEL_PER_HOST_CALL, FUEL_PER_KEPT_BYTE,
+        FUEL_PER_KEYED_RECORD, FUEL_PER_RECORD, FUEL_PER_RECORD_BYTE, FUEL_PER_WRITE,
+        MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES, MAX_OUTPUT_BYTES, MAX_RECORD_LOOKS,
+        MAX_TABLE_ELEMENTS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
     },
     types::{Hash, Height, MAX_NAME_CHARS, Name, Timestamp},
 };
@@ -34,7 +36,8 @@ use minidlt_rules::{
 use minidlt_state::StateError;
 use minidlt_wasm::INTERFACE;
 
-/// Returned if there is no value or record, or if the buffer is too small for the first two numbers of a range.
+/// Returned if there is no value or record, or if the buffer is too small for the first two numbers
+/// of a range.
 const NONE: i32 = -1;
 
 /// What a call can learn about itself.
@@ -67,22 +70,36 @@ pub struct Host {
     /// The last record that was read, and how many were read.
     pub record: Option<(Hash, Option<Arc<str>>)>,
     pub record_looks: usize,
-    /// The last record that was read by its key. A module with too small a buffer asks twice, and pays once.
+    /// The last record that was read by its key. A module with too small a buffer asks twice, and
+    /// pays once.
     pub keyed_record: Option<(RecordId, Option<Arc<str>>)>,
 }
 
-/// A module gets memory up to its own maximum and our limit, which are the same on every node. If the node does not
-/// have that memory, this is an error of the node. The contract must not notice it.
+/// A module gets memory up to its own maximum and our limit, which are the same on every node. If
+/// the node does not have that memory, this is an error of the node. The contract must not notice
+/// it.
 impl ResourceLimiter for Host {
-    fn memory_growing(&mut self, _: usize, desired: usize, declared: Option<usize>) -> wasmtime::Result<bool> {
+    fn memory_growing(
+        &mut self,
+        _: usize,
+        desired: usize,
+        declared: Option<usize>,
+    ) -> wasmtime::Result<bool> {
         Ok(desired <= self.memory_limit && declared.is_none_or(|most| desired <= most))
     }
 
     fn memory_grow_failed(&mut self, error: wasmtime::Error) -> wasmtime::Result<()> {
-        Err(unreadable(StateError(format!("a contract's memory cannot grow on this node: {error}"))))
+        Err(unreadable(StateError(format!(
+            "a contract's memory cannot grow on this node: {error}"
+        ))))
     }
 
-    fn table_growing(&mut self, _: usize, desired: usize, _: Option<usize>) -> wasmtime::Result<bool> {
+    fn table_growing(
+        &mut self,
+        _: usize,
+        desired: usize,
+        _: Option<usize>,
+    ) -> wasmtime::Result<bool> {
         Ok(desired as u64 <= MAX_TABLE_ELEMENTS)
     }
 }
@@ -148,11 +165,18 @@ fn memory<'a>(call: &'a mut Call<'_>) -> HostResult<&'a mut [u8]> {
 fn span<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32) -> HostResult<&'a mut [u8]> {
     let (start, len) = (ptr as usize, len as usize);
     let end = start.checked_add(len);
-    end.and_then(|end| memory(call).ok()?.get_mut(start..end)).ok_or_else(|| stop(Stop::OutOfBounds))
+    end.and_then(|end| memory(call).ok()?.get_mut(start..end))
+        .ok_or_else(|| stop(Stop::OutOfBounds))
 }
 
 /// Bytes that the module passes to the host, at most `most`.
-fn part<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'static str) -> HostResult<&'a [u8]> {
+fn part<'a>(
+    call: &'a mut Call<'_>,
+    ptr: u32,
+    len: u32,
+    most: usize,
+    what: &'static str,
+) -> HostResult<&'a [u8]> {
     let found = span(call, ptr, len)?;
     if found.len() > most {
         return Err(stop(Stop::TooLong { what, limit: most }));
@@ -160,7 +184,13 @@ fn part<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'sta
     Ok(found)
 }
 
-fn take(call: &mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'static str) -> HostResult<Vec<u8>> {
+fn take(
+    call: &mut Call<'_>,
+    ptr: u32,
+    len: u32,
+    most: usize,
+    what: &'static str,
+) -> HostResult<Vec<u8>> {
     part(call, ptr, len, most, what).map(<[u8]>::to_vec)
 }
 
@@ -218,7 +248,8 @@ fn put(mut call: Call<'_>, key_ptr: u32, key_len: u32, ptr: u32, len: u32) -> Ho
 fn delete(mut call: Call<'_>, key_ptr: u32, key_len: u32) -> HostResult<()> {
     charge(&mut call, FUEL_PER_HOST_CALL + FUEL_PER_WRITE)?;
     let key = key(&mut call, key_ptr, key_len)?;
-    // A key that never existed is not written, because every written key stays in the tables for ever.
+    // A key that never existed is not written, because every written key stays in the tables for
+    // ever.
     match call.data().overlay.get(&key).map_err(unreadable)? {
         Some(_) => write(call, key, None),
         None => may_write(&call),
@@ -282,7 +313,10 @@ fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> HostResult<i32> {
         let committed = host.overlay.reader.committed(&id).map_err(unreadable)?;
         let text = match committed.filter(|found| found.height <= host.context.head.height) {
             Some(found) => {
-                charge(&mut call, found.transaction.as_slice().len() as u64 * FUEL_PER_RECORD_BYTE)?;
+                charge(
+                    &mut call,
+                    found.transaction.as_slice().len() as u64 * FUEL_PER_RECORD_BYTE,
+                )?;
                 readable(&id, &found).map_err(unreadable)?
             }
             None => None,
@@ -310,12 +344,16 @@ fn keyed_record(
     let record_type = part(record_type, type_len, MAX_NAME_CHARS, "a record's type")?;
     let key = part(key, key_len, MAX_RECORD_KEY_BYTES, "a record's key")?;
     let owner = part(owner, owner_len, MAX_NAME_CHARS, "a record's owner")?;
-    let Some(id) = keyed::id(&record_type, key, &owner) else { return give_found(&mut call, None, ptr, cap) };
+    let Some(id) = keyed::id(&record_type, key, &owner) else {
+        return give_found(&mut call, None, ptr, cap);
+    };
     if call.data().keyed_record.as_ref().is_none_or(|(known, _)| *known != id) {
         charge(&mut call, FUEL_PER_KEYED_RECORD)?;
         let Host { overlay, context, .. } = call.data();
-        let found =
-            RecordTable::at(&*overlay.reader, context.head).with(&overlay.block).get(&id).map_err(unreadable)?;
+        let found = RecordTable::at(&*overlay.reader, context.head)
+            .with(&overlay.block)
+            .get(&id)
+            .map_err(unreadable)?;
         charge(&mut call, found.as_ref().map_or(0, keyed::fuel))?;
         let text = found.as_ref().map(keyed::text).transpose().map_err(unreadable)?;
         call.data_mut().keyed_record = Some((id, text.map(Arc::from)));
@@ -343,9 +381,15 @@ fn balance(
     let asset = part(asset, asset_len, 2 * MAX_RECORD_KEY_BYTES, "an asset")?;
     let Ok(book) = book.parse::<Name>() else { return give_found(&mut call, None, ptr, cap) };
     let Host { overlay, context, .. } = call.data();
-    let found = overlay.balance(&BalanceId { book, account, asset }, context.head).map_err(unreadable)?;
+    let found =
+        overlay.balance(&BalanceId { book, account, asset }, context.head).map_err(unreadable)?;
     let json = found.map(|it| {
-        format!(r#"{{"available":"{}","balance":"{}","reserved":"{}"}}"#, it.available(), it.balance, it.reserved)
+        format!(
+            r#"{{"available":"{}","balance":"{}","reserved":"{}"}}"#,
+            it.available(),
+            it.balance,
+            it.reserved
+        )
     });
     give_found(&mut call, json.map(Arc::from), ptr, cap)
 }
@@ -357,8 +401,9 @@ fn give_found(call: &mut Call<'_>, found: Option<Arc<str>>, ptr: u32, cap: u32) 
     }
 }
 
-/// The records of a transaction, as a contract reads them. The fields are in alphabetical order, as in all JSON that
-/// contracts get. The contents are written where they lie: decoded, they can take 300 times their bytes.
+/// The records of a transaction, as a contract reads them. The fields are in alphabetical order, as
+/// in all JSON that contracts get. The contents are written where they lie: decoded, they can take
+/// 300 times their bytes.
 #[derive(Serialize)]
 struct Readable {
     author: String,
@@ -370,8 +415,8 @@ struct Readable {
     record_type: Option<Name>,
 }
 
-/// The records of a transaction as JSON text. `None` if it has no records. Fails if the stored transaction has another
-/// id.
+/// The records of a transaction as JSON text. `None` if it has no records. Fails if the stored
+/// transaction has another id.
 fn readable(id: &Hash, found: &CommittedTransaction) -> Result<Option<String>, StateError> {
     let broken = |what: &dyn std::fmt::Display| StateError(format!("transaction {id}: {what}"));
     let (signed, body) = open(found.transaction.as_slice()).map_err(|error| broken(&error))?;
@@ -395,7 +440,10 @@ fn emit(mut call: Call<'_>, name: u32, name_len: u32, data: u32, data_len: u32) 
     may_write(&call)?;
     let name = take(&mut call, name, name_len, MAX_NAME_CHARS, "an event's name")?;
     let name: Name = text(name, "an event's name")?.parse().map_err(|_| stop(Stop::EventName))?;
-    let data = text(take(&mut call, data, data_len, MAX_EVENT_BYTES, "an event's data")?, "an event's data")?;
+    let data = text(
+        take(&mut call, data, data_len, MAX_EVENT_BYTES, "an event's data")?,
+        "an event's data",
+    )?;
     charge(&mut call, (name.as_str().len() + data.len()) as u64 * FUEL_PER_KEPT_BYTE)?;
     let events = &mut call.data_mut().events;
     events.push(Event { name, data });
@@ -451,7 +499,10 @@ mod tests {
         };
         let mut may = |desired, declared| host.memory_growing(0, desired, declared).unwrap();
         assert!(may(100, None) && may(100, Some(100)));
-        assert!(!may(101, None) && !may(100, Some(99)), "its own maximum is asked for before memory is");
+        assert!(
+            !may(101, None) && !may(100, Some(99)),
+            "its own maximum is asked for before memory is"
+        );
         let failed = host.memory_grow_failed(wasmtime::Error::msg("no memory")).unwrap_err();
         assert!(matches!(failed.downcast_ref(), Some(Stop::Unreadable(_))));
     }

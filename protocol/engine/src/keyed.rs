@@ -1,7 +1,7 @@
 //! A record with a key, as a contract reads it: JSON text.
 //!
-//! A contract names a record wholly, with its owner. So one look-up finds it, and what a contract finds does not change
-//! when another organisation takes the same key.
+//! A contract names a record wholly, with its owner. So one look-up finds it, and what a contract
+//! finds does not change when another organisation takes the same key.
 
 use serde::Serialize;
 
@@ -35,7 +35,8 @@ struct Link<'a> {
     record_type: &'a Name,
 }
 
-/// The record that these texts name. `None` if no record can have such a name. An empty owner stands for a common key.
+/// The record that these texts name. `None` if no record can have such a name. An empty owner
+/// stands for a common key.
 pub fn id(record_type: &str, key: String, owner: &str) -> Option<RecordId> {
     let owner = if owner.is_empty() { None } else { Some(owner.parse().ok()?) };
     check_key(&key).ok()?;
@@ -49,8 +50,11 @@ pub fn fuel(revision: &Revision) -> u64 {
 }
 
 pub fn text(of: &Revision) -> Result<String, StateError> {
-    let links =
-        of.links.iter().map(|RecordId { record_type, key, owner }| Link { key, owner: owner.as_ref(), record_type });
+    let links = of.links.iter().map(|RecordId { record_type, key, owner }| Link {
+        key,
+        owner: owner.as_ref(),
+        record_type,
+    });
     let record = Record {
         author: of.author.to_string(),
         cancelled: of.cancelled,
@@ -62,5 +66,6 @@ pub fn text(of: &Revision) -> Result<String, StateError> {
         revision: of.revision,
         transaction: of.transaction,
     };
-    serde_json::to_string(&record).map_err(|error| StateError(format!("a record of {}: {error}", of.transaction)))
+    serde_json::to_string(&record)
+        .map_err(|error| StateError(format!("a record of {}: {error}", of.transaction)))
 }

@@ -1,7 +1,7 @@
 //! Contracts: WebAssembly modules on the ledger, whose functions are called by transactions.
 //!
-//! `README.md` of this crate is for authors of contracts. It describes the host interface and its limits. Only this
-//! crate knows the engine, wasmtime.
+//! `README.md` of this crate is for authors of contracts. It describes the host interface and its
+//! limits. Only this crate knows the engine, wasmtime.
 //!
 //! | file | holds |
 //! |---|---|

@@ -1,6 +1,6 @@
-//! The cache of compiled modules. It has two parts: modules that were called, and a smaller one for modules that were
-//! only checked. In each, the least recently used module is removed first. So neither updates of one contract nor a
-//! flood of new modules remove the modules that others call.
+//! The cache of compiled modules. It has two parts: modules that were called, and a smaller one for
+//! modules that were only checked. In each, the least recently used module is removed first. So
+//! neither updates of one contract nor a flood of new modules remove the modules that others call.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -12,12 +12,15 @@ use minidlt_wasm::NATIVE_BYTES;
 
 /// Memory that every compiled module takes, whatever it contains.
 pub const PLAIN_BYTES: u64 = 16 << 10;
-/// Limit: memory for compiled modules that were called. All contracts that can be called fit, whatever their code is.
+/// Limit: memory for compiled modules that were called. All contracts that can be called fit,
+/// whatever their code is.
 ///
-/// Otherwise, somebody who calls them in turn could make the node read each from disk again, and no fuel pays for that.
-const CALLED_BYTES: u64 = NATIVE_BYTES * MAX_MODULES_WORK + MAX_MODULES_BYTES + PLAIN_BYTES * MAX_CONTRACTS as u64;
-/// Limit: memory for modules that were only checked. Beyond it, the least recently used goes, and is read from disk
-/// again.
+/// Otherwise, somebody who calls them in turn could make the node read each from disk again, and no
+/// fuel pays for that.
+const CALLED_BYTES: u64 =
+    NATIVE_BYTES * MAX_MODULES_WORK + MAX_MODULES_BYTES + PLAIN_BYTES * MAX_CONTRACTS as u64;
+/// Limit: memory for modules that were only checked. Beyond it, the least recently used goes, and
+/// is read from disk again.
 const BROUGHT_BYTES: u64 = 32 << 20;
 
 /// Why a module is needed.

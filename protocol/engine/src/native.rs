@@ -3,8 +3,9 @@
 use minidlt_core::types::Hash;
 use wasmtime::{Engine, Module};
 
-/// A store of native code, by [`super::Compiled::code`]. It must return only what [`super::Compiled::serialize`] gave,
-/// to the last byte, because the code is run without further checks.
+/// A store of native code, by [`super::Compiled::code`]. It must return only what
+/// [`super::Compiled::serialize`] gave, to the last byte, because the code is run without further
+/// checks.
 pub trait CompiledBefore: Send + Sync {
     /// `None` if there is none, or if it is damaged.
     fn read(&self, code: &Hash) -> Option<Vec<u8>>;
@@ -21,8 +22,8 @@ pub fn find(before: &dyn CompiledBefore, code: &Hash, engine: &Engine) -> Option
     found
 }
 
-/// Loads native code. `None` if it is for another version of the engine or another kind of machine: the engine checks
-/// that.
+/// Loads native code. `None` if it is for another version of the engine or another kind of machine:
+/// the engine checks that.
 #[expect(unsafe_code, reason = "the engine has no other way to read back what it compiled")]
 fn load(engine: &Engine, native: &[u8]) -> Option<Module> {
     // SAFETY: these are the bytes that `Module::serialize` gave, as `CompiledBefore` promises.
@@ -50,7 +51,8 @@ mod tests {
 
     #[test]
     fn native_code_for_another_kind_of_engine_is_removed() {
-        let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
+        let module =
+            wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
         let compiled = crate::Engine::new(Effort::None).check(Hash::ZERO, &module).unwrap();
         let stored = OneModule(Mutex::new(compiled.serialize().unwrap()));
         assert!(find(&stored, compiled.code(), &Engine::default()).is_none());

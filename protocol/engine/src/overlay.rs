@@ -1,5 +1,5 @@
-//! The keys of a contract as one transaction sees them: the stored state, what earlier transactions of the block wrote,
-//! and what this transaction wrote.
+//! The keys of a contract as one transaction sees them: the stored state, what earlier transactions
+//! of the block wrote, and what this transaction wrote.
 
 use std::{collections::VecDeque, iter::Peekable, ops::Bound, sync::Arc};
 
@@ -15,7 +15,8 @@ use minidlt_rules::{
 };
 use minidlt_state::{self as state, StateError, StateRow, Writes};
 
-/// Number of rows that are read at once, at first and at most. So little more is read than the call has paid for.
+/// Number of rows that are read at once, at first and at most. So little more is read than the call
+/// has paid for.
 const FIRST_ROWS: usize = 2;
 const ROWS: usize = 64;
 
@@ -69,7 +70,13 @@ pub struct PageLimits {
 impl Overlay {
     /// An overlay over a version of the stored state, without writes.
     pub fn new(reader: SharedReader, version: u64) -> Self {
-        Self { reader, version, block: Writes::new(), books: Journal::default(), own: Writes::new() }
+        Self {
+            reader,
+            version,
+            block: Writes::new(),
+            books: Journal::default(),
+            own: Writes::new(),
+        }
     }
 
     pub fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
@@ -83,16 +90,26 @@ impl Overlay {
     pub fn balance(&self, id: &BalanceId, head: Moment) -> Result<Option<Balance>, StateError> {
         let is_account = id.account == OUTSTANDING || organisation_of(&id.account).is_some();
         let book = self.get(&EntryKey::Book(id.book.clone()).to_bytes())?;
-        let book = book.and_then(|bytes| minidlt_core::codec::decode::<Book>(&bytes, bytes.len()).ok());
+        let book =
+            book.and_then(|bytes| minidlt_core::codec::decode::<Book>(&bytes, bytes.len()).ok());
         if !is_account || book.is_none_or(|book| book.keeper.is_some()) {
             return Ok(None);
         }
-        self.books.balance(id).map_or_else(|| BookTable::at(&*self.reader, head).balance(id), Ok).map(Some)
+        self.books
+            .balance(id)
+            .map_or_else(|| BookTable::at(&*self.reader, head).balance(id), Ok)
+            .map(Some)
     }
 
-    /// The entries of a contract from `from` (included) to `to` (excluded). These bounds have no prefix. If the fuel is
-    /// used up, the page ends early, and its `fuel` is more than the limit.
-    pub fn range(&self, prefix: &[u8], from: &[u8], to: &[u8], room: &PageLimits) -> Result<Page, StateError> {
+    /// The entries of a contract from `from` (included) to `to` (excluded). These bounds have no
+    /// prefix. If the fuel is used up, the page ends early, and its `fuel` is more than the limit.
+    pub fn range(
+        &self,
+        prefix: &[u8],
+        from: &[u8],
+        to: &[u8],
+        room: &PageLimits,
+    ) -> Result<Page, StateError> {
         let start = [prefix, from].concat();
         let end = if to.is_empty() { after(prefix) } else { [prefix, to].concat() };
         let mut page = Page { count: 0, next: 0, bytes: vec![], fuel: 0 };
@@ -101,7 +118,8 @@ impl Overlay {
         }
         for row in self.rows(start, &end) {
             let (key, value) = row?;
-            page.fuel += FUEL_PER_RANGE_KEY + (key.len() + value.as_ref().map_or(0, Vec::len)) as u64 / BYTES_PER_FUEL;
+            page.fuel += FUEL_PER_RANGE_KEY
+                + (key.len() + value.as_ref().map_or(0, Vec::len)) as u64 / BYTES_PER_FUEL;
             if page.fuel > room.fuel {
                 break;
             }
@@ -123,11 +141,20 @@ impl Overlay {
     fn rows<'a>(&'a self, from: Vec<u8>, end: &'a [u8]) -> Rows<'a> {
         let layer = |writes: &'a Writes| {
             let bounds = (Bound::Included(from.as_slice()), Bound::Excluded(end));
-            let rows: Box<dyn Iterator<Item = WrittenEntry<'a>>> = Box::new(writes.range::<[u8], _>(bounds));
+            let rows: Box<dyn Iterator<Item = WrittenEntry<'a>>> =
+                Box::new(writes.range::<[u8], _>(bounds));
             rows.peekable()
         };
         let (own, block) = (layer(&self.own), layer(&self.block));
-        Rows { overlay: self, own, block, stored: VecDeque::new(), from: Some(from), rows: FIRST_ROWS, end }
+        Rows {
+            overlay: self,
+            own,
+            block,
+            stored: VecDeque::new(),
+            from: Some(from),
+            rows: FIRST_ROWS,
+            end,
+        }
     }
 }
 

@@ -1,5 +1,6 @@
-//! Calls of contracts without a transaction. A *query* only reads. A *rehearsal* simulates an invocation, and tells
-//! what it would write. Neither changes anything, and neither is part of consensus.
+//! Calls of contracts without a transaction. A *query* only reads. A *rehearsal* simulates an
+//! invocation, and tells what it would write. Neither changes anything, and neither is part of
+//! consensus.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -31,8 +32,8 @@ pub struct At {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// Writing ends the call. The contract is told this time, so that what depends on a date is right when no block was made
-    /// for long.
+    /// Writing ends the call. The contract is told this time, so that what depends on a date is
+    /// right when no block was made for long.
     Query { now: Timestamp },
     /// Simulates a call in the next block, created at this time.
     Simulation { created: Timestamp },
@@ -65,8 +66,8 @@ pub enum QueryError {
     State(#[from] StateError),
 }
 
-/// Runs a query or rehearsal. `registry` must be that of the block `at`. This does not check whether the invocation
-/// would be accepted, because that needs signatures.
+/// Runs a query or rehearsal. `registry` must be that of the block `at`. This does not check
+/// whether the invocation would be accepted, because that needs signatures.
 pub fn ask(
     engine: &Engine,
     reader: &SharedReader,
@@ -77,8 +78,8 @@ pub fn ask(
     let ContractQuery { invoke, signers, mode } = question;
     let module = &callable(invoke, registry)?.module;
     let compiled = engine.get(&module.hash, || {
-        // The registry may be newer than the requested version, so the module may be missing there. Its content is the
-        // same in every version.
+        // The registry may be newer than the requested version, so the module may be missing there.
+        // Its content is the same in every version.
         let key = module_key(&module.hash);
         match state::value(&**reader, at.version, &key)? {
             Some(bytes) => Ok(Some(bytes)),
@@ -110,6 +111,10 @@ pub fn ask(
     let own_key = |(key, value): (Vec<u8>, _)| {
         Some((String::from_utf8_lossy(key.strip_prefix(prefix.as_slice())?).into_owned(), value))
     };
-    let writes = if outcome.is_ok() { overlay.own.into_iter().filter_map(own_key).collect() } else { BTreeMap::new() };
+    let writes = if outcome.is_ok() {
+        overlay.own.into_iter().filter_map(own_key).collect()
+    } else {
+        BTreeMap::new()
+    };
     Ok(Answer { outcome, fuel, writes })
 }

@@ -24,16 +24,25 @@ pub struct CommittedTransaction {
 
 /// Reads the state and the committed transactions from a snapshot of a store.
 pub trait RecordReader: StateReader {
-    /// A committed transaction. `None` if there is none with this id, or if this reader has no blocks.
+    /// A committed transaction. `None` if there is none with this id, or if this reader has no
+    /// blocks.
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError>;
-    /// The id of the committed transaction that begins with these bytes. They are too many for two to share them.
+    /// The id of the committed transaction that begins with these bytes. They are too many for two
+    /// to share them.
     fn id_with_prefix(&self, prefix: &[u8]) -> Result<Option<Hash>, StateError>;
 
     /// The private record with this id, and its transaction. This decodes a whole batch.
-    fn private_record(&self, id: &Hash) -> Result<Option<(PrivateRecord, CommittedTransaction)>, StateError> {
-        let Some(transaction) = self.id_with_prefix(&id.as_bytes()[..ID_PREFIX_BYTES])? else { return Ok(None) };
+    fn private_record(
+        &self,
+        id: &Hash,
+    ) -> Result<Option<(PrivateRecord, CommittedTransaction)>, StateError> {
+        let Some(transaction) = self.id_with_prefix(&id.as_bytes()[..ID_PREFIX_BYTES])? else {
+            return Ok(None);
+        };
         let found = self.committed(&transaction)?;
-        Ok(found.and_then(|found| Some((private_record((transaction, &found.transaction), id)?, found))))
+        Ok(found.and_then(|found| {
+            Some((private_record((transaction, &found.transaction), id)?, found))
+        }))
     }
 }
 

@@ -39,7 +39,9 @@ impl HeaderError {
     pub fn code(&self) -> Option<&'static str> {
         match self {
             Self::Mismatch { what: NETWORK, .. } => Some("wrong-network"),
-            Self::Mismatch { what: LAST_HASH, .. } | Self::NotCarried { .. } => Some("former-chain"),
+            Self::Mismatch { what: LAST_HASH, .. } | Self::NotCarried { .. } => {
+                Some("former-chain")
+            }
             _ => None,
         }
     }
@@ -58,23 +60,43 @@ pub(crate) fn same<T: PartialEq + std::fmt::Display>(
 
 impl CertifiedHeader {
     /// Makes a certified header. Keeps only as many signatures as decide.
-    pub fn new(network: &Hash, header: Header, mut certificate: Certificate, validators: &ValidatorSet) -> Self {
+    pub fn new(
+        network: &Hash,
+        header: Header,
+        mut certificate: Certificate,
+        validators: &ValidatorSet,
+    ) -> Self {
         certificate.signatures.truncate(validators.quorum());
         Self { hash: header.hash(network), header, certificate }
     }
 
-    /// Checks that the certificate is for this header and has exactly a quorum of signatures. `which` names the header
-    /// in errors.
-    pub fn verify(&self, which: &'static str, network: &Hash, validators: &ValidatorSet) -> Result<(), HeaderError> {
+    /// Checks that the certificate is for this header and has exactly a quorum of signatures.
+    /// `which` names the header in errors.
+    pub fn verify(
+        &self,
+        which: &'static str,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<(), HeaderError> {
         let (hash, certificate) = (self.header.hash(network), &self.certificate);
         let compare = |what, found: String, expected: String| {
-            if found == expected { Ok(()) } else { Err(HeaderError::Header { which, what, found, expected }) }
+            if found == expected {
+                Ok(())
+            } else {
+                Err(HeaderError::Header { which, what, found, expected })
+            }
         };
         compare("hash", self.hash.to_string(), hash.to_string())?;
         compare("certificate.block", certificate.block.to_string(), hash.to_string())?;
-        compare("certificate.height", certificate.height.to_string(), self.header.height.to_string())?;
+        compare(
+            "certificate.height",
+            certificate.height.to_string(),
+            self.header.height.to_string(),
+        )?;
         let (count, quorum) = (certificate.signatures.len(), validators.quorum());
         compare("certificate.signatures (how many)", count.to_string(), quorum.to_string())?;
-        certificate.verify(network, validators).map_err(|reason| HeaderError::Certificate { which, reason })
+        certificate
+            .verify(network, validators)
+            .map_err(|reason| HeaderError::Certificate { which, reason })
     }
 }

@@ -99,7 +99,8 @@ impl DisclosedField {
         let disclose = |name: &String| {
             let field = known.iter().find(|field| field.name == *name)?;
             let leaf = field.leaf();
-            let inclusion = InclusionProof::of(&leaves, leaves.iter().position(|one| *one == leaf)?)?;
+            let inclusion =
+                InclusionProof::of(&leaves, leaves.iter().position(|one| *one == leaf)?)?;
             let SaltedField { name, value, salt, attachment } = field.clone();
             Some(Self { name, value, salt, attachment, inclusion })
         };
@@ -110,19 +111,29 @@ impl DisclosedField {
     pub fn attached(&self) -> Option<Attachment> {
         let value = self.attachment.then(|| self.value.in_place().ok())??;
         let member = |name| value.member(name)?.scalar();
-        let (bytes, sha256) = (member("bytes")?.as_u64()?, member("sha256")?.as_str()?.parse().ok()?);
+        let (bytes, sha256) =
+            (member("bytes")?.as_u64()?, member("sha256")?.as_str()?.parse().ok()?);
         Some(Attachment { name: self.name.clone(), bytes, sha256 })
     }
 }
 
 /// Checks that fields are those of this author's private record with this root.
-pub(crate) fn check_fields(fields: &[DisclosedField], author: &Identity, root: &Hash) -> Result<(), DisclosureError> {
+pub(crate) fn check_fields(
+    fields: &[DisclosedField],
+    author: &Identity,
+    root: &Hash,
+) -> Result<(), DisclosureError> {
     let mut seen = BTreeSet::new();
     for DisclosedField { name, value, salt, attachment, inclusion } in fields {
         if !seen.insert(name) {
             return Err(DisclosureError::Twice(clip(name)));
         }
-        let field = SaltedField { name: name.clone(), value: value.clone(), salt: *salt, attachment: *attachment };
+        let field = SaltedField {
+            name: name.clone(),
+            value: value.clone(),
+            salt: *salt,
+            attachment: *attachment,
+        };
         if inclusion.root(field.leaf()).map(|tree| root_by(author, &tree)) != Some(*root) {
             return Err(DisclosureError::Field(clip(name)));
         }
@@ -130,7 +141,8 @@ pub(crate) fn check_fields(fields: &[DisclosedField], author: &Identity, root: &
     Ok(())
 }
 
-/// The fields as one object, and the attachments. Values are not decoded, which may take 100 times their size.
+/// The fields as one object, and the attachments. Values are not decoded, which may take 100 times
+/// their size.
 pub(crate) fn shown(fields: &[DisclosedField]) -> Result<(Content, Vec<Attachment>), CodecError> {
     let mut content = BTreeMap::new();
     for field in fields.iter().filter(|field| !field.attachment) {
@@ -141,10 +153,17 @@ pub(crate) fn shown(fields: &[DisclosedField]) -> Result<(Content, Vec<Attachmen
 }
 
 impl Disclosure {
-    /// Discloses the fields with these names. `content` is that of a record in the receipt's transaction.
-    pub fn new(receipt: Receipt, content: &PrivateContent, names: &[String]) -> Result<Self, DisclosureError> {
+    /// Discloses the fields with these names. `content` is that of a record in the receipt's
+    /// transaction.
+    pub fn new(
+        receipt: Receipt,
+        content: &PrivateContent,
+        names: &[String],
+    ) -> Result<Self, DisclosureError> {
         let fields = DisclosedField::of(content, names)?;
-        if let Some(absent) = names.iter().find(|name| fields.iter().all(|field| field.name != **name)) {
+        if let Some(absent) =
+            names.iter().find(|name| fields.iter().all(|field| field.name != **name))
+        {
             return Err(DisclosureError::NoField(clip(absent)));
         }
         let (transaction, root) = (receipt.transaction(&receipt.network)?, content.root()?);
@@ -154,11 +173,16 @@ impl Disclosure {
     }
 
     /// The record that it is about, in the transaction that [`Self::verify`] returns.
-    pub fn record<'a>(&self, transaction: &'a Transaction) -> Result<&'a PrivateRecord, DisclosureError> {
+    pub fn record<'a>(
+        &self,
+        transaction: &'a Transaction,
+    ) -> Result<&'a PrivateRecord, DisclosureError> {
         if transaction.private_records().is_empty() {
             return Err(DisclosureError::NotPrivate(transaction.id));
         }
-        let found = transaction.private_ids().find(|(id, _)| transaction.is_batch().then_some(*id) == self.private_id);
+        let found = transaction
+            .private_ids()
+            .find(|(id, _)| transaction.is_batch().then_some(*id) == self.private_id);
         found.map(|(_, private)| private).ok_or(DisclosureError::NotInBatch(transaction.id))
     }
 

@@ -1,5 +1,5 @@
-//! The genesis, block 0: the first members, and the rules they agreed on. The digest of its encoding is the id of the
-//! network.
+//! The genesis, block 0: the first members, and the rules they agreed on. The digest of its
+//! encoding is the id of the network.
 
 mod lineage;
 mod predecessor;
@@ -15,13 +15,15 @@ use crate::validator_history::{self, ValidatorHistory, ValidatorHistoryError, Va
 use minidlt_core::{
     codec,
     crypto::{Domain, KeyKind, digest},
-    limits::{MAX_GATEWAYS, MAX_GENESIS_BYTES, MAX_MEMBERS, MAX_OWN_ROLES, MAX_POLICIES, MAX_VALIDATORS},
+    limits::{
+        MAX_GATEWAYS, MAX_GENESIS_BYTES, MAX_MEMBERS, MAX_OWN_ROLES, MAX_POLICIES, MAX_VALIDATORS,
+    },
     types::{Hash, Height, Identity, Name, RulesVersion, Timestamp},
     vote::{ConsensusMode, Synchronise},
 };
 use minidlt_rules::registry::{
-    Book, Entry, Node, OWN_ROLES_SINCE, Organisation, Policy, PolicyEntry, PolicyError, Registry, Role, UnfitRules,
-    User, policies,
+    Book, Entry, Node, OWN_ROLES_SINCE, Organisation, Policy, PolicyEntry, PolicyError, Registry,
+    Role, UnfitRules, User, policies,
 };
 
 pub use self::{
@@ -54,7 +56,8 @@ pub struct Genesis {
     /// The books with which the network begins. From version 4 of the rules on.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub books: BTreeMap<Name, Book>,
-    /// Only in a recovery genesis: the network that it carries on. The lists above are then as that one left them.
+    /// Only in a recovery genesis: the network that it carries on. The lists above are then as that
+    /// one left them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_object")]
     pub predecessor: Option<Box<Predecessor>>,
@@ -79,8 +82,8 @@ impl Default for Timeouts {
     }
 }
 
-/// Limit: longest first timeout of a round, and longest growth from round to round, that `timeouts` in a genesis may
-/// set.
+/// Limit: longest first timeout of a round, and longest growth from round to round, that `timeouts`
+/// in a genesis may set.
 pub const MAX_TIMEOUT_MILLIS: u64 = 60_000;
 
 /// What is wrong with a genesis.
@@ -98,7 +101,9 @@ pub enum GenesisError {
     Missing { list: &'static str, name: String, what: &'static str, missing: String },
     #[error("nodes: none has the role 'orderer', so nobody could decide a block")]
     NoOrderer,
-    #[error("organisations: {0} has no user with the role 'admin', so nobody could change its members")]
+    #[error(
+        "organisations: {0} has no user with the role 'admin', so nobody could change its members"
+    )]
     NoAdmin(Name),
     #[error("policies: {name}: {reason}")]
     Policy { name: Name, reason: PolicyError },
@@ -110,7 +115,10 @@ pub enum GenesisError {
     Rules(UnfitRules),
     #[error("{list}: {name} has a key of {kind}, which takes 'rules: {}'", .kind.since())]
     KeyKind { list: &'static str, name: String, kind: KeyKind },
-    #[error("{list}: {name} has a role of the network's own or a 'count', which takes 'rules: {OWN_ROLES_SINCE}'")]
+    #[error(
+        "{list}: {name} has a role of the network's own or a 'count', which takes 'rules: \
+         {OWN_ROLES_SINCE}'"
+    )]
     OwnRoles { list: &'static str, name: String },
     #[error("{size} bytes encoded, at most {MAX_GENESIS_BYTES} are accepted")]
     Oversized { size: usize },
@@ -121,7 +129,8 @@ pub enum GenesisError {
 }
 
 impl Genesis {
-    /// The network's id. It does not cover the signatures of a recovery genesis, so it does not depend on who signed.
+    /// The network's id. It does not cover the signatures of a recovery genesis, so it does not
+    /// depend on who signed.
     pub fn id(&self) -> Hash {
         let encoded = match &self.predecessor {
             None => codec::encode(self),
@@ -130,8 +139,9 @@ impl Genesis {
         digest(Domain::Genesis, &Hash::ZERO, &[&encoded])
     }
 
-    /// The registry with which the network begins. If it continues a chain, that has the record types and contracts.
-    /// Empty for a recovery genesis whose state cannot be decoded; its check refuses such a genesis.
+    /// The registry with which the network begins. If it continues a chain, that has the record
+    /// types and contracts. Empty for a recovery genesis whose state cannot be decoded; its check
+    /// refuses such a genesis.
     pub fn registry(&self) -> Registry {
         if let Some(predecessor) = self.restarted() {
             return predecessor.registry().unwrap_or_else(|_| Registry::new(self.consensus, []));
@@ -140,19 +150,23 @@ impl Genesis {
         let nodes = self.nodes.iter().cloned().map(Entry::Node);
         let users = self.users.iter().cloned().map(Entry::User);
         let policy = |policy: &Policy| PolicyEntry { policy: policy.clone(), revision: 0 };
-        let policies = self.policies.iter().map(|(name, rule)| Entry::Policy(name.clone(), policy(rule)));
+        let policies =
+            self.policies.iter().map(|(name, rule)| Entry::Policy(name.clone(), policy(rule)));
         // The check of a genesis refuses a type that does not compile.
         let types = self.record_types.iter();
-        let types = types.filter_map(|(name, one)| Some(Entry::RecordType(name.clone(), one.compile().ok()?)));
+        let types = types
+            .filter_map(|(name, one)| Some(Entry::RecordType(name.clone(), one.compile().ok()?)));
         let books = self.books.iter().map(|(name, book)| Entry::Book(name.clone(), book.clone()));
-        let entries = organisations.chain(nodes).chain(users).chain(policies).chain(types).chain(books);
+        let entries =
+            organisations.chain(nodes).chain(users).chain(policies).chain(types).chain(books);
         let mut registry = Registry::new(self.consensus, entries);
         registry.rules = self.rules;
         registry
     }
 
-    /// Checks the lists of members. A recovery genesis repeats them from the state, with former ones, whose address or
-    /// name another one may have by now. The rules of governance have checked these.
+    /// Checks the lists of members. A recovery genesis repeats them from the state, with former
+    /// ones, whose address or name another one may have by now. The rules of governance have
+    /// checked these.
     pub fn check_members(&self) -> Result<(), GenesisError> {
         if self.predecessor.is_some() {
             return Ok(());
@@ -173,15 +187,15 @@ impl Genesis {
         self.check_sharing()
     }
 
-    /// Checks the changes of validators since this genesis, and returns all validator sets. `last` is the highest
-    /// height whose validators are needed.
+    /// Checks the changes of validators since this genesis, and returns all validator sets. `last`
+    /// is the highest height whose validators are needed.
     pub fn follow(
         &self,
         changes: &[ValidatorSetChange],
         last: Height,
     ) -> Result<ValidatorHistory, ValidatorHistoryError> {
-        // Not the whole registry: reading record types takes the engine for schemas, which is twice the size of all else
-        // in the clients' verifier.
+        // Not the whole registry: reading record types takes the engine for schemas, which is twice
+        // the size of all else in the clients' verifier.
         let nodes = self.restarted().map_or_else(|| self.nodes.clone(), Predecessor::nodes);
         let known = Registry::new(self.consensus, nodes.into_iter().map(Entry::Node));
         validator_history::follow(&self.id(), &known, changes, last)
@@ -200,12 +214,17 @@ impl Genesis {
         match registry.orderers().as_slice().len() {
             0 => return Err(GenesisError::NoOrderer),
             count if count > MAX_VALIDATORS => {
-                return Err(GenesisError::TooMany { list: "nodes with role orderer", count, limit: MAX_VALIDATORS });
+                return Err(GenesisError::TooMany {
+                    list: "nodes with role orderer",
+                    count,
+                    limit: MAX_VALIDATORS,
+                });
             }
             _ => {}
         }
         let Timeouts { propose_ms, vote_ms, delta_ms } = self.timeouts;
-        for (key, value, least) in [("propose_ms", propose_ms, 10), ("vote_ms", vote_ms, 10), ("delta_ms", delta_ms, 1)]
+        for (key, value, least) in
+            [("propose_ms", propose_ms, 10), ("vote_ms", vote_ms, 10), ("delta_ms", delta_ms, 1)]
         {
             if !(least..=MAX_TIMEOUT_MILLIS).contains(&value) {
                 return Err(GenesisError::Timeout { key, value, least });
@@ -222,53 +241,84 @@ impl Genesis {
             let (list, count, limit) = ("policies", self.policies.len(), MAX_POLICIES);
             return Err(GenesisError::TooMany { list, count, limit });
         }
-        // A recovery genesis takes over the policies as they are, and nobody could repair them any more.
-        let may_lack = |name: &str| self.predecessor.is_some() && !self.rules.is_first() && !policies::is_used(name);
-        self.policies.iter().filter(|(name, _)| !may_lack(name.as_str())).try_for_each(|(name, policy)| {
-            policy
-                .check(false)
-                .and_then(|()| policy.check_meetable(registry))
-                .map_err(|reason| GenesisError::Policy { name: name.clone(), reason })
-        })
+        // A recovery genesis takes over the policies as they are, and nobody could repair them any
+        // more.
+        let may_lack = |name: &str| {
+            self.predecessor.is_some() && !self.rules.is_first() && !policies::is_used(name)
+        };
+        self.policies.iter().filter(|(name, _)| !may_lack(name.as_str())).try_for_each(
+            |(name, policy)| {
+                policy
+                    .check(false)
+                    .and_then(|()| policy.check_meetable(registry))
+                    .map_err(|reason| GenesisError::Policy { name: name.clone(), reason })
+            },
+        )
     }
 
     fn check_references(&self) -> Result<(), GenesisError> {
-        let organisations: BTreeSet<&Name> = self.organisations.iter().map(|org| &org.name).collect();
+        let organisations: BTreeSet<&Name> =
+            self.organisations.iter().map(|org| &org.name).collect();
         let nodes: BTreeSet<Identity> = self.nodes.iter().map(Node::identity).collect();
-        let missing =
-            |list, name: String, what, missing: String| Err(GenesisError::Missing { list, name, what, missing });
+        let missing = |list, name: String, what, missing: String| {
+            Err(GenesisError::Missing { list, name, what, missing })
+        };
         for node in &self.nodes {
             if !organisations.contains(&node.organisation) {
-                return missing("nodes", node.identity().to_string(), "organisation", node.organisation.to_string());
+                return missing(
+                    "nodes",
+                    node.identity().to_string(),
+                    "organisation",
+                    node.organisation.to_string(),
+                );
             }
         }
         for user in &self.users {
             if !organisations.contains(&user.organisation) {
-                return missing("users", user.identity().to_string(), "organisation", user.organisation.to_string());
+                return missing(
+                    "users",
+                    user.identity().to_string(),
+                    "organisation",
+                    user.organisation.to_string(),
+                );
             }
             let (list, count, limit) = ("gateways of a user", user.gateways.len(), MAX_GATEWAYS);
             if count > limit {
                 return Err(GenesisError::TooMany { list, count, limit });
             }
             if let Some(gateway) = user.gateways.iter().find(|gateway| !nodes.contains(gateway)) {
-                return missing("users", user.identity().to_string(), "gateway", gateway.to_string());
+                return missing(
+                    "users",
+                    user.identity().to_string(),
+                    "gateway",
+                    gateway.to_string(),
+                );
             }
         }
         Ok(())
     }
 
-    /// Checks that this program knows the rules, and that they allow the kinds of the members' keys.
+    /// Checks that this program knows the rules, and that they allow the kinds of the members'
+    /// keys.
     fn check_kinds(&self) -> Result<(), GenesisError> {
         if self.rules > RulesVersion::LATEST {
             return Err(GenesisError::Rules(UnfitRules::Unknown(self.rules)));
         }
-        let keys = |node: &Node| [Some(node.public_key), node.former_key.map(|former| former.public_key)];
-        let kinds = |node: &Node| keys(node).into_iter().flatten().map(|key| key.kind()).collect::<Vec<_>>();
-        let nodes =
-            self.nodes.iter().flat_map(|node| kinds(node).into_iter().map(|kind| ("nodes", node.identity(), kind)));
-        let users = self.users.iter().map(|user| ("users", user.identity(), user.public_key.kind()));
+        let keys =
+            |node: &Node| [Some(node.public_key), node.former_key.map(|former| former.public_key)];
+        let kinds = |node: &Node| {
+            keys(node).into_iter().flatten().map(|key| key.kind()).collect::<Vec<_>>()
+        };
+        let nodes = self
+            .nodes
+            .iter()
+            .flat_map(|node| kinds(node).into_iter().map(|kind| ("nodes", node.identity(), kind)));
+        let users =
+            self.users.iter().map(|user| ("users", user.identity(), user.public_key.kind()));
         match nodes.chain(users).find(|(_, _, kind)| kind.since() > self.rules) {
-            Some((list, name, kind)) => Err(GenesisError::KeyKind { list, name: name.to_string(), kind }),
+            Some((list, name, kind)) => {
+                Err(GenesisError::KeyKind { list, name: name.to_string(), kind })
+            }
             None => Ok(()),
         }
     }
@@ -277,27 +327,39 @@ impl Genesis {
     fn check_roles(&self) -> Result<(), GenesisError> {
         for user in self.users.iter().filter(|user| user.own_roles() > 0) {
             if self.rules < OWN_ROLES_SINCE {
-                return Err(GenesisError::OwnRoles { list: "users", name: user.identity().to_string() });
+                return Err(GenesisError::OwnRoles {
+                    list: "users",
+                    name: user.identity().to_string(),
+                });
             }
             size("roles of the network's own for one user", user.own_roles(), MAX_OWN_ROLES)?;
         }
         match self.policies.iter().find(|(_, policy)| policy.since() > self.rules) {
-            Some((name, _)) => Err(GenesisError::OwnRoles { list: "policies", name: name.to_string() }),
+            Some((name, _)) => {
+                Err(GenesisError::OwnRoles { list: "policies", name: name.to_string() })
+            }
             None => Ok(()),
         }
     }
 
-    /// Checks that no two members share a key, and no two nodes an address. So each node has one vote, and no signature
-    /// can count for both a node and a user.
+    /// Checks that no two members share a key, and no two nodes an address. So each node has one
+    /// vote, and no signature can count for both a node and a user.
     fn check_sharing(&self) -> Result<(), GenesisError> {
         let nodes = || self.nodes.iter();
-        distinct("nodes", "public_key", nodes().map(|n| (n.public_key.to_string(), n.identity().to_string())))?;
+        distinct(
+            "nodes",
+            "public_key",
+            nodes().map(|n| (n.public_key.to_string(), n.identity().to_string())),
+        )?;
         distinct(
             "nodes",
             "address",
-            nodes().filter(|n| !n.address.is_empty()).map(|n| (n.address.clone(), n.identity().to_string())),
+            nodes()
+                .filter(|n| !n.address.is_empty())
+                .map(|n| (n.address.clone(), n.identity().to_string())),
         )?;
-        let users = || self.users.iter().map(|u| (u.public_key.to_string(), u.identity().to_string()));
+        let users =
+            || self.users.iter().map(|u| (u.public_key.to_string(), u.identity().to_string()));
         distinct("users", "public_key", users())?;
         let nodes = nodes().map(|n| (n.public_key.to_string(), n.identity().to_string()));
         distinct("nodes and users", "public_key", nodes.chain(users()))

@@ -1,9 +1,10 @@
-//! Proofs for anybody who has the genesis: of a transaction and its result, of an entry of the state, of the members,
-//! and of who voted when. They need no node and no engine, so they can be checked in browsers, too.
+//! Proofs for anybody who has the genesis: of a transaction and its result, of an entry of the
+//! state, of the members, and of who voted when. They need no node and no engine, so they can be
+//! checked in browsers, too.
 //!
-//! A verifier trusts the genesis that it is given. A node and a client check theirs before (`genesis::check` in the
-//! crate `minidlt-protocol`). For a recovery genesis, this needs the engine, because the last block of the network
-//! before is executed.
+//! A verifier trusts the genesis that it is given. A node and a client check theirs before
+//! (`genesis::check` in the crate `minidlt-protocol`). For a recovery genesis, this needs the
+//! engine, because the last block of the network before is executed.
 //!
 //! ```text
 //! certified, proven ◀─ validator_history ◀─ genesis ◀─ receipt, state_proof, membership

@@ -1,20 +1,22 @@
-//! Membership proofs (`MembershipProof` in the code): the current members, proven to a node that knows only former
-//! ones.
+//! Membership proofs (`MembershipProof` in the code): the current members, proven to a node that
+//! knows only former ones.
 //!
-//! A node trusts its peers by the keys and CAs in its own ledger. A node that was away while all of them were replaced,
-//! or that has only an old genesis, trusts nobody who could tell it about the new ones. A membership proof solves this.
-//! It contains the entries of organisations and nodes, proven against a later header, which is proven from genesis on:
+//! A node trusts its peers by the keys and CAs in its own ledger. A node that was away while all of
+//! them were replaced, or that has only an old genesis, trusts nobody who could tell it about the
+//! new ones. A membership proof solves this. It contains the entries of organisations and nodes,
+//! proven against a later header, which is proven from genesis on:
 //!
 //! ```text
 //! genesis → validators … → certificate(h) → header(h).state_root → node/node0@Org01, organisation/Org01, …
 //! ```
 //!
-//! Until its own ledger has caught up, the node uses these entries to decide whom to connect with and whose signatures
-//! on messages to accept. Blocks are still proven by their certificates.
+//! Until its own ledger has caught up, the node uses these entries to decide whom to connect with
+//! and whose signatures on messages to accept. Blocks are still proven by their certificates.
 //!
-//! The proof starts from the last validators that the node knows, those of its ledger or of the genesis, and makes the
-//! same assumption as a receipt (see [`validator_history`]). Whoever sends it can leave entries out, but cannot forge
-//! any. For those left out, the node uses its own ledger.
+//! The proof starts from the last validators that the node knows, those of its ledger or of the
+//! genesis, and makes the same assumption as a receipt (see [`validator_history`]). Whoever sends
+//! it can leave entries out, but cannot forge any. For those left out, the node uses its own
+//! ledger.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +40,8 @@ use minidlt_rules::registry::{Entry, EntryKey, Registry};
 
 /// Limit: most bytes of a membership proof in a message: enough for thousands of members.
 pub const MAX_MEMBERSHIP_PROOF_BYTES: usize = 8 << 20;
-/// Limit: most bytes of a membership proof as a file. As in a receipt, most of this is room for changes of validators.
+/// Limit: most bytes of a membership proof as a file. As in a receipt, most of this is room for
+/// changes of validators.
 pub const MAX_MEMBERSHIP_FILE_BYTES: usize = MAX_RECEIPT_BYTES;
 /// The version of the format that this code writes and reads.
 pub const MEMBERSHIP_PROOF_VERSION: u32 = 1;
@@ -58,7 +61,8 @@ pub struct MembershipProof {
     /// The changes of validators up to the header, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voter_changes: Vec<ValidatorSetChange>,
-    /// The header with the state root. It belongs to the block after the one that produced the state.
+    /// The header with the state root. It belongs to the block after the one that produced the
+    /// state.
     pub header: CertifiedHeader,
     pub members: Vec<ProvenEntry>,
 }
@@ -107,9 +111,13 @@ impl MembershipProof {
         Ok(canonical_text::from_text(WHAT, text, MAX_MEMBERSHIP_FILE_BYTES)?)
     }
 
-    /// Checks the whole proof. `known` is the registry of the genesis, or of a ledger of this network. Changes of
-    /// validators that `known` already includes are skipped.
-    pub fn verify(&self, network: &Hash, known: &Registry) -> Result<ProvenMembers, MembershipProofError> {
+    /// Checks the whole proof. `known` is the registry of the genesis, or of a ledger of this
+    /// network. Changes of validators that `known` already includes are skipped.
+    pub fn verify(
+        &self,
+        network: &Hash,
+        known: &Registry,
+    ) -> Result<ProvenMembers, MembershipProofError> {
         same("minidlt_introduction", &self.minidlt_introduction, &MEMBERSHIP_PROOF_VERSION)?;
         same("network", &self.network, network)?;
         let certified = self.header.header.height;
@@ -141,10 +149,12 @@ fn read(at: usize, proven: &ProvenEntry) -> Result<Entry, MembershipProofError> 
     let value = &proven.value.as_ref().ok_or(MembershipProofError::Absent { at })?.0;
     let wrong = |reason| MembershipProofError::Value { at, reason };
     match key {
-        EntryKey::Organisation(_) => {
-            codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES).map(Entry::Organisation).map_err(wrong)
-        }
-        EntryKey::Node(_) => codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES).map(Entry::Node).map_err(wrong),
+        EntryKey::Organisation(_) => codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)
+            .map(Entry::Organisation)
+            .map_err(wrong),
+        EntryKey::Node(_) => codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)
+            .map(Entry::Node)
+            .map_err(wrong),
         _ => Err(no_member()),
     }
 }

@@ -1,4 +1,5 @@
-//! Receipts: proof that a transaction was committed, and with which result, for anybody who has the genesis file.
+//! Receipts: proof that a transaction was committed, and with which result, for anybody who has the
+//! genesis file.
 //!
 //! ```text
 //! transaction → leaf → path → header(h).transactions_root   header(h)   ← certificate(h)
@@ -6,8 +7,8 @@
 //!                             header(h+1).previous = hash(header(h))
 //! ```
 //!
-//! A receipt has one canonical text, and its certificates have exactly as many signatures as decide a block. So nobody
-//! can edit a receipt or leave out a part unnoticed.
+//! A receipt has one canonical text, and its certificates have exactly as many signatures as decide
+//! a block. So nobody can edit a receipt or leave out a part unnoticed.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -34,8 +35,9 @@ use minidlt_rules::{
     transaction::{Refusal, Transaction, TransactionBytes},
 };
 
-/// Limit: most bytes of a receipt file. Most of this is room for changes of validators, since each receipt holds all
-/// since the genesis: 1,000 if there are 100 validators. Programs before version 0.2.0 read only 4 MiB.
+/// Limit: most bytes of a receipt file. Most of this is room for changes of validators, since each
+/// receipt holds all since the genesis: 1,000 if there are 100 validators. Programs before version
+/// 0.2.0 read only 4 MiB.
 pub const MAX_RECEIPT_BYTES: usize = 64 << 20;
 
 /// The proof that a leaf is in a Merkle tree.
@@ -106,13 +108,20 @@ pub enum ReceiptError {
     /// Errors in what all proofs have: version, network, headers and certificates.
     #[error(transparent)]
     Header(#[from] HeaderError),
-    #[error("not spelled as this program spells receipts: the file was edited or reformatted (line {line})")]
+    #[error(
+        "not spelled as this program spells receipts: the file was edited or reformatted (line \
+         {line})"
+    )]
     NotCanonical { line: usize },
     #[error("transaction: {0}")]
     Transaction(Refusal),
-    #[error("inclusion: the path does not lead from the transaction to the block's transactions_root")]
+    #[error(
+        "inclusion: the path does not lead from the transaction to the block's transactions_root"
+    )]
     InclusionProof,
-    #[error("result_inclusion: the path does not lead from the result to the next block's results_root")]
+    #[error(
+        "result_inclusion: the path does not lead from the result to the next block's results_root"
+    )]
     ResultInclusion,
     #[error(transparent)]
     ValidatorHistory(#[from] ValidatorHistoryError),
@@ -145,17 +154,23 @@ impl Receipt {
         Ok(canonical_text::from_text("receipt", text, MAX_RECEIPT_BYTES)?)
     }
 
-    /// Checks the whole receipt and returns its transaction. `genesis` is that of its network, or of a later recovery
-    /// genesis.
+    /// Checks the whole receipt and returns its transaction. `genesis` is that of its network, or
+    /// of a later recovery genesis.
     pub fn verify(&self, genesis: &Genesis) -> Result<Transaction, ReceiptError> {
         same("minidlt_receipt", &self.minidlt_receipt, &RECEIPT_VERSION)?;
         let network = self.network;
         match self.successor(genesis) {
-            None => self.verify_headers(genesis, &[("block", &self.block), ("next", &self.next)])?,
+            None => {
+                self.verify_headers(genesis, &[("block", &self.block), ("next", &self.next)])?
+            }
             Some(successor) => {
                 self.verify_headers(genesis, &[("block", &self.block)])?;
                 let height = self.next.header.height;
-                self.next.verify("next", &successor.id(), successor.follow(&[], height)?.at(height))?;
+                self.next.verify(
+                    "next",
+                    &successor.id(),
+                    successor.follow(&[], height)?.at(height),
+                )?;
             }
         }
         same("height", &self.height, &self.block.header.height)?;
@@ -172,11 +187,16 @@ impl Receipt {
         transaction.verify_signatures(&keys).map_err(ReceiptError::Transaction)?;
 
         let InclusionProof { position, count, .. } = self.result_inclusion;
-        let result = ResultLeaf { transaction: self.id, position, count, outcome: self.result.clone() };
+        let result =
+            ResultLeaf { transaction: self.id, position, count, outcome: self.result.clone() };
         if !self.result_inclusion.leads(result.hash(), &self.next.header.results_root) {
             return Err(ReceiptError::ResultInclusion);
         }
-        same("result_inclusion.position", &self.result_inclusion.position, &self.inclusion.position)?;
+        same(
+            "result_inclusion.position",
+            &self.result_inclusion.position,
+            &self.inclusion.position,
+        )?;
         same("result_inclusion.count", &self.result_inclusion.count, &self.inclusion.count)?;
         Ok(transaction)
     }
@@ -195,7 +215,9 @@ impl Receipt {
         headers: &[(&'static str, &CertifiedHeader)],
     ) -> Result<(), ReceiptError> {
         let newest = headers.last().map_or(&self.block, |(_, newest)| newest);
-        let history = genesis.of_proof(&self.network, newest)?.follow(&self.voter_changes, newest.header.height)?;
+        let history = genesis
+            .of_proof(&self.network, newest)?
+            .follow(&self.voter_changes, newest.header.height)?;
         for (which, header) in headers {
             header.verify(which, &self.network, history.at(header.header.height))?;
         }
@@ -210,9 +232,15 @@ impl Receipt {
         }
         let signers = transaction.signed_by().zip(&self.signers).enumerate();
         let key = |(at, (expected, proven)): (usize, (&Identity, &ProvenEntry))| {
-            proven.verify(&self.block.header.state_root).map_err(|reason| ReceiptError::Signer { at, reason })?;
+            proven
+                .verify(&self.block.header.state_root)
+                .map_err(|reason| ReceiptError::Signer { at, reason })?;
             let found = clip(&proven.key);
-            key_of(expected, proven).ok_or(ReceiptError::NotTheSigner { at, found, expected: expected.clone() })
+            key_of(expected, proven).ok_or(ReceiptError::NotTheSigner {
+                at,
+                found,
+                expected: expected.clone(),
+            })
         };
         signers.map(key).collect()
     }
@@ -222,7 +250,8 @@ impl Receipt {
         let bytes = STANDARD
             .decode(&self.transaction)
             .map_err(|error| ReceiptError::Malformed(format!("transaction: {error}")))?;
-        Transaction::parse(TransactionBytes::from(bytes), network).map_err(ReceiptError::Transaction)
+        Transaction::parse(TransactionBytes::from(bytes), network)
+            .map_err(ReceiptError::Transaction)
     }
 }
 

@@ -1,4 +1,5 @@
-//! Record proofs: proof of a record's current revision after a block, or that there is no record with a key.
+//! Record proofs: proof of a record's current revision after a block, or that there is no record
+//! with a key.
 //!
 //! ```text
 //! revision → path → root of the records → ICS-23 proof → header(h).state_root   header(h) ← certificate(h)
@@ -27,15 +28,18 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    keyed::{KeyError, Misspelling, Moment, RecordId, RecordTable, Revision, check_key, check_spelling, entry_of},
+    keyed::{
+        KeyError, Misspelling, Moment, RecordId, RecordTable, Revision, check_key, check_spelling,
+        entry_of,
+    },
     registry::{EntryKey, KeyRules},
 };
 use minidlt_state::{NOTHING, RECORDS_ROOT, RecordPath, StateError, StateReader};
 
 /// The version of the format that this code writes and reads.
 pub const RECORD_PROOF_VERSION: u32 = 1;
-/// Limit: most organisations of which one proof shows that they have no record with a key. In a larger network, name the
-/// owner.
+/// Limit: most organisations of which one proof shows that they have no record with a key. In a
+/// larger network, name the owner.
 pub const MAX_PROVEN_OWNERS: usize = 256;
 
 /// The proof of one record, or of its absence, as a file.
@@ -54,8 +58,8 @@ pub struct RecordProof {
     /// Only for a private record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<PrivatePart>,
-    /// The way to the record. For an absent one, a way for each organisation that might have had it. For a private
-    /// one, also the way to where its next revision would be.
+    /// The way to the record. For an absent one, a way for each organisation that might have had
+    /// it. For a private one, also the way to where its next revision would be.
     pub paths: Vec<OwnerPath>,
     /// The root of the tree of records.
     pub root: ProvenEntry,
@@ -65,7 +69,8 @@ pub struct RecordProof {
     /// The changes of validators up to the header, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voter_changes: Vec<ValidatorSetChange>,
-    /// The header with the state root. It belongs to the block after the one that produced the state.
+    /// The header with the state root. It belongs to the block after the one that produced the
+    /// state.
     pub header: CertifiedHeader,
 }
 
@@ -121,8 +126,8 @@ pub enum RecordProofError {
 }
 
 impl RecordProof {
-    /// Proves one record, or the absence of several with one key, from the version of the state that the header
-    /// certifies. `None` without ids.
+    /// Proves one record, or the absence of several with one key, from the version of the state
+    /// that the header certifies. `None` without ids.
     pub fn make(
         reader: &(impl StateReader + ?Sized),
         (version, moment): (u64, Moment),
@@ -131,13 +136,17 @@ impl RecordProof {
         ids: &[RecordId],
     ) -> Result<Option<Self>, StateError> {
         let Some(first @ RecordId { record_type, key, .. }) = ids.first() else { return Ok(None) };
-        let revision = RecordTable::at(reader, moment).get(first)?.map(|revision| Base64(codec::encode(&revision)));
+        let revision = RecordTable::at(reader, moment)
+            .get(first)?
+            .map(|revision| Base64(codec::encode(&revision)));
         let path = |id: &RecordId| {
             let RecordPath { beside, other } = RecordPath::of(reader, version, &id.state_key())?;
             Ok(OwnerPath { owner: id.owner.clone(), beside, other })
         };
         let proven = |key: &str| ProvenEntry::of(reader, version, key);
-        let definition = revision.is_none().then(|| proven(&EntryKey::RecordType(record_type.clone()).to_string()));
+        let definition = revision
+            .is_none()
+            .then(|| proven(&EntryKey::RecordType(record_type.clone()).to_string()));
         Ok(Some(Self {
             minidlt_record_proof: RECORD_PROOF_VERSION,
             network,
@@ -160,7 +169,8 @@ impl RecordProof {
 
     /// Reads a record proof. Refuses any other text than that of [`Self::to_text`].
     pub fn from_text(text: &str) -> Result<Self, RecordProofError> {
-        Ok(canonical_text::from_text("record proof", text, MAX_STATE_PROOF_BYTES).map_err(StateProofError::from)?)
+        Ok(canonical_text::from_text("record proof", text, MAX_STATE_PROOF_BYTES)
+            .map_err(StateProofError::from)?)
     }
 
     /// Checks the whole proof against a genesis.
@@ -173,19 +183,32 @@ impl RecordProof {
         let until = self.header.header.created;
         if let Some(part) = &self.private {
             let (id, revision, private) = self.verify_private(part, &root)?;
-            return Ok(ProvenRecord { height, until, ids: vec![id], revision: Some(revision), private: Some(private) });
+            return Ok(ProvenRecord {
+                height,
+                until,
+                ids: vec![id],
+                revision: Some(revision),
+                private: Some(private),
+            });
         }
         self.check_owners()?;
         let encoded = self.revision.as_ref().map(|Base64(bytes)| bytes.as_slice());
         let revision = encoded.map(Revision::decode).transpose();
-        let revision = revision.map_err(|_| RecordProofError::Part("revision: it is no revision of a record"))?;
-        let entry = revision.as_ref().zip(encoded).map(|(revision, encoded)| entry_of(revision, encoded));
+        let revision = revision
+            .map_err(|_| RecordProofError::Part("revision: it is no revision of a record"))?;
+        let entry =
+            revision.as_ref().zip(encoded).map(|(revision, encoded)| entry_of(revision, encoded));
         let value = entry.as_deref();
         let follow = |path: &OwnerPath| {
-            let id =
-                RecordId { record_type: self.record_type.clone(), key: self.key.clone(), owner: path.owner.clone() };
+            let id = RecordId {
+                record_type: self.record_type.clone(),
+                key: self.key.clone(),
+                owner: path.owner.clone(),
+            };
             let leads = path.leads(&id.state_key(), value, &root);
-            leads.then_some(id).ok_or(RecordProofError::Part("paths: one does not lead from the record to the root"))
+            leads.then_some(id).ok_or(RecordProofError::Part(
+                "paths: one does not lead from the record to the root",
+            ))
         };
         let ids = self.paths.iter().map(follow).collect::<Result<_, _>>()?;
         Ok(ProvenRecord { height, until, ids, revision, private: None })
@@ -200,7 +223,11 @@ impl RecordProof {
             header: self.header.clone(),
         };
         let height = of_root.verify(genesis)?;
-        Ok((height, records_root(&self.root).ok_or(RecordProofError::Part("root: it is not that of the records"))?))
+        Ok((
+            height,
+            records_root(&self.root)
+                .ok_or(RecordProofError::Part("root: it is not that of the records"))?,
+        ))
     }
 
     /// Without the type, anybody could prove a record absent from a place where it would never be.
@@ -214,7 +241,11 @@ impl RecordProof {
                     && self.paths.iter().all(|path| path.owner.is_none() == keyed.common)
                     && self.paths.is_sorted_by(|one, next| one.owner < next.owner)
             }
-            _ => return Err(RecordProofError::Part("definition: a proof has it if, and only if, it has no revision")),
+            _ => {
+                return Err(RecordProofError::Part(
+                    "definition: a proof has it if, and only if, it has no revision",
+                ));
+            }
         };
         if fits {
             Ok(())
@@ -225,7 +256,8 @@ impl RecordProof {
 
     fn proven_type(&self, definition: &ProvenEntry) -> Result<Definition, RecordProofError> {
         definition.verify(&self.header.header.state_root).map_err(StateProofError::from)?;
-        let is_of_type = definition.key == EntryKey::RecordType(self.record_type.clone()).to_string();
+        let is_of_type =
+            definition.key == EntryKey::RecordType(self.record_type.clone()).to_string();
         let found = Definition::of(definition).filter(|_| is_of_type);
         found.ok_or(RecordProofError::Part("definition: it is not that of this type, with a key"))
     }
@@ -246,6 +278,9 @@ impl Definition {
 
 /// The root of the tree of records. `None` if this is another entry of the state.
 pub(crate) fn records_root(entry: &ProvenEntry) -> Option<Hash> {
-    let root = entry.value.as_ref().map_or(Ok(*NOTHING.as_bytes()), |Base64(root)| root.as_slice().try_into());
+    let root = entry
+        .value
+        .as_ref()
+        .map_or(Ok(*NOTHING.as_bytes()), |Base64(root)| root.as_slice().try_into());
     root.ok().filter(|_| entry.key == RECORDS_ROOT).map(Hash::from_bytes)
 }

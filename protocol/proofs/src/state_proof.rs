@@ -1,19 +1,21 @@
-//! State proofs: proof of what the state has under a key, or that the key is absent, for anybody who has the genesis
-//! file.
+//! State proofs: proof of what the state has under a key, or that the key is absent, for anybody
+//! who has the genesis file.
 //!
 //! ```text
 //! key, value → ICS-23 proof → header(h).state_root   header(h) ← certificate(h)
 //! ```
 //!
-//! The state root in header h covers the state after block h - 1, so this is the state that is proven. Any ICS-23
-//! verifier can check the inner proof, with the specification [`minidlt_state::specification`]. The file has one
-//! canonical text, as a receipt does.
+//! The state root in header h covers the state after block h - 1, so this is the state that is
+//! proven. Any ICS-23 verifier can check the inner proof, with the specification
+//! [`minidlt_state::specification`]. The file has one canonical text, as a receipt does.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-pub use crate::proven::{Base64, MAX_KEY_BYTES, MAX_PROOF_BYTES, MAX_VALUE_BYTES, ProvenEntry, ProvenError};
+pub use crate::proven::{
+    Base64, MAX_KEY_BYTES, MAX_PROOF_BYTES, MAX_VALUE_BYTES, ProvenEntry, ProvenError,
+};
 use crate::{
     certified::{CertifiedHeader, HeaderError, same},
     genesis::Genesis,
@@ -26,11 +28,15 @@ use minidlt_core::{
 };
 use minidlt_rules::keyed::Moment;
 
-/// Limit: most bytes of a state proof as a file, in which bytes are base64. A proof of presence has the value twice, a
-/// proof of absence has none besides the neighbours'. The rest is room for changes of validators, as in a receipt.
+/// Limit: most bytes of a state proof as a file, in which bytes are base64. A proof of presence has
+/// the value twice, a proof of absence has none besides the neighbours'. The rest is room for
+/// changes of validators, as in a receipt.
 pub const MAX_STATE_PROOF_BYTES: usize = MAX_RECEIPT_BYTES;
 
-const _: () = assert!(MAX_PROOF_BYTES / 3 * 4 + (1 << 20) < MAX_STATE_PROOF_BYTES, "the largest proof fits its file");
+const _: () = assert!(
+    MAX_PROOF_BYTES / 3 * 4 + (1 << 20) < MAX_STATE_PROOF_BYTES,
+    "the largest proof fits its file"
+);
 
 /// The version of the format that this code writes and reads.
 pub const STATE_PROOF_VERSION: u32 = 1;
@@ -50,7 +56,8 @@ pub struct StateProof {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voter_changes: Vec<ValidatorSetChange>,
     pub proven: ProvenEntry,
-    /// The header with the state root. It belongs to the block after the one that produced the state.
+    /// The header with the state root. It belongs to the block after the one that produced the
+    /// state.
     pub header: CertifiedHeader,
 }
 

@@ -4,9 +4,9 @@
 //! genesis → validators of height 1 … ← certificate(h + 1) → header(h + 1).state_root → validators of h + 2 …
 //! ```
 //!
-//! If block h changes the validators, the state root in header h + 1 covers the change, and the former validators
-//! certify that header. So each change is proven by the validators before it. This assumes that no quorum of former
-//! validators signs a false header after they stopped voting.
+//! If block h changes the validators, the state root in header h + 1 covers the change, and the
+//! former validators certify that header. So each change is proven by the validators before it.
+//! This assumes that no quorum of former validators signs a false header after they stopped voting.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,7 +24,8 @@ use minidlt_core::{
 };
 use minidlt_rules::registry::{EntryKey, Registry, ValidatorEntry, ValidatorEpoch, epoch_at};
 
-/// A change of validators: the last header that the former ones certify, and the entry of the state with the new ones.
+/// A change of validators: the last header that the former ones certify, and the entry of the state
+/// with the new ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "VoterChange")]
@@ -48,8 +49,9 @@ pub enum ValidatorHistoryError {
     Order { at: usize },
 }
 
-/// Checks the changes and returns all validator sets. `known` is the registry of the genesis or a later one, after
-/// whose last set `changes` begin. `last` is the highest height whose validators are needed.
+/// Checks the changes and returns all validator sets. `known` is the registry of the genesis or a
+/// later one, after whose last set `changes` begin. `last` is the highest height whose validators
+/// are needed.
 pub fn follow(
     network: &Hash,
     known: &Registry,
@@ -68,12 +70,19 @@ pub fn follow(
         held.map_err(|reason| ValidatorHistoryError::Header { at, reason: reason.into() })?;
         let expected = EntryKey::ValidatorSet(from);
         if proven.key != expected.to_string() {
-            return Err(ValidatorHistoryError::Key { at, found: codec::clip(&proven.key), expected });
+            return Err(ValidatorHistoryError::Key {
+                at,
+                found: codec::clip(&proven.key),
+                expected,
+            });
         }
-        proven.verify(&header.header.state_root).map_err(|reason| ValidatorHistoryError::ProvenEntry { at, reason })?;
-        validator_history
-            .0
-            .push(set(mode, from, proven).map_err(|reason| ValidatorHistoryError::Value { at, reason })?);
+        proven
+            .verify(&header.header.state_root)
+            .map_err(|reason| ValidatorHistoryError::ProvenEntry { at, reason })?;
+        validator_history.0.push(
+            set(mode, from, proven)
+                .map_err(|reason| ValidatorHistoryError::Value { at, reason })?,
+        );
     }
     Ok(validator_history)
 }
@@ -81,7 +90,8 @@ pub fn follow(
 fn set(mode: ConsensusMode, from: Height, proven: &ProvenEntry) -> Result<ValidatorEpoch, String> {
     let value = proven.value.as_ref().ok_or("there is none")?;
     let entries: Vec<ValidatorEntry> =
-        codec::decode_canonical(&value.0, MAX_BULK_TRANSACTION_BYTES).map_err(|error| error.to_string())?;
+        codec::decode_canonical(&value.0, MAX_BULK_TRANSACTION_BYTES)
+            .map_err(|error| error.to_string())?;
     Ok(ValidatorEpoch::of_entries(mode, from, entries))
 }
 
@@ -96,7 +106,9 @@ impl ValidatorHistory {
     /// This history below a height, and the other one from there on.
     pub(crate) fn then(mut self, from: Height, later: Self) -> Self {
         self.0.retain(|epoch| epoch.from < from);
-        self.0.extend(later.0.into_iter().map(|epoch| ValidatorEpoch { from: epoch.from.max(from), ..epoch }));
+        self.0.extend(
+            later.0.into_iter().map(|epoch| ValidatorEpoch { from: epoch.from.max(from), ..epoch }),
+        );
         self
     }
 

@@ -1,6 +1,7 @@
 //! Balances by value date, for lists, statements and proofs alike.
 //!
-//! Postings are in the order of commits. For one day, they fall into three parts, and only the middle one is read:
+//! Postings are in the order of commits. For one day, they fall into three parts, and only the
+//! middle one is read:
 //!
 //! ```text
 //!   early: all movements count  │  each counts unless it is dated later  │  late: none counts
@@ -33,7 +34,8 @@ pub struct DayEnd {
     pub closing: Option<Closing>,
 }
 
-/// A day's balance while it is computed, from the last posting backwards. A cursor can carry it to the next request.
+/// A day's balance while it is computed, from the last posting backwards. A cursor can carry it to
+/// the next request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DaySum {
     /// The number of postings that may still have movements with a later date.
@@ -56,20 +58,37 @@ pub fn unreserved(balance: Decimal) -> Balance {
 }
 
 /// Whether a book has what a reader asks for. `id` may be that of a control.
-pub fn check_question(book: &Book, id: &BalanceId, value_date: Option<Day>) -> Result<(), &'static str> {
+pub fn check_question(
+    book: &Book,
+    id: &BalanceId,
+    value_date: Option<Day>,
+) -> Result<(), &'static str> {
     match (id.control(), value_date) {
-        (Some(_), _) if book.authority().is_none() => Err("this book has no authority, and so no limits or freezes"),
-        (Some(_), _) if id.account.is_empty() => Err("a limit or a freeze belongs to an account; name one"),
+        (Some(_), _) if book.authority().is_none() => {
+            Err("this book has no authority, and so no limits or freezes")
+        }
+        (Some(_), _) if id.account.is_empty() => {
+            Err("a limit or a freeze belongs to an account; name one")
+        }
         (Some(_), Some(_)) => Err("limits and freezes have no value dates; ask for a time instead"),
-        (None, Some(_)) if !book.is_dated() => Err("this book has no value dates; ask for a time instead"),
+        (None, Some(_)) if !book.is_dated() => {
+            Err("this book has no value dates; ask for a time instead")
+        }
         _ => Ok(()),
     }
 }
 
 impl DayEnd {
     /// With its closing, if the ledger had that at this moment.
-    pub fn read(ledger: &dyn StateReader, book: &Name, day: Day, moment: Moment) -> Result<Self, StateError> {
-        let is_known = |closing: &Closing| Moment { created: closing.created, height: closing.height } <= moment;
+    pub fn read(
+        ledger: &dyn StateReader,
+        book: &Name,
+        day: Day,
+        moment: Moment,
+    ) -> Result<Self, StateError> {
+        let is_known = |closing: &Closing| {
+            Moment { created: closing.created, height: closing.height } <= moment
+        };
         Ok(Self { day, closing: Closing::of_day(ledger, book, day)?.filter(is_known) })
     }
 
@@ -87,15 +106,28 @@ impl DayEnd {
     }
 
     /// The number of postings that are not late.
-    fn count(&self, books: &dyn StateReader, id: &BalanceId, entry: &BalanceEntry) -> Result<u64, StateError> {
+    fn count(
+        &self,
+        books: &dyn StateReader,
+        id: &BalanceId,
+        entry: &BalanceEntry,
+    ) -> Result<u64, StateError> {
         if !self.is_late(entry.last.height) {
             return Ok(entry.count);
         }
-        id.count_while(books, entry.count.saturating_sub(1), |posting| !self.is_late(posting.height))
+        id.count_while(books, entry.count.saturating_sub(1), |posting| {
+            !self.is_late(posting.height)
+        })
     }
 
-    /// Begins with the balance at the closing. An account that has not moved since the day before needs no read at all.
-    pub fn begin(&self, books: &dyn StateReader, id: &BalanceId, entry: &BalanceEntry) -> Result<DaySum, StateError> {
+    /// Begins with the balance at the closing. An account that has not moved since the day before
+    /// needs no read at all.
+    pub fn begin(
+        &self,
+        books: &dyn StateReader,
+        id: &BalanceId,
+        entry: &BalanceEntry,
+    ) -> Result<DaySum, StateError> {
         let count = self.count(books, id, entry)?;
         let last = match count {
             0 => return Ok(DaySum::default()),
@@ -106,8 +138,8 @@ impl DayEnd {
         Ok(DaySum { unread, balance: last.balance.unwrap_or_default().balance })
     }
 
-    /// Takes out the movements with later dates. Returns the day's balance, or `None` if it has read `budget` movements
-    /// before it knows that.
+    /// Takes out the movements with later dates. Returns the day's balance, or `None` if it has
+    /// read `budget` movements before it knows that.
     pub fn advance(
         &self,
         books: &dyn StateReader,
@@ -123,7 +155,8 @@ impl DayEnd {
                 sum.unread = 0;
                 break;
             }
-            for later in movements.iter().filter(|movement| !self.counts(movement, posting.created)) {
+            for later in movements.iter().filter(|movement| !self.counts(movement, posting.created))
+            {
                 let rest = sum.balance.checked_sub(later.amount);
                 sum.balance = rest.map_err(|_| StateError(format!("{id} overflows")))?;
             }
@@ -133,12 +166,15 @@ impl DayEnd {
 }
 
 impl DatedPeriod {
-    /// `since` is the start of its first day. Without that it is empty, and opens with its closing balance.
+    /// `since` is the start of its first day. Without that it is empty, and opens with its closing
+    /// balance.
     pub fn new(since: Option<Timestamp>, end: DayEnd) -> Result<Self, &'static str> {
         let Some(since) = since else { return Ok(Self { before: Some(end), end }) };
         let first = Day::of(since);
         if first.start() != since {
-            return Err("with a value date, the period begins with a whole day; leave out the time of day");
+            return Err(
+                "with a value date, the period begins with a whole day; leave out the time of day",
+            );
         }
         if first > end.day {
             return Err("the period ends before it begins");

@@ -1,7 +1,8 @@
 //! Blocks, and the rules by which a block may follow the head of the chain.
 //!
-//! `transactions_root` covers the transactions of this block. `results_root` and `state_root` cover the result of the
-//! previous block. So a proposer need not execute a block before it proposes it, nor a validator before it votes.
+//! `transactions_root` covers the transactions of this block. `results_root` and `state_root` cover
+//! the result of the previous block. So a proposer need not execute a block before it proposes it,
+//! nor a validator before it votes.
 
 use std::{collections::HashSet, sync::Arc};
 
@@ -36,7 +37,8 @@ use minidlt_state::{StateError, StateReader};
 #[serde(deny_unknown_fields)]
 pub struct Header {
     pub height: Height,
-    /// The round in which the block was first proposed. The certificate has the round in which it was decided.
+    /// The round in which the block was first proposed. The certificate has the round in which it
+    /// was decided.
     pub round: Round,
     pub created: Timestamp,
     /// The hash of the previous block; in the first block, the id of the network.
@@ -78,7 +80,8 @@ impl Block {
     /// Parses every transaction. Does not check signatures.
     pub fn parse(&self, network: &Hash) -> Result<Vec<Transaction>, BlockError> {
         let parse = |(position, bytes): (usize, &TransactionBytes)| {
-            Transaction::parse(bytes.clone(), network).map_err(|reason| BlockError::Transaction { position, reason })
+            Transaction::parse(bytes.clone(), network)
+                .map_err(|reason| BlockError::Transaction { position, reason })
         };
         self.transactions.iter().enumerate().map(parse).collect()
     }
@@ -97,15 +100,17 @@ impl CertifiedBlock {
     pub fn about_bytes(&self) -> usize {
         /// Upper bound for an encoded header, and for one signature with the longest names.
         const PART_BYTES: usize = 512;
-        let transactions: usize = self.block.transactions.iter().map(|bytes| bytes.as_slice().len() + 5).sum();
+        let transactions: usize =
+            self.block.transactions.iter().map(|bytes| bytes.as_slice().len() + 5).sum();
         transactions + PART_BYTES * (1 + self.certificate.signatures.len())
     }
 }
 
-/// A proposed block without its transactions, which validators should have in their mempools already.
+/// A proposed block without its transactions, which validators should have in their mempools
+/// already.
 ///
-/// It lists leaf hashes, not ids. An id does not cover the signatures, so two nodes may hold one transaction with
-/// different signatures.
+/// It lists leaf hashes, not ids. An id does not cover the signatures, so two nodes may hold one
+/// transaction with different signatures.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CompactBlock {
@@ -124,7 +129,8 @@ pub struct Head {
     pub state_root: Hash,
     /// The number of blocks that have changed the state.
     pub state_version: u64,
-    /// The version whose root is in the header of the head block: the state before that block was executed.
+    /// The version whose root is in the header of the head block: the state before that block was
+    /// executed.
     pub certified_version: u64,
     /// The number of transactions in the head block.
     pub transactions: usize,
@@ -135,7 +141,11 @@ pub struct Head {
 pub enum BlockError {
     #[error("its {what} is {found}, expected {expected}")]
     Mismatch { what: &'static str, found: String, expected: String },
-    #[error("it was created at {}, before the block it follows ({})", rfc3339(*created), rfc3339(*previous))]
+    #[error(
+        "it was created at {}, before the block it follows ({})",
+        rfc3339(*created),
+        rfc3339(*previous)
+    )]
     GoesBack { created: Timestamp, previous: Timestamp },
     #[error(
         "its time, {}, is too far from that of this node ({}): set the clock that is wrong, by NTP",
@@ -149,7 +159,10 @@ pub enum BlockError {
     TooMany { count: usize },
     #[error("{size} bytes of transactions, at most {MAX_BLOCK_BYTES} are accepted")]
     TooLarge { size: usize },
-    #[error("checking its records takes {validation_cost} looks, at most {MAX_BLOCK_CHECK_COST} are accepted")]
+    #[error(
+        "checking its records takes {validation_cost} looks, at most {MAX_BLOCK_CHECK_COST} are \
+         accepted"
+    )]
     TooCostly { validation_cost: u64 },
     #[error("{fuel} of fuel declared, at most {MAX_FUEL_PER_BLOCK} are accepted")]
     TooMuchFuel { fuel: u64 },
@@ -168,7 +181,11 @@ const PREVIOUS: &str = "previous hash";
 const RESULTS_ROOT: &str = "results root";
 const STATE_ROOT: &str = "state root";
 
-fn same<T: PartialEq + std::fmt::Display>(what: &'static str, found: &T, expected: &T) -> Result<(), BlockError> {
+fn same<T: PartialEq + std::fmt::Display>(
+    what: &'static str,
+    found: &T,
+    expected: &T,
+) -> Result<(), BlockError> {
     if found == expected {
         return Ok(());
     }
@@ -191,8 +208,9 @@ impl Header {
         }
     }
 
-    /// Checks that a block that no quorum has prevoted for was made now, for the `round` in which it is proposed. Only for
-    /// votes. A block with such a polka may be old: an honest validator has made this check.
+    /// Checks that a block that no quorum has prevoted for was made now, for the `round` in which
+    /// it is proposed. Only for votes. A block with such a polka may be old: an honest validator
+    /// has made this check.
     pub fn check_fresh(&self, round: Round, now: Timestamp) -> Result<(), BlockError> {
         same("round", &self.round, &round)?;
         let behind = self.created.plus_millis(CLOCK_WINDOW_MILLIS) < now;
@@ -201,16 +219,23 @@ impl Header {
 
     /// Checks that the time of a proposed block is not after `latest`. Only for votes.
     ///
-    /// The time of `head` is never too late: if all clocks were set back, blocks repeat that time until the clocks reach it.
-    pub fn check_clock(&self, head: &Head, now: Timestamp, latest: Timestamp) -> Result<(), BlockError> {
+    /// The time of `head` is never too late: if all clocks were set back, blocks repeat that time
+    /// until the clocks reach it.
+    pub fn check_clock(
+        &self,
+        head: &Head,
+        now: Timestamp,
+        latest: Timestamp,
+    ) -> Result<(), BlockError> {
         let ahead = self.created > latest.max(head.created);
         if ahead { Err(BlockError::ClockWindow { created: self.created, now }) } else { Ok(()) }
     }
 
-    /// Checks the rules and the transactions of a block with this header. `registry` is the one after the previous
-    /// block.
+    /// Checks the rules and the transactions of a block with this header. `registry` is the one
+    /// after the previous block.
     ///
-    /// Does not verify signatures. If they were verified earlier, checks that the signers still have the same keys.
+    /// Does not verify signatures. If they were verified earlier, checks that the signers still
+    /// have the same keys.
     pub fn check_transactions<'a>(
         &self,
         transactions: impl Iterator<Item = &'a Transaction> + Clone,
@@ -226,8 +251,10 @@ impl Header {
             return Err(BlockError::TooLarge { size });
         }
         same("transactions root", &merkle::root(&leaves), &self.transactions_root)?;
-        let load =
-            transactions.clone().map(|one| BlockUsage::of(one, registry)).fold(BlockUsage::default(), BlockUsage::plus);
+        let load = transactions
+            .clone()
+            .map(|one| BlockUsage::of(one, registry))
+            .fold(BlockUsage::default(), BlockUsage::plus);
         check_load(load)?;
         let in_order = check_decisions(&Vec::from_iter(transactions.clone()), registry);
         in_order.map_err(|(position, reason)| BlockError::Transaction { position, reason })?;
@@ -237,8 +264,9 @@ impl Header {
             if !seen.insert(transaction.id) {
                 return Err(BlockError::Repeated { position, id: transaction.id });
             }
-            let allowed =
-                transaction.check_time(self.created).and_then(|()| transaction.check_rules_at(registry, self.created));
+            let allowed = transaction
+                .check_time(self.created)
+                .and_then(|()| transaction.check_rules_at(registry, self.created));
             let allowed = allowed.and_then(|()| withdrawals.admit(transaction, registry));
             allowed.map_err(|reason| BlockError::Transaction { position, reason })?;
         }
@@ -248,8 +276,8 @@ impl Header {
 
 /// Checks that the transactions of a block together stay within the limits of a block.
 fn check_load(load: BlockUsage) -> Result<(), BlockError> {
-    // Without `..`, the compiler asks here for a check of each new field of `BlockUsage`. The caller has checked
-    // `bytes`.
+    // Without `..`, the compiler asks here for a check of each new field of `BlockUsage`. The
+    // caller has checked `bytes`.
     let BlockUsage { bytes: _, validation_cost, fuel, module_bytes: size, work } = load;
     if validation_cost > load::BLOCK.validation_cost {
         return Err(BlockError::TooCostly { validation_cost });
@@ -269,8 +297,9 @@ fn check_load(load: BlockUsage) -> Result<(), BlockError> {
 /// A transaction with verified signatures, shared by the mempool, proposals and answers.
 pub type SharedTransaction = Arc<Verified<Transaction>>;
 
-/// Checks that no earlier block has withdrawn a signature of these transactions, or made a decision stale. These rules of
-/// blocks read the state, so [`Header::check_transactions`] leaves them out. `reader` must end at the previous block.
+/// Checks that no earlier block has withdrawn a signature of these transactions, or made a decision
+/// stale. These rules of blocks read the state, so [`Header::check_transactions`] leaves them out.
+/// `reader` must end at the previous block.
 pub fn check_against_state(
     transactions: &[SharedTransaction],
     reader: &(impl StateReader + ?Sized),
@@ -278,7 +307,9 @@ pub fn check_against_state(
 ) -> Result<Result<(), BlockError>, StateError> {
     let reader = &withdrawal::prefetch(reader, transactions.len())?;
     for (position, transaction) in transactions.iter().enumerate() {
-        if let Some(reason) = transaction.withdrawn(reader, registry)?.or(transaction.stale(reader)?) {
+        if let Some(reason) =
+            transaction.withdrawn(reader, registry)?.or(transaction.stale(reader)?)
+        {
             return Ok(Err(BlockError::Transaction { position, reason }));
         }
     }
@@ -328,26 +359,39 @@ pub enum CertifiedBlockError {
 }
 
 impl CertifiedBlockError {
-    /// Whether this shows a fork: the block is certified and has the next height, but its previous block is not this
-    /// node's head.
+    /// Whether this shows a fork: the block is certified and has the next height, but its previous
+    /// block is not this node's head.
     pub fn is_of_another_chain(&self) -> bool {
         matches!(self, Self::Block { reason: BlockError::Mismatch { what: PREVIOUS, .. }, .. })
     }
 
-    /// Whether the quorum that certified this block has another result of the block before than this node.
+    /// Whether the quorum that certified this block has another result of the block before than
+    /// this node.
     pub fn is_of_another_state(&self) -> bool {
-        matches!(self, Self::Block { reason: BlockError::Mismatch { what: RESULTS_ROOT | STATE_ROOT, .. }, .. })
+        matches!(
+            self,
+            Self::Block {
+                reason: BlockError::Mismatch { what: RESULTS_ROOT | STATE_ROOT, .. },
+                ..
+            }
+        )
     }
 }
 
 impl DecidedBlock {
-    /// Makes a decided block whose transactions this node has checked and whose certificate it has collected.
-    pub fn decided(header: Header, hash: Hash, certificate: Certificate, transactions: Vec<SharedTransaction>) -> Self {
+    /// Makes a decided block whose transactions this node has checked and whose certificate it has
+    /// collected.
+    pub fn decided(
+        header: Header,
+        hash: Hash,
+        certificate: Certificate,
+        transactions: Vec<SharedTransaction>,
+    ) -> Self {
         Self { hash, header, certificate, transactions }
     }
 
-    /// Checks a fetched block against `head`, the block before it. Does not verify the signatures of its transactions:
-    /// the quorum that certified the block did so before it voted.
+    /// Checks a fetched block against `head`, the block before it. Does not verify the signatures
+    /// of its transactions: the quorum that certified the block did so before it voted.
     pub fn certified(
         certified: CertifiedBlock,
         network: &Hash,
@@ -367,15 +411,21 @@ impl DecidedBlock {
         block.header.check_follows(head, validators).map_err(block_error)?;
         let parsed = block.parse(network).map_err(block_error)?;
         block.header.check_transactions(parsed.iter(), registry).map_err(block_error)?;
-        #[expect(clippy::disallowed_methods, reason = "the quorum that certified them has checked their signatures")]
-        let transactions =
-            parsed.into_iter().map(|transaction| Arc::new(Verified::new_unchecked(transaction))).collect();
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "the quorum that certified them has checked their signatures"
+        )]
+        let transactions = parsed
+            .into_iter()
+            .map(|transaction| Arc::new(Verified::new_unchecked(transaction)))
+            .collect();
         Ok(Self { hash, header: block.header, certificate, transactions })
     }
 
     /// The block in the form in which it is stored and sent.
     pub fn block(&self) -> Block {
-        let transactions = self.transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
+        let transactions =
+            self.transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
         Block { header: self.header.clone(), transactions }
     }
 }

@@ -42,7 +42,9 @@ impl Day {
 
     fn parse(text: &str) -> Option<Self> {
         let bytes @ [_, _, _, _, b'-', _, _, b'-', _, _] = text.as_bytes() else { return None };
-        let append = |number: u64, digit: &u8| digit.is_ascii_digit().then(|| 10 * number + u64::from(digit - b'0'));
+        let append = |number: u64, digit: &u8| {
+            digit.is_ascii_digit().then(|| 10 * number + u64::from(digit - b'0'))
+        };
         let number = |digits: &[u8]| digits.iter().try_fold(0, append);
         let count = days(number(&bytes[..4])?, number(&bytes[5..7])?, number(&bytes[8..])?)?;
         u32::try_from(count).ok().map(Self)
@@ -99,7 +101,14 @@ mod tests {
         for text in ["1970-01-01", "2028-02-29", "9999-12-31"] {
             assert_eq!(text.parse::<Day>().unwrap().to_string(), text);
         }
-        for text in ["1969-12-31", "2026-02-29", "2026-1-01", "2026-+1-01", "2026-00-10", "2026-11-30T00:00:00Z"] {
+        for text in [
+            "1969-12-31",
+            "2026-02-29",
+            "2026-1-01",
+            "2026-+1-01",
+            "2026-00-10",
+            "2026-11-30T00:00:00Z",
+        ] {
             assert_eq!(text.parse::<Day>(), Err(InvalidDay), "{text}");
         }
         assert_eq!(Day::of(Timestamp::from_millis(u64::MAX)).next().to_string(), "9999-12-31");

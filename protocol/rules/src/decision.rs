@@ -1,7 +1,8 @@
-//! The operation `decide`, by which the keeper of private books accepts or refuses transactions that move them, and what
-//! the state has of it. `protocol/docs/private-books.md` has the rules.
+//! The operation `decide`, by which the keeper of private books accepts or refuses transactions
+//! that move them, and what the state has of it. `protocol/docs/private-books.md` has the rules.
 //!
-//! Such a transaction is valid only in the block of its decision. So it is pending until then, and its result is final.
+//! Such a transaction is valid only in the block of its decision. So it is pending until then, and
+//! its result is final.
 
 mod basis;
 
@@ -25,16 +26,18 @@ use minidlt_state::{RECORDS, StateError, StateReader, Writes};
 
 /// Limit: most transactions of one decision of a keeper. The others wait for the next.
 pub const MAX_DECIDED: usize = 1_000;
-/// Limit: most extracts of one decision: one for each book and holder of the transactions that it accepts.
+/// Limit: most extracts of one decision: one for each book and holder of the transactions that it
+/// accepts.
 pub const MAX_EXTRACTS: usize = 1_000;
 
-/// A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper. Without
-/// transactions it is a restatement, by an admin of the keeper.
+/// A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the
+/// keeper. Without transactions it is a restatement, by an admin of the keeper.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Decision {
-    /// The last decision of this keeper, or a later purge of one of its records. Zeros before the first. From version 5 of
-    /// the rules on, its second half has the time and the height of the block as of which the keeper has read the ledger.
+    /// The last decision of this keeper, or a later purge of one of its records. Zeros before the
+    /// first. From version 5 of the rules on, its second half has the time and the height of the
+    /// block as of which the keeper has read the ledger.
     pub follows: Hash,
     /// In the order in which they are executed.
     pub transactions: Vec<Hash>,
@@ -50,7 +53,8 @@ pub struct Decision {
 pub struct ExtractRoots {
     pub book: Name,
     pub organisation: Name,
-    /// The root of the extract: a private content with the movements, which outlives a purge of their records.
+    /// The root of the extract: a private content with the movements, which outlives a purge of
+    /// their records.
     pub root: Hash,
     /// The root of all the organisation's balances in the book afterwards.
     pub balances: Hash,
@@ -67,34 +71,57 @@ impl Decision {
             Err(format!("a decision names 1 to {MAX_DECIDED} different transactions"))
         } else if failing.len() < refused.len() || !failing.is_subset(&all) {
             Err("a decision refuses only transactions that it names, each once".into())
-        } else if extracts.len() > MAX_EXTRACTS || extracts.iter().any(|one| one.readers.len() > MAX_HOLDERS) {
-            Err(format!("a decision has at most {MAX_EXTRACTS} extracts, each with at most {MAX_HOLDERS} readers"))
+        } else if extracts.len() > MAX_EXTRACTS
+            || extracts.iter().any(|one| one.readers.len() > MAX_HOLDERS)
+        {
+            Err(format!(
+                "a decision has at most {MAX_EXTRACTS} extracts, each with at most {MAX_HOLDERS} \
+                 readers"
+            ))
         } else {
             self.restatement().map_or(Ok(()), |restatement| restatement.check_form())
         }
     }
 
     /// Its extracts as private records, with their ids. `id` is that of its transaction.
-    pub fn records<'a>(&'a self, id: Hash, keeper: &'a Name) -> impl Iterator<Item = (Hash, PrivateRecord)> + 'a {
+    pub fn records<'a>(
+        &'a self,
+        id: Hash,
+        keeper: &'a Name,
+    ) -> impl Iterator<Item = (Hash, PrivateRecord)> + 'a {
         self.extracts.iter().zip(0..u16::MAX).map(move |(extract, index)| {
-            let holders = Vec::from_iter(BTreeSet::from([keeper.clone(), extract.organisation.clone()]));
+            let holders =
+                Vec::from_iter(BTreeSet::from([keeper.clone(), extract.organisation.clone()]));
             let readers = extract.readers.clone();
-            (private_id(&id, Some(index)), PrivateRecord { readers, ..PrivateRecord::new(extract.root, holders) })
+            (
+                private_id(&id, Some(index)),
+                PrivateRecord { readers, ..PrivateRecord::new(extract.root, holders) },
+            )
         })
     }
 
     /// Writes it to the state, after `before`.
-    pub fn execute(&self, keeper: &Name, before: KeeperEntry, entry: DecisionEntry, writes: &mut Writes) {
+    pub fn execute(
+        &self,
+        keeper: &Name,
+        before: KeeperEntry,
+        entry: DecisionEntry,
+        writes: &mut Writes,
+    ) {
         let after = KeeperEntry { decisions: before.decisions + 1, last: entry.transaction };
         writes.insert(KeeperEntry::key(keeper), Some(codec::encode(&after)));
         writes.insert(DecisionEntry::key(keeper, after.decisions), Some(codec::encode(&entry)));
         for ExtractRoots { book, organisation, balances, .. } in &self.extracts {
-            writes.insert(balances_key(book, organisation).into_bytes(), Some(codec::encode(balances)));
+            writes.insert(
+                balances_key(book, organisation).into_bytes(),
+                Some(codec::encode(balances)),
+            );
         }
     }
 }
 
-/// The key under which the state has the latest root of an organisation's balances in a private book.
+/// The key under which the state has the latest root of an organisation's balances in a private
+/// book.
 pub fn balances_key(book: &Name, organisation: &Name) -> String {
     format!("balances/{book}/{organisation}")
 }
@@ -144,7 +171,11 @@ impl DecisionEntry {
         format!("{RECORDS}~decision/{keeper}/{number}\0").into_bytes()
     }
 
-    pub fn read(reader: &(impl StateReader + ?Sized), keeper: &Name, number: u64) -> Result<Option<Self>, StateError> {
+    pub fn read(
+        reader: &(impl StateReader + ?Sized),
+        keeper: &Name,
+        number: u64,
+    ) -> Result<Option<Self>, StateError> {
         latest(reader, &Self::key(keeper, number))
     }
 

@@ -11,7 +11,8 @@ const MAX_DETAIL_VALUE_BYTES: usize = 1_024;
 /// One error: what is wrong, and where.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ErrorDetail {
-    /// Such as `stale-record`, or the keyword of a schema that is violated. Show `message` for one that you do not know.
+    /// Such as `stale-record`, or the keyword of a schema that is violated. Show `message` for one
+    /// that you do not know.
     pub code: String,
     /// The position of the edit or record in its transaction, from 0.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -33,8 +34,8 @@ impl ErrorDetail {
         Self { code: code.into(), message: message.to_string(), ..Self::default() }
     }
 
-    /// Adds a value. `index` and `record` go to their own members. `pointer`, or a dotted `field`, also sets the
-    /// pointer. A phrase in `what` becomes its code.
+    /// Adds a value. `index` and `record` go to their own members. `pointer`, or a dotted `field`,
+    /// also sets the pointer. A phrase in `what` becomes its code.
     pub fn with(mut self, name: &str, value: &impl ToString) -> Self {
         let mut value = value.to_string();
         value.truncate(value.floor_char_boundary(MAX_DETAIL_VALUE_BYTES));
@@ -42,7 +43,10 @@ impl ErrorDetail {
             "index" => return Self { index: value.parse().ok(), ..self },
             "record" => return Self { record: Some(value), ..self },
             "pointer" => self.field = Some(value.clone()),
-            "field" => self.field = Some(value.split('.').fold(String::new(), |start, step| pointer(&start, step))),
+            "field" => {
+                self.field =
+                    Some(value.split('.').fold(String::new(), |start, step| pointer(&start, step)))
+            }
             "what" => value = term(&value).map_or(value, Into::into),
             _ => {}
         }
@@ -115,9 +119,10 @@ pub(crate) fn pointer(start: &str, step: &str) -> String {
     format!("{start}/{}", step.replace('~', "~0").replace('/', "~1"))
 }
 
-/// Gives each variant of an error its code, its message and its values: the named fields, and those computed after the
-/// message. Results of blocks hold messages up to rules 3, and codes and values from rules 4 on, so none may change.
-/// The last variant may be a conditional one that only wraps another such error.
+/// Gives each variant of an error its code, its message and its values: the named fields, and those
+/// computed after the message. Results of blocks hold messages up to rules 3, and codes and values
+/// from rules 4 on, so none may change. The last variant may be a conditional one that only wraps
+/// another such error.
 macro_rules! coded {
     ($error:ty: $(
         $variant:ident $(($only:ident))? $({ $($field:ident),* })? $(if $guard:expr)?

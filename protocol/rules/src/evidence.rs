@@ -1,8 +1,9 @@
 //! Evidence of equivocation: two signed statements of one validator that exclude each other.
 //!
-//! A correct validator signs one proposal in a round, and one vote in each phase of a round, also after a crash. Two
-//! different ones prove, to anybody who knows its key, that it is Byzantine, runs twice or lost its vote log. Whether
-//! it was the proposer of the round does not matter: it may not sign two proposals in any case.
+//! A correct validator signs one proposal in a round, and one vote in each phase of a round, also
+//! after a crash. Two different ones prove, to anybody who knows its key, that it is Byzantine,
+//! runs twice or lost its vote log. Whether it was the proposer of the round does not matter: it
+//! may not sign two proposals in any case.
 //!
 //! | check | when |
 //! |---|---|
@@ -11,11 +12,11 @@
 //! | [`UnverifiedEvidence::verify`]: both signatures | together with the author's signature, once on each node |
 //! | [`UnverifiedEvidence::may_be_recorded`] | on execution. If it fails, the transaction is committed as failed |
 //!
-//! The last check is not a rule of blocks. Its result changes with every block, so a proposer that learns of other
-//! evidence late would propose blocks that nobody accepts.
+//! The last check is not a rule of blocks. Its result changes with every block, so a proposer that
+//! learns of other evidence late would propose blocks that nobody accepts.
 //!
-//! The state lists what was [`EvidenceRecord`] of a validator under a key such as `evidence/node3@Org04`. There is no
-//! automatic penalty: the members decide what follows.
+//! The state lists what was [`EvidenceRecord`] of a validator under a key such as
+//! `evidence/node3@Org04`. There is no automatic penalty: the members decide what follows.
 
 use std::fmt;
 
@@ -33,10 +34,11 @@ use minidlt_core::{
     vote::{Equivocation, Phase, SignedProposal, SignedVote},
 };
 
-/// Two statements that exclude each other. The lesser one is first, so that each pair has one encoding.
+/// Two statements that exclude each other. The lesser one is first, so that each pair has one
+/// encoding.
 ///
-/// Votes are compared by block: nil is less than any block, and blocks are ordered by hash. Proposals are compared by
-/// polka round first.
+/// Votes are compared by block: nil is less than any block, and blocks are ordered by hash.
+/// Proposals are compared by polka round first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Evidence {
@@ -45,7 +47,9 @@ pub enum Evidence {
 }
 
 /// The kind of statement that was signed twice.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
 pub enum Kind {
@@ -83,11 +87,15 @@ impl fmt::Display for Subject {
 /// Why two statements are no evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EvidenceError {
-    #[error("{first} and {second} do not exclude each other: evidence is two statements about one thing")]
+    #[error(
+        "{first} and {second} do not exclude each other: evidence is two statements about one thing"
+    )]
     Apart { first: Subject, second: Subject },
     #[error("{0} stands there twice: evidence is two statements that differ")]
     Same(Subject),
-    #[error("the two statements stand in the wrong order: the lesser goes first, nil before any block")]
+    #[error(
+        "the two statements stand in the wrong order: the lesser goes first, nil before any block"
+    )]
     OutOfOrder,
     #[error("{0} is not a voter of that height")]
     NotAValidator(Identity),
@@ -109,7 +117,9 @@ impl Evidence {
     /// Puts the two statements in order.
     pub fn ordered(self) -> Self {
         match self {
-            Self::Votes { first, second } if first.vote > second.vote => Self::Votes { first: second, second: first },
+            Self::Votes { first, second } if first.vote > second.vote => {
+                Self::Votes { first: second, second: first }
+            }
             Self::Proposals { first, second } if first.proposal > second.proposal => {
                 Self::Proposals { first: second, second: first }
             }
@@ -128,7 +138,8 @@ impl Evidence {
             Self::Proposals { first, second } => accuse(
                 [of_proposal(first), of_proposal(second)],
                 [&first.proposal, &second.proposal],
-                [first, second].map(|signed| (signed.proposal.statement(network), signed.signature)),
+                [first, second]
+                    .map(|signed| (signed.proposal.statement(network), signed.signature)),
             ),
         }
     }
@@ -153,7 +164,12 @@ fn of_vote(SignedVote { voter, vote, .. }: &SignedVote) -> Subject {
 }
 
 fn of_proposal(SignedProposal { proposer, proposal, .. }: &SignedProposal) -> Subject {
-    Subject { voter: proposer.clone(), height: proposal.height, round: proposal.round, kind: Kind::Proposal }
+    Subject {
+        voter: proposer.clone(),
+        height: proposal.height,
+        round: proposal.round,
+        kind: Kind::Proposal,
+    }
 }
 
 fn accuse<T: Ord>(
@@ -179,24 +195,36 @@ impl UnverifiedEvidence {
         let voter = &self.subject.voter;
         let validators = registry.validator_epochs.remembered_at(self.subject.height);
         let validators = validators.ok_or(EvidenceError::TooOld(self.subject.height))?;
-        validators.get(voter).map(|voter| voter.key).ok_or_else(|| EvidenceError::NotAValidator(voter.clone()))
+        validators
+            .get(voter)
+            .map(|voter| voter.key)
+            .ok_or_else(|| EvidenceError::NotAValidator(voter.clone()))
     }
 
     /// Verifies both signatures.
     pub fn verify(&self, registry: &Registry) -> Result<(), EvidenceError> {
         let key = self.voter_key(registry)?;
-        self.statements.iter().zip(["first", "second"]).try_for_each(|((statement, signature), which)| {
-            key.verify(statement, signature).map_err(|reason| EvidenceError::Signature { which, reason })
-        })
+        self.statements.iter().zip(["first", "second"]).try_for_each(
+            |((statement, signature), which)| {
+                key.verify(statement, signature)
+                    .map_err(|reason| EvidenceError::Signature { which, reason })
+            },
+        )
     }
 
-    /// Checks whether a block of height `block` records it. `known` is what the state has about this validator.
-    pub fn may_be_recorded(&self, known: &[EvidenceRecord], block: Height) -> Result<(), EvidenceRejected> {
+    /// Checks whether a block of height `block` records it. `known` is what the state has about
+    /// this validator.
+    pub fn may_be_recorded(
+        &self,
+        known: &[EvidenceRecord],
+        block: Height,
+    ) -> Result<(), EvidenceRejected> {
         let Subject { voter, height, round, kind } = &self.subject;
         if *height > block {
             return Err(EvidenceRejected::Ahead { height: *height, block });
         }
-        let same = |one: &&EvidenceRecord| (one.height, one.round, one.kind) == (*height, *round, *kind);
+        let same =
+            |one: &&EvidenceRecord| (one.height, one.round, one.kind) == (*height, *round, *kind);
         if let Some(known) = known.iter().find(same) {
             return Err(EvidenceRejected::Known { by: known.transaction });
         }
@@ -213,7 +241,8 @@ impl UnverifiedEvidence {
     }
 }
 
-/// Why valid evidence is not recorded. The messages are part of results, which blocks certify: do not change them.
+/// Why valid evidence is not recorded. The messages are part of results, which blocks certify: do
+/// not change them.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EvidenceRejected {
     Ahead { height: Height, block: Height },
@@ -223,7 +252,8 @@ pub enum EvidenceRejected {
 
 coded! { EvidenceRejected:
     Ahead { height, block } => "evidence-ahead",
-        "it is about height {height}, and this block's is {block}: who votes there is not known yet";
+        "it is about height {height}, and this block's is {block}: who votes there is not known \
+         yet";
     Known { by } => "evidence-known", "transaction {by} has recorded it";
     Enough(validator) => "evidence-limit",
         "{limit} are recorded of {validator}, and more are not kept", limit = MAX_EVIDENCE_PER_VALIDATOR;

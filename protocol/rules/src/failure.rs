@@ -1,7 +1,8 @@
 //! The reason in the result of a failed transaction, which is hashed.
 //!
-//! Up to rules 3 it is English. From rules 4 on it is compact JSON with sorted names: the code and the values. It stays a
-//! string, so that stored results, receipts and archives keep one format. Only this module converts between the two.
+//! Up to rules 3 it is English. From rules 4 on it is compact JSON with sorted names: the code and
+//! the values. It stays a string, so that stored results, receipts and archives keep one format.
+//! Only this module converts between the two.
 
 use std::collections::BTreeMap;
 
@@ -28,13 +29,15 @@ pub enum Failure {
 
 coded! { Failure:
     Custody(what) => "bad-custody", "{what}";
-    LateWithdrawal(height) => "late-withdrawal", "too late: the proposal was committed in block {height}";
+    LateWithdrawal(height) => "late-withdrawal",
+        "too late: the proposal was committed in block {height}";
 }
 
 type Values = BTreeMap<String, String>;
 type Templates = &'static [(&'static str, &'static str)];
 
-/// The messages of all failures by their codes, each group with the text around it and the value that marks that.
+/// The messages of all failures by their codes, each group with the text around it and the value
+/// that marks that.
 const GROUPS: [(Templates, &str, Option<&str>); 11] = [
     (Stop::TEMPLATES, "contract '{contract}': * (fuel used: {fuel})", Some("fuel")),
     (EditRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
@@ -63,10 +66,14 @@ const PHRASES: Templates = &[
     ("network", "the network's organisations"),
     ("unknown-organisation", "{organisation} is no organisation of this network"),
     ("no-member", "nobody of {organisation} is {role}"),
-    ("too-few-members", "{count} people of {organisation} must sign as {role}, and it has only {found}"),
+    (
+        "too-few-members",
+        "{count} people of {organisation} must sign as {role}, and it has only {found}",
+    ),
     (
         "majority-too-large",
-        "a majority of {count} organisations is {least}, and a transaction can have {limit} endorsements",
+        "a majority of {count} organisations is {least}, and a transaction can have {limit} \
+         endorsements",
     ),
     ("no-majority", "{found} of {count} organisations have a {role}, which is no majority"),
     ("too-few-parts", "{least} of {count} are needed, and {cause}"),
@@ -80,8 +87,10 @@ const CAUSES: [Templates; 6] = [
     PHRASES,
 ];
 
-/// Values that are English and so are stored as lists of causes, and what a message says if the list is empty.
-const PROSE: [(&str, &str); 3] = [("reason", "is not valid"), ("missing", "signatures"), ("of", "this operation")];
+/// Values that are English and so are stored as lists of causes, and what a message says if the
+/// list is empty.
+const PROSE: [(&str, &str); 3] =
+    [("reason", "is not valid"), ("missing", "signatures"), ("of", "this operation")];
 
 impl ExecutionResult {
     /// A failure as blocks of these rules hold it.
@@ -99,7 +108,11 @@ impl ExecutionResult {
     /// Why it failed, under any rules. Empty if it did not.
     pub fn details(&self) -> Vec<ErrorDetail> {
         let Self::Failed { reason } = self else { return Vec::new() };
-        vec![decode(reason).or_else(|| parse(reason)).unwrap_or_else(|| ErrorDetail::new("failed", reason))]
+        vec![
+            decode(reason)
+                .or_else(|| parse(reason))
+                .unwrap_or_else(|| ErrorDetail::new("failed", reason)),
+        ]
     }
 
     /// The same with its reason in English. Only for showing: its hash may differ.
@@ -121,15 +134,23 @@ fn lookup(table: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
 }
 
 fn flat(ErrorDetail { code, index, record, values, .. }: &ErrorDetail) -> Values {
-    let own = [("code", Some(code.clone())), ("index", index.map(|at| at.to_string())), ("record", record.clone())];
-    own.into_iter().filter_map(|(name, value)| Some((name.into(), value?))).chain(values.clone()).collect()
+    let own = [
+        ("code", Some(code.clone())),
+        ("index", index.map(|at| at.to_string())),
+        ("record", record.clone()),
+    ];
+    own.into_iter()
+        .filter_map(|(name, value)| Some((name.into(), value?)))
+        .chain(values.clone())
+        .collect()
 }
 
 /// The message of a code, and the text around it.
 fn templates(code: &str, values: &Values) -> Option<(&'static str, &'static str)> {
     // A failed check has the same text around it as any other error of an edit.
     let code = if FailureKind::from_code(code).is_some() { "unfit-record" } else { code };
-    let mut groups = GROUPS.iter().filter(|(.., mark)| mark.is_none_or(|name| values.contains_key(name)));
+    let mut groups =
+        GROUPS.iter().filter(|(.., mark)| mark.is_none_or(|name| values.contains_key(name)));
     groups.find_map(|(templates, frame, _)| Some((lookup(templates, code)?, *frame)))
 }
 
@@ -141,7 +162,8 @@ fn sentence(error: &ErrorDetail) -> String {
     fill(before, &values) + &error.message + &fill(after, &values)
 }
 
-/// Replaces a text with the codes of its causes in `NAME.0`, `NAME.1`, …, and their values in `NAME.0.role` and the like.
+/// Replaces a text with the codes of its causes in `NAME.0`, `NAME.1`, …, and their values in
+/// `NAME.0.role` and the like.
 fn encode_causes(name: &str, values: &mut Values) {
     let mut rest = values.remove(name);
     for at in 0_usize.. {
@@ -162,11 +184,16 @@ fn all_causes() -> Vec<(&'static str, &'static str)> {
 /// The cause that a text starts with. The rest of the text is in `cause`.
 fn first_cause(text: &str) -> Option<(&'static str, Values)> {
     let fits = |own: &Values| {
-        own.iter().all(|(name, value)| matches!(name.as_str(), "cause" | "entry" | "list") || !value.contains(' '))
+        own.iter().all(|(name, value)| {
+            matches!(name.as_str(), "cause" | "entry" | "list") || !value.contains(' ')
+        })
     };
     all_causes().into_iter().find_map(|(code, phrase)| {
         let ends = ["", ", {cause}", "; {cause}", " and {cause}"];
-        Some((code, ends.iter().filter_map(|end| scan(&format!("{phrase}{end}"), text)).find(fits)?))
+        Some((
+            code,
+            ends.iter().filter_map(|end| scan(&format!("{phrase}{end}"), text)).find(fits)?,
+        ))
     })
 }
 
@@ -194,17 +221,23 @@ fn decode(reason: &str) -> Option<ErrorDetail> {
     values.extend(causes.into_iter().flatten());
     let message = match FailureKind::from_code(&code) {
         Some(kind) => check_message(kind, &values),
-        None => templates(&code, &values).map_or_else(|| reason.into(), |(message, _)| fill(message, &values)),
+        None => templates(&code, &values)
+            .map_or_else(|| reason.into(), |(message, _)| fill(message, &values)),
     };
-    Some(values.iter().fold(ErrorDetail::new(&code, &message), |error, (name, value)| error.with(name, value)))
+    Some(
+        values.iter().fold(ErrorDetail::new(&code, &message), |error, (name, value)| {
+            error.with(name, value)
+        }),
+    )
 }
 
 /// Reads the English of rules 1 to 3. Of the messages that fit, the longest is the most specific.
 fn parse(reason: &str) -> Option<ErrorDetail> {
     GROUPS.iter().find_map(|(templates, frame, _)| {
         let fitting = templates.iter().filter(|(_, message)| *message != "{reason}");
-        let fitting =
-            fitting.filter_map(|(code, message)| Some((code, message, scan(&frame.replace('*', message), reason)?)));
+        let fitting = fitting.filter_map(|(code, message)| {
+            Some((code, message, scan(&frame.replace('*', message), reason)?))
+        });
         let (code, message, values) = fitting.max_by_key(|(_, message, _)| message.len())?;
         let error = ErrorDetail::new(code, &fill(message, &values));
         Some(values.iter().fold(error, |error, (name, value)| error.with(name, value)))
@@ -233,7 +266,11 @@ fn scan(template: &str, text: &str) -> Option<Values> {
     let (mut rest, mut values) = (text.strip_prefix(start)?, Values::new());
     for (at, &(name, after)) in parts.iter().enumerate() {
         let value;
-        (value, rest) = if at + 1 == parts.len() { (rest.strip_suffix(after)?, "") } else { rest.split_once(after)? };
+        (value, rest) = if at + 1 == parts.len() {
+            (rest.strip_suffix(after)?, "")
+        } else {
+            rest.split_once(after)?
+        };
         let (name, value) = match name.strip_suffix(":?") {
             Some(name) => (name, value.trim_matches('"')),
             None if name == "what" => (name, term(value)?),
@@ -252,16 +289,26 @@ mod tests {
     fn causes_are_stored_without_english_and_read_as_under_rules_3() {
         let name = || "lot".parse().unwrap();
         let missing = "admin of A, 2 people as admin of B (1 signed), admin of C and 3 more".into();
-        let lacking = "1 of 2 are needed, and nobody of A is admin; B is no organisation of this network".into();
+        let lacking =
+            "1 of 2 are needed, and nobody of A is admin; B is no organisation of this network"
+                .into();
         let repeated = DefinitionError::Repeated { list: "key", entry: "id".into() };
         for error in [
-            ContractRefused::Policy { of: "contract 'lot' and policy 'organisations'".into(), missing }.detail(),
-            ChangeRefused::BadPolicy { name: name(), reason: PolicyError::Unmeetable(lacking) }.detail(),
+            ContractRefused::Policy {
+                of: "contract 'lot' and policy 'organisations'".into(),
+                missing,
+            }
+            .detail(),
+            ChangeRefused::BadPolicy { name: name(), reason: PolicyError::Unmeetable(lacking) }
+                .detail(),
             ChangeRefused::BadType { name: name(), reason: repeated }.detail(),
             ChangeRefused::BadCa { organisation: name(), reason: CaRefused::NotMarked }.detail(),
         ] {
             let stored = ExecutionResult::failed(&error, RulesVersion::FOURTH);
-            assert!(matches!(&stored, ExecutionResult::Failed { reason } if !reason.contains(' ')), "{stored:?}");
+            assert!(
+                matches!(&stored, ExecutionResult::Failed { reason } if !reason.contains(' ')),
+                "{stored:?}"
+            );
             assert_eq!(stored.readable(), ExecutionResult::failed(&error, RulesVersion::THIRD));
         }
     }
@@ -275,30 +322,41 @@ mod tests {
             assert_eq!(first_cause(&fill(phrase, &values)), Some((code, values.clone())));
             values.keys().fold(code.to_owned(), |text, name| format!("{text}:{name}"))
         };
-        let pinned = "\
-            policy-too-deep:limit bad-at-least:at_least:count empty-policy no-contents:entry bad-pointer:entry \
-            policy-too-large:count:limit too-many-named:count:limit unmeetable:cause bad-count:count:limit \
-            count-of-nodes:role unheld-role:role list-length:count:least:list:most entry-repeated:entry:list \
-            bad-name:entry:limit:list name-is-pointer:entry:list unknown-target:name fixed-state key-changed \
-            stays-private pointer-removed:entry unknown-party:entry not-added:entry moves-changed no-moves \
-            private-moves:name public-moves:name other-keeper:name keeper-not-listed:name unknown-keeper:name \
-            match-key nothing-posted unknown-state:entry unknown-book:name \
-            bad-move-value:entry:list bad-move-form no-asset:name record-asset:name open-amount \
-            book-decimals:limit book-changed no-issuer asset-type:name private-key no-certificate \
-            several-certificates unreadable not-self-signed not-a-ca may-not-issue joining-too-early:in_force \
-            request-altered request-form request-in-future request-expired:limit request-superseded:organisation \
-            lookalike-name:name:organisation unfit-host:organisation not-hosted:organisation hosted:organisation \
-            other-recovery-key:organisation approval-unreadable approval-by-other-ca:organisation \
-            approval-of-other-request approval-expired approval-own-author member:organisation:role \
-            members:count:organisation:role:signed majority:count:least:role:signed role:role more:count \
-            contract-or-policy:name:policy contract-and-policy:name:policy contract:name call network \
-            unknown-organisation:organisation no-member:organisation:role \
-            too-few-members:count:found:organisation:role majority-too-large:count:least:limit \
-            no-majority:count:found:role too-few-parts:cause:count:least";
-        assert_eq!(Vec::from_iter(CAUSES.concat().into_iter().map(read)), Vec::from_iter(pinned.split(' ')));
+        let pinned = "policy-too-deep:limit bad-at-least:at_least:count empty-policy \
+                      no-contents:entry bad-pointer:entry policy-too-large:count:limit \
+                      too-many-named:count:limit unmeetable:cause bad-count:count:limit \
+                      count-of-nodes:role unheld-role:role list-length:count:least:list:most \
+                      entry-repeated:entry:list bad-name:entry:limit:list \
+                      name-is-pointer:entry:list unknown-target:name fixed-state key-changed \
+                      stays-private pointer-removed:entry unknown-party:entry not-added:entry \
+                      moves-changed no-moves private-moves:name public-moves:name \
+                      other-keeper:name keeper-not-listed:name unknown-keeper:name match-key \
+                      nothing-posted unknown-state:entry unknown-book:name \
+                      bad-move-value:entry:list bad-move-form no-asset:name record-asset:name \
+                      open-amount book-decimals:limit book-changed no-issuer asset-type:name \
+                      private-key no-certificate several-certificates unreadable not-self-signed \
+                      not-a-ca may-not-issue joining-too-early:in_force request-altered \
+                      request-form request-in-future request-expired:limit \
+                      request-superseded:organisation lookalike-name:name:organisation \
+                      unfit-host:organisation not-hosted:organisation hosted:organisation \
+                      other-recovery-key:organisation approval-unreadable \
+                      approval-by-other-ca:organisation approval-of-other-request approval-expired \
+                      approval-own-author member:organisation:role \
+                      members:count:organisation:role:signed majority:count:least:role:signed \
+                      role:role more:count contract-or-policy:name:policy \
+                      contract-and-policy:name:policy contract:name call network \
+                      unknown-organisation:organisation no-member:organisation:role \
+                      too-few-members:count:found:organisation:role \
+                      majority-too-large:count:least:limit no-majority:count:found:role \
+                      too-few-parts:cause:count:least";
+        assert_eq!(
+            Vec::from_iter(CAUSES.concat().into_iter().map(read)),
+            Vec::from_iter(pinned.split(' '))
+        );
     }
 
-    /// Results hold these texts, or codes that are found by them. Even their order counts, because the first fit is taken.
+    /// Results hold these texts, or codes that are found by them. Even their order counts, because
+    /// the first fit is taken.
     #[test]
     fn messages_of_released_rules_are_unchanged() {
         let mut today = Vec::new();
@@ -306,7 +364,9 @@ mod tests {
             today.push(format!("[{frame}]"));
             today.extend(templates.iter().map(|(code, text)| format!("{code}: {text}")));
         }
-        for (heading, texts) in [("causes", &all_causes()[..]), ("terms", TERMS), ("empty lists", &PROSE)] {
+        for (heading, texts) in
+            [("causes", &all_causes()[..]), ("terms", TERMS), ("empty lists", &PROSE)]
+        {
             today.push(format!("[{heading}]"));
             today.extend(texts.iter().map(|(code, text)| format!("{code}: {text}")));
         }
@@ -314,7 +374,10 @@ mod tests {
         // New rules may add messages between the released ones.
         let mut rest = today.iter();
         for pinned in include_str!("../tests/frozen/messages.txt").lines() {
-            assert!(rest.any(|line| line == pinned), "old blocks would get other results; restore: {pinned}");
+            assert!(
+                rest.any(|line| line == pinned),
+                "old blocks would get other results; restore: {pinned}"
+            );
         }
     }
 
@@ -323,8 +386,11 @@ mod tests {
         for (templates, frame, _) in GROUPS {
             for (code, message) in templates.iter().filter(|(_, message)| *message != "{reason}") {
                 let whole = frame.replace('*', message);
-                let value = |name: &str| if name == "what" { "events".into() } else { name.len().to_string() };
-                let names = parts(&whole).1.into_iter().map(|(name, _)| name.trim_end_matches(":?"));
+                let value = |name: &str| {
+                    if name == "what" { "events".into() } else { name.len().to_string() }
+                };
+                let names =
+                    parts(&whole).1.into_iter().map(|(name, _)| name.trim_end_matches(":?"));
                 let mut values: Values = names.map(|name| (name.into(), value(name))).collect();
                 values.insert("code".into(), (*code).into());
                 let text = fill(&whole, &values);

@@ -1,6 +1,6 @@
-//! The rules by which a transaction or a block is valid: members and their permissions, policies, record types,
-//! contracts, evidence. All nodes must judge alike, so everything here is a pure function of bytes, of the registry
-//! and of the state.
+//! The rules by which a transaction or a block is valid: members and their permissions, policies,
+//! record types, contracts, evidence. All nodes must judge alike, so everything here is a pure
+//! function of bytes, of the registry and of the state.
 //!
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction

@@ -2,7 +2,9 @@
 
 use crate::{record_type::MAX_BLOCK_CHECK_COST, registry::Registry, transaction::Transaction};
 use minidlt_core::limits::MAX_BLOCK_BYTES;
-use minidlt_core::limits::contracts::{MAX_FUEL_PER_BLOCK, MAX_MODULE_BYTES_PER_BLOCK, MAX_WORK_PER_BLOCK};
+use minidlt_core::limits::contracts::{
+    MAX_FUEL_PER_BLOCK, MAX_MODULE_BYTES_PER_BLOCK, MAX_WORK_PER_BLOCK,
+};
 
 /// The resources that one transaction uses, or several together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -53,7 +55,8 @@ impl BlockUsage {
         self.parts().into_iter().all(|(part, whole)| part <= whole)
     }
 
-    /// The largest share of any limit of a block, scaled to bytes: a full block weighs `BLOCK.bytes`.
+    /// The largest share of any limit of a block, scaled to bytes: a full block weighs
+    /// `BLOCK.bytes`.
     pub fn weight(&self) -> u64 {
         let whole = u128::from(BLOCK.bytes);
         let bytes = |(part, of): (u64, u64)| u128::from(part) * whole / u128::from(of);
@@ -79,7 +82,10 @@ mod tests {
     #[test]
     fn load_weight_is_the_largest_share_of_a_block() {
         let none = BlockUsage::default();
-        assert_eq!((none.weight(), none.fits(), BLOCK.weight(), BLOCK.fits()), (0, true, BLOCK.bytes, true));
+        assert_eq!(
+            (none.weight(), none.fits(), BLOCK.weight(), BLOCK.fits()),
+            (0, true, BLOCK.bytes, true)
+        );
         let half = BLOCK.bytes / 2;
         let parts: [BlockUsage; 5] = [
             BlockUsage { bytes: half, ..none },

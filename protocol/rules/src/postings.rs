@@ -1,5 +1,6 @@
-//! Postings: the leaves of a Merkle tree that only grows, as tallies and balances have one. They have the times of their
-//! blocks, so today's root proves any past period. Their rows are in no tree of the state, because that root covers them.
+//! Postings: the leaves of a Merkle tree that only grows, as tallies and balances have one. They
+//! have the times of their blocks, so today's root proves any past period. Their rows are in no
+//! tree of the state, because that root covers them.
 
 use std::fmt;
 
@@ -48,7 +49,11 @@ pub struct Posting {
     /// That of its excerpts, or of its movements.
     pub digest: Hash,
     /// In a book: the balance after it.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     pub balance: Option<Balance>,
 }
 
@@ -74,7 +79,11 @@ pub trait PostingLog: fmt::Display + Sized {
     /// The key of a posting in the state.
     fn row_key(&self, number: u64) -> Vec<u8>;
 
-    fn posting(&self, reader: &(impl StateReader + ?Sized), number: u64) -> Result<Posting, StateError> {
+    fn posting(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        number: u64,
+    ) -> Result<Posting, StateError> {
         Ok(row(self, reader, number)?.posting)
     }
 
@@ -121,7 +130,12 @@ pub trait PostingLog: fmt::Display + Sized {
     }
 
     /// The roots of the [`subtrees`] of the postings `from..to`.
-    fn roots(&self, reader: &(impl StateReader + ?Sized), from: u64, to: u64) -> Result<Vec<Hash>, StateError> {
+    fn roots(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        from: u64,
+        to: u64,
+    ) -> Result<Vec<Hash>, StateError> {
         let root = |level: u32, end: u64| {
             let root = row(self, reader, end - 1)?.roots.get(level as usize).copied();
             root.ok_or_else(|| StateError(format!("a posting of {self} lacks a hash")))
@@ -130,22 +144,37 @@ pub trait PostingLog: fmt::Display + Sized {
     }
 
     /// Adds a posting to the tree, and writes it with its encoded details.
-    fn append(&self, frontier: &mut Frontier, (posting, details): (Posting, Vec<u8>), writes: &mut Writes) {
+    fn append(
+        &self,
+        frontier: &mut Frontier,
+        (posting, details): (Posting, Vec<u8>),
+        writes: &mut Writes,
+    ) {
         let key = self.row_key(frontier.count());
-        let row = PostingRow { posting, roots: frontier.push(posting.leaf()), details: details.into() };
+        let row =
+            PostingRow { posting, roots: frontier.push(posting.leaf()), details: details.into() };
         writes.insert(key, Some(codec::encode(&row)));
     }
 }
 
-fn row(log: &impl PostingLog, reader: &(impl StateReader + ?Sized), number: u64) -> Result<PostingRow, StateError> {
-    latest(reader, &log.row_key(number))?.ok_or_else(|| StateError(format!("posting {number} of {log} is missing")))
+fn row(
+    log: &impl PostingLog,
+    reader: &(impl StateReader + ?Sized),
+    number: u64,
+) -> Result<PostingRow, StateError> {
+    latest(reader, &log.row_key(number))?
+        .ok_or_else(|| StateError(format!("posting {number} of {log} is missing")))
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, StateError> {
-    codec::decode(bytes, MAX_FRAME_BYTES).map_err(|error| StateError(format!("a tally or a balance: {error}")))
+    codec::decode(bytes, MAX_FRAME_BYTES)
+        .map_err(|error| StateError(format!("a tally or a balance: {error}")))
 }
 
 /// The latest value of a key, decoded.
-pub fn latest<T: DeserializeOwned>(reader: &(impl StateReader + ?Sized), key: &[u8]) -> Result<Option<T>, StateError> {
+pub fn latest<T: DeserializeOwned>(
+    reader: &(impl StateReader + ?Sized),
+    key: &[u8],
+) -> Result<Option<T>, StateError> {
     state::value(reader, u64::MAX, key)?.as_deref().map(decode).transpose()
 }

@@ -1,8 +1,9 @@
 //! Private records: the ledger holds the root of the content, and who holds the content itself.
 //!
-//! A peer of each holder must endorse the transaction. Its signature says that it has the content on disk, and that the
-//! content has this root and fits the record type. This is a rule of blocks. Only an agreed step of a record with
-//! moves, or an act of a book's authority, can do without [some holders](PrivateRecord::absentees).
+//! A peer of each holder must endorse the transaction. Its signature says that it has the content
+//! on disk, and that the content has this root and fits the record type. This is a rule of blocks.
+//! Only an agreed step of a record with moves, or an act of a book's authority, can do without
+//! [some holders](PrivateRecord::absentees).
 
 mod endorsers;
 mod purge_consent;
@@ -32,7 +33,8 @@ use minidlt_core::{
 pub struct PrivateRecord {
     /// The Merkle root of the content.
     pub root: Hash,
-    /// The organisations that hold the content, each once and in order. The author's is one of them.
+    /// The organisations that hold the content, each once and in order. The author's is one of
+    /// them.
     pub holders: Vec<Name>,
     /// The type that the content fits.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
@@ -42,38 +44,74 @@ pub struct PrivateRecord {
     pub until: Option<Timestamp>,
     // Programs that know only earlier rules refuse the next two even if they are null.
     /// What it does, if its type has a key.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "PrivateEdit")]
     pub keyed: Option<PrivateEdit>,
-    /// The signatures that its type asks for because of its content. The holders check this before they endorse.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    /// The signatures that its type asks for because of its content. The holders check this before
+    /// they endorse.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Policy")]
     pub needs: Option<Policy>,
     // The rest is from version 4 of the rules on. Each list is in order.
     /// Those that get the content after the commit, as its type says.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled"
+    )]
     pub readers: Vec<Name>,
     /// The holders of the first revision, if they differ from `holders`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled"
+    )]
     pub first_holders: Vec<Name>,
     /// Those of `holders` that get the record with this revision.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled"
+    )]
     pub joining: Vec<Name>,
     /// Those of `holders` that get no later revision.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled"
+    )]
     pub leaving: Vec<Name>,
-    /// Its transaction expires at this time at the latest, because a check of its type holds only until then.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    /// Its transaction expires at this time at the latest, because a check of its type holds only
+    /// until then.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Timestamp")]
     pub deadline: Option<Timestamp>,
-    /// Its version, and who has agreed to its terms. Only if its type has moves, or its version is above 0.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    /// Its version, and who has agreed to its terms. Only if its type has moves, or its version is
+    /// above 0.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "RecordConsent")]
     pub consent: Option<RecordConsent>,
 }
 
-/// What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A
-/// `secret` is what the holders make the tags of this type with; nobody is shown its content.
+/// What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the
+/// current revision. A `secret` is what the holders make the tags of this type with; nobody is
+/// shown its content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum PrivateEdit {
@@ -104,8 +142,8 @@ impl PrivateEdit {
     }
 }
 
-/// Names the content of a private record. With the record, because two records may have equal contents, and one of them
-/// may be purged.
+/// Names the content of a private record. With the record, because two records may have equal
+/// contents, and one of them may be purged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ContentId {
     /// The record's id: that of its transaction, or its `private_id` in a batch.
@@ -118,8 +156,12 @@ pub const ID_PREFIX_BYTES: usize = 30;
 
 /// The id of a private record. `index` is its position among the private records of a batch.
 pub fn private_id(transaction: &Hash, index: Option<u16>) -> Hash {
-    let (mut bytes, mask) = (*transaction.as_bytes(), index.map_or(0, |index| index.saturating_add(1)));
-    bytes[ID_PREFIX_BYTES..].iter_mut().zip(mask.to_be_bytes()).for_each(|(byte, mask)| *byte ^= mask);
+    let (mut bytes, mask) =
+        (*transaction.as_bytes(), index.map_or(0, |index| index.saturating_add(1)));
+    bytes[ID_PREFIX_BYTES..]
+        .iter_mut()
+        .zip(mask.to_be_bytes())
+        .for_each(|(byte, mask)| *byte ^= mask);
     Hash::from_bytes(bytes)
 }
 
@@ -134,7 +176,10 @@ impl ContentId {
 
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (record, root) = bytes.split_first_chunk()?;
-        Some(Self { record: Hash::from_bytes(*record), root: Hash::from_bytes(root.try_into().ok()?) })
+        Some(Self {
+            record: Hash::from_bytes(*record),
+            root: Hash::from_bytes(root.try_into().ok()?),
+        })
     }
 }
 
@@ -146,7 +191,8 @@ pub enum CustodyChange {
     Purge(Purge),
 }
 
-/// Gives the content to a further organisation. A peer of it endorses this, when it has the content.
+/// Gives the content to a further organisation. A peer of it endorses this, when it has the
+/// content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
@@ -158,8 +204,9 @@ pub struct Share {
     pub with: Name,
 }
 
-/// Has its holders destroy the content, with all revisions if it has a key. A peer of each endorses this, and promises to do
-/// so. From version 5 of the rules on, a former holder keeps its revisions until it signs a purge, too.
+/// Has its holders destroy the content, with all revisions if it has a key. A peer of each endorses
+/// this, and promises to do so. From version 5 of the rules on, a former holder keeps its revisions
+/// until it signs a purge, too.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
@@ -202,10 +249,16 @@ impl PrivateRecord {
             _ if self.record_type.is_none() => Err("`keyed` and `needs` need a type".into()),
             // Holders check each revision against the one before.
             (Some(_), _) if self.until.is_some() => {
-                Err("a private record with a key is kept until it is purged, so it has no `until`".into())
+                Err("a private record with a key is kept until it is purged, so it has no `until`"
+                    .into())
             }
-            (Some(keyed), _) if keyed.replaces() == Some(0) => Err("`replaces` counts from 1".into()),
-            (_, needs) => needs.iter().try_for_each(|it| it.check(false)).map_err(|error| format!("`needs`: {error}")),
+            (Some(keyed), _) if keyed.replaces() == Some(0) => {
+                Err("`replaces` counts from 1".into())
+            }
+            (_, needs) => needs
+                .iter()
+                .try_for_each(|it| it.check(false))
+                .map_err(|error| format!("`needs`: {error}")),
         }
     }
 
@@ -213,14 +266,17 @@ impl PrivateRecord {
         let Self { holders, readers, first_holders, joining, leaving, keyed, .. } = self;
         let is_list = |list: &Vec<Name>| list.is_empty() || check_holders(list).is_ok();
         if ![readers, first_holders, joining, leaving].into_iter().all(is_list) {
-            Err("`readers`, `first_holders`, `joining` or `leaving` is too long, is not in order, or has a name twice")
+            Err("`readers`, `first_holders`, `joining` or `leaving` is too long, is not in order, \
+                 or has a name twice")
         } else if !readers.is_empty() && keyed.is_none_or(|keyed| keyed.tag().is_none()) {
             Err("only a record with a key has `readers`")
         } else if self.consent.is_some() && keyed.is_none_or(|keyed| keyed.tag().is_none()) {
             Err("only a record with a key has `consent`")
         } else if readers.iter().any(|reader| holders.contains(reader)) {
             Err("a holder is among its `readers`")
-        } else if first_holders == holders || (!first_holders.is_empty() && self.replaces().is_none()) {
+        } else if first_holders == holders
+            || (!first_holders.is_empty() && self.replaces().is_none())
+        {
             Err("only a later revision with other holders has `first_holders`")
         } else if self.changes_holders() && !matches!(keyed, Some(PrivateEdit::Amend { .. })) {
             Err("only an amendment has `joining` or `leaving`")
@@ -265,11 +321,14 @@ impl PrivateRecord {
         self.keyed == Some(PrivateEdit::Secret)
     }
 
-    /// The policy of its type, if a rule of blocks can apply that as it is. Otherwise `needs` stands for it.
+    /// The policy of its type, if a rule of blocks can apply that as it is. Otherwise `needs`
+    /// stands for it.
     pub fn type_policy<'a>(&self, registry: &'a Registry) -> Option<&'a Policy> {
         let policy = self.definition(registry)?.policy.as_ref()?;
         let holders_judge = match self.keyed {
-            None | Some(PrivateEdit::Create { .. }) => registry.rules >= keyed::SINCE && policy.looks_into_records(),
+            None | Some(PrivateEdit::Create { .. }) => {
+                registry.rules >= keyed::SINCE && policy.looks_into_records()
+            }
             Some(_) => true,
         };
         (!holders_judge).then_some(policy)
@@ -278,7 +337,9 @@ impl PrivateRecord {
     /// Checks that the holders can hold it, and that its type allows it.
     pub fn permit(&self, author: &Identity, registry: &Registry) -> Result<(), PrivateRefused> {
         check_rules(registry)?;
-        if !self.holders.contains(&author.organisation) || self.joining.contains(&author.organisation) {
+        if !self.holders.contains(&author.organisation)
+            || self.joining.contains(&author.organisation)
+        {
             return Err(PrivateRefused::Author(author.clone()));
         }
         self.endorsers(registry).iter().try_for_each(|holder| check_holder(holder, registry))?;
@@ -286,7 +347,9 @@ impl PrivateRecord {
         self.permit_moves(name, registry)?;
         self.permit_version(name, registry)?;
         let privacy = registry.privacy(name).filter(|_| !self.is_secret());
-        if self.readers != privacy.map(|it| it.readers_for(&self.holders, registry)).unwrap_or_default() {
+        if self.readers
+            != privacy.map(|it| it.readers_for(&self.holders, registry)).unwrap_or_default()
+        {
             return Err(PrivateRefused::Readers);
         }
         if privacy.is_none() && self.has_parties() {
@@ -304,20 +367,28 @@ impl PrivateRecord {
     /// Checks what all members can see of a record's moves. Its holders check the rest.
     fn permit_moves(&self, name: &Name, registry: &Registry) -> Result<(), EditRefusal> {
         if registry.record_types.get(name).is_none_or(|found| found.moves().is_empty()) {
-            let is_version = |consent: &RecordConsent| consent.terms > 0 && consent.parties.is_empty();
-            return if self.consent.iter().all(is_version) { Ok(()) } else { Err(EditRefusal::ConsentForm) };
+            let is_version =
+                |consent: &RecordConsent| consent.terms > 0 && consent.parties.is_empty();
+            return if self.consent.iter().all(is_version) {
+                Ok(())
+            } else {
+                Err(EditRefusal::ConsentForm)
+            };
         }
         let keeper = registry.keeper_of(name).ok_or(EditRefusal::PrivateMoves)?;
         let stays = self.holders_before().contains(keeper) && !self.leaving.contains(keeper);
         match &self.consent {
-            _ if !stays || !registry.is_active(keeper) => Err(EditRefusal::NoKeeper(keeper.clone())),
+            _ if !stays || !registry.is_active(keeper) => {
+                Err(EditRefusal::NoKeeper(keeper.clone()))
+            }
             None if self.is_secret() => Ok(()),
             Some(RecordConsent { parties, .. }) if parties.len() <= self.holders.len() => Ok(()),
             _ => Err(EditRefusal::ConsentForm),
         }
     }
 
-    /// The policy that a peer of each holder endorses it. [`Self::policies`] has all that it must meet.
+    /// The policy that a peer of each holder endorses it. [`Self::policies`] has all that it must
+    /// meet.
     pub fn policy(&self) -> Policy {
         Policy::All { all: each(&self.holders, NodeRole::Peer.into()) }
     }
@@ -330,7 +401,10 @@ impl PrivateRecord {
             all.push(("holders".into(), Policy::All { all: peers }));
         }
         if !self.joining.is_empty() {
-            all.push(("joining holders".into(), Policy::All { all: each(&self.joining, Role::Submitter.into()) }));
+            all.push((
+                "joining holders".into(),
+                Policy::All { all: each(&self.joining, Role::Submitter.into()) },
+            ));
         }
         if let Some(name) = &self.record_type {
             let of_type = self.type_policy(registry).into_iter().chain(&self.needs);
@@ -340,18 +414,34 @@ impl PrivateRecord {
     }
 
     /// Checks that a content is what this author signed.
-    pub fn check_content(&self, author: &Identity, content: &PrivateContent) -> Result<(), PrivateRefused> {
+    pub fn check_content(
+        &self,
+        author: &Identity,
+        content: &PrivateContent,
+    ) -> Result<(), PrivateRefused> {
         check_root(&self.root, content)?;
-        if content.author == *author { Ok(()) } else { Err(PrivateRefused::ContentAuthor(content.author.clone())) }
+        if content.author == *author {
+            Ok(())
+        } else {
+            Err(PrivateRefused::ContentAuthor(content.author.clone()))
+        }
     }
 
-    /// Whether it may be the step of an old record, so that its schema can be checked only with the replaced content.
+    /// Whether it may be the step of an old record, so that its schema can be checked only with the
+    /// replaced content.
     pub(crate) fn may_be_step(&self, of: &RecordType, rules: RulesVersion) -> bool {
-        rules >= Check::SINCE && matches!(self.keyed, Some(PrivateEdit::Amend { .. })) && of.states().is_some()
+        rules >= Check::SINCE
+            && matches!(self.keyed, Some(PrivateEdit::Amend { .. }))
+            && of.states().is_some()
     }
 
-    /// Checks that the content fits the schema. That of a cancellation or a step may be of an earlier one.
-    pub fn check_type(&self, content: &PrivateContent, registry: &Registry) -> Result<(), TypeRefused> {
+    /// Checks that the content fits the schema. That of a cancellation or a step may be of an
+    /// earlier one.
+    pub fn check_type(
+        &self,
+        content: &PrivateContent,
+        registry: &Registry,
+    ) -> Result<(), TypeRefused> {
         let Some(name) = &self.record_type else { return Ok(()) };
         let current = self.accepting_type(name, registry)?;
         let of = self.definition(registry).unwrap_or(current);
@@ -360,7 +450,8 @@ impl PrivateRecord {
         {
             return Ok(());
         }
-        let misfit = |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
+        let misfit =
+            |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
         of.schema.check_exactly(std::slice::from_ref(&content.record)).map_err(misfit)
     }
 }
@@ -371,14 +462,20 @@ pub fn check_root(root: &Hash, content: &PrivateContent) -> Result<(), PrivateRe
 }
 
 /// Checks that no attachment has more than `limit` bytes, nor all of them together more than `all`.
-pub fn check_attachments(content: &PrivateContent, limit: u64, all: u64) -> Result<(), PrivateRefused> {
+pub fn check_attachments(
+    content: &PrivateContent,
+    limit: u64,
+    all: u64,
+) -> Result<(), PrivateRefused> {
     let bytes = content.attachments.iter().fold(0, |sum: u64, one| sum.saturating_add(one.bytes));
     if bytes > all {
         return Err(PrivateRefused::ManyAttachments { bytes, limit: all });
     }
     match content.attachments.iter().find(|one| one.bytes > limit) {
         None => Ok(()),
-        Some(one) => Err(PrivateRefused::LargeAttachment { name: one.name.clone(), bytes: one.bytes, limit }),
+        Some(one) => {
+            Err(PrivateRefused::LargeAttachment { name: one.name.clone(), bytes: one.bytes, limit })
+        }
     }
 }
 
@@ -411,7 +508,10 @@ pub(crate) fn without(all: &[Name], others: &[Name]) -> Vec<Name> {
 
 /// A member with this role of each organisation.
 pub(crate) fn each(organisations: &[Name], role: SignerRole) -> Vec<Policy> {
-    organisations.iter().map(|organisation| Policy::Leaf { organisation: organisation.clone(), role }).collect()
+    organisations
+        .iter()
+        .map(|organisation| Policy::Leaf { organisation: organisation.clone(), role })
+        .collect()
 }
 
 impl CustodyChange {
@@ -446,9 +546,10 @@ impl CustodyChange {
         }
     }
 
-    /// The policies that its signers must meet, each with a name. Organisations that were removed need not consent, and
-    /// those without a peer need not endorse. Nodes endorse a purge by themselves, so by default people of all holders must
-    /// agree: nobody loses a record because of another holder.
+    /// The policies that its signers must meet, each with a name. Organisations that were removed
+    /// need not consent, and those without a peer need not endorse. Nodes endorse a purge by
+    /// themselves, so by default people of all holders must agree: nobody loses a record because of
+    /// another holder.
     pub fn policies(&self, registry: &Registry) -> Vec<(String, Policy)> {
         match self {
             Self::Share(Share { with, .. }) => {
@@ -459,7 +560,8 @@ impl CustodyChange {
         }
     }
 
-    /// Checks it against the record that it names, if that is on the ledger. `current` are its holders now.
+    /// Checks it against the record that it names, if that is on the ledger. `current` are its
+    /// holders now.
     pub fn check_record(
         &self,
         private: Option<&PrivateRecord>,
@@ -472,7 +574,9 @@ impl CustodyChange {
             _ if !holders.contains(&author.organisation) => {
                 Err("only organisations that the record names as holders can do this")
             }
-            _ if private.is_secret() => Err("it is the secret of its holders' keys, which is never shared or purged"),
+            _ if private.is_secret() => {
+                Err("it is the secret of its holders' keys, which is never shared or purged")
+            }
             Self::Share(share) if private.holders.contains(&share.with) => {
                 Err("the organisation holds the record already")
             }

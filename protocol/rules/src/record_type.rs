@@ -1,7 +1,8 @@
 //! Record types: the schema that records must fit, and the endorsements that they need.
 //!
-//! A record may name a type. It must fit that type in the registry after the previous block. This is a rule of blocks:
-//! a block with a record that does not fit is invalid. Records without a type are not checked.
+//! A record may name a type. It must fit that type in the registry after the previous block. This
+//! is a rule of blocks: a block with a record that does not fit is invalid. Records without a type
+//! are not checked.
 
 use thiserror::Error;
 
@@ -10,9 +11,10 @@ use crate::registry::{MemberStatus, Registry};
 pub use crate::{
     registry::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     schema::{
-        DRAFT, MAX_AUTOMATON_BYTES, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SCHEMA_BYTES, MAX_BASIC_SUBSCHEMAS, MAX_CHECKS,
-        MAX_CHECKS_PER_RECORD, MAX_COMPILE_COST, MAX_NESTED_SCHEMAS, MAX_PATTERN_BYTES, MAX_PATTERN_READS,
-        MAX_PATTERNS, MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS, Schema, SchemaError, SchemaMismatch, check_form,
+        DRAFT, MAX_AUTOMATON_BYTES, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SCHEMA_BYTES,
+        MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_CHECKS_PER_RECORD, MAX_COMPILE_COST,
+        MAX_NESTED_SCHEMAS, MAX_PATTERN_BYTES, MAX_PATTERN_READS, MAX_PATTERNS, MAX_SCHEMA_BYTES,
+        MAX_SUBSCHEMAS, Schema, SchemaError, SchemaMismatch, check_form,
     },
 };
 use minidlt_core::{
@@ -33,10 +35,14 @@ pub enum TypeRefused {
     #[error("record {record} does not fit the {} of record type '{name}': {reason}", reason.part())]
     SchemaMismatch { name: Name, record: usize, reason: SchemaMismatch },
     #[error(
-        "the policy of record type '{name}' is not met; missing: {missing}. Have it endorsed and submit it with the endorsements"
+        "the policy of record type '{name}' is not met; missing: {missing}. Have it endorsed and \
+         submit it with the endorsements"
     )]
     Policy { name: Name, missing: String },
-    #[error("a check of its record type holds only until {}; check the records and sign them again", rfc3339(*deadline))]
+    #[error(
+        "a check of its record type holds only until {}; check the records and sign them again",
+        rfc3339(*deadline)
+    )]
     Deadline { deadline: Timestamp },
 }
 
@@ -54,14 +60,16 @@ impl TypeRefused {
 
 /// The type with this name, if it is active.
 pub fn active<'a>(name: &Name, registry: &'a Registry) -> Result<&'a RecordType, TypeRefused> {
-    let found = registry.record_types.get(name).ok_or_else(|| TypeRefused::Unknown(name.clone()))?;
+    let found =
+        registry.record_types.get(name).ok_or_else(|| TypeRefused::Unknown(name.clone()))?;
     match found.standing {
         MemberStatus::Active => Ok(found),
         standing => Err(TypeRefused::Inactive { name: name.clone(), standing }),
     }
 }
 
-/// The type with this name, if its existing records can be edited. Suspending a type with versions stops only new ones.
+/// The type with this name, if its existing records can be edited. Suspending a type with versions
+/// stops only new ones.
 pub fn editable<'a>(name: &Name, registry: &'a Registry) -> Result<&'a RecordType, TypeRefused> {
     let versioned = || registry.record_types.get(name).filter(|_| registry.is_versioned(name));
     active(name, registry).or_else(|refused| versioned().ok_or(refused))
@@ -91,7 +99,8 @@ impl Unfit {
     }
 }
 
-/// What a record must satisfy. Nodes check the same, but by then others of the same file may be on the ledger.
+/// What a record must satisfy. Nodes check the same, but by then others of the same file may be on
+/// the ledger.
 pub struct Fit<'a> {
     pub schema: Option<&'a Schema>,
     /// Most bytes of the encoded record.

@@ -1,8 +1,8 @@
-//! A restatement: people supply extracts in place of something that is lost for good. It concerns one organisation's
-//! accounts in one private book. `protocol/docs/private-books.md` has the rules.
+//! A restatement: people supply extracts in place of something that is lost for good. It concerns
+//! one organisation's accounts in one private book. `protocol/docs/private-books.md` has the rules.
 //!
-//! It is a [`Decision`] without transactions. So it has a number among its keeper's decisions, and its extracts are
-//! stored, fetched and archived like any others.
+//! It is a [`Decision`] without transactions. So it has a number among its keeper's decisions, and
+//! its extracts are stored, fetched and archived like any others.
 //!
 //! | it | `follows` | `balances` of each extract |
 //! |---|---|---|
@@ -63,7 +63,10 @@ impl Restatement<'_> {
             Some(_) => extracts.len() == 1 && replaced.is_empty(),
             None => extracts.len() == replaced.len(),
         };
-        if extracts.iter().any(|extract| extract.book != *self.book || extract.organisation != *self.organisation) {
+        if extracts
+            .iter()
+            .any(|extract| extract.book != *self.book || extract.organisation != *self.organisation)
+        {
             Err("a restatement concerns one organisation in one book".into())
         } else if !names_losses {
             Err("a restatement either replaces different extracts, or releases one record".into())
@@ -75,8 +78,13 @@ impl Restatement<'_> {
     pub(crate) fn permit(&self, author: &Identity, registry: &Registry) -> Result<(), String> {
         let keeper = registry.books.get(self.book).and_then(|book| book.keeper.as_ref());
         if registry.rules < Self::SINCE {
-            Err(format!("a restatement requires version {0} of the rules (minidlt rules adopt {0})", Self::SINCE))
-        } else if keeper != Some(&author.organisation) || !registry.has_role(author, Role::Admin.into()) {
+            Err(format!(
+                "a restatement requires version {0} of the rules (minidlt rules adopt {0})",
+                Self::SINCE
+            ))
+        } else if keeper != Some(&author.organisation)
+            || !registry.has_role(author, Role::Admin.into())
+        {
             Err(format!("only an admin of the keeper of book '{}' can restate it", self.book))
         } else if !registry.organisations.contains_key(self.organisation) {
             Err(format!("there is no organisation '{}'", self.organisation))
@@ -85,18 +93,26 @@ impl Restatement<'_> {
         }
     }
 
-    /// The policies that it must meet, each with a name. The keeper's peer confirms that it has the extracts. A removed
-    /// organisation cannot sign, and must not block the accounts for ever.
+    /// The policies that it must meet, each with a name. The keeper's peer confirms that it has the
+    /// extracts. A removed organisation cannot sign, and must not block the accounts for ever.
     pub(crate) fn policies(&self, keeper: &Name, registry: &Registry) -> Vec<(String, Policy)> {
-        let member = |organisation: &Name, role: SignerRole| Policy::Leaf { organisation: organisation.clone(), role };
+        let member = |organisation: &Name, role: SignerRole| Policy::Leaf {
+            organisation: organisation.clone(),
+            role,
+        };
         let is_gone = |issuer: &Policy| {
-            issuer.organisations().any(|name| !registry.is_active(name)) && issuer.check_meetable(registry).is_err()
+            issuer.organisations().any(|name| !registry.is_active(name))
+                && issuer.check_meetable(registry).is_err()
         };
         let mut policies = vec![("the keeper".to_owned(), member(keeper, NodeRole::Peer.into()))];
         if registry.is_active(self.organisation) {
-            policies.push(("the accounts' owner".into(), member(self.organisation, Role::Admin.into())));
+            policies.push((
+                "the accounts' owner".into(),
+                member(self.organisation, Role::Admin.into()),
+            ));
         }
-        if let Some(issuer) = registry.books.get(self.book).and_then(|book| book.issuer(registry.rules))
+        if let Some(issuer) =
+            registry.books.get(self.book).and_then(|book| book.issuer(registry.rules))
             && !is_gone(&issuer)
         {
             policies.push((format!("issue in book '{}'", self.book), issuer));
@@ -109,13 +125,28 @@ impl Restatement<'_> {
     }
 
     /// Writes it to the state, after `before`.
-    pub fn execute(&self, keeper: &Name, before: KeeperEntry, entry: DecisionEntry, writes: &mut Writes) {
+    pub fn execute(
+        &self,
+        keeper: &Name,
+        before: KeeperEntry,
+        entry: DecisionEntry,
+        writes: &mut Writes,
+    ) {
         self.decision.execute(keeper, before, entry, writes);
         // The last root is out of date, and nothing can be proven against this one.
-        writes.insert(balances_key(self.book, self.organisation).into_bytes(), Some(codec::encode(&entry.transaction)));
-        for (lost, (id, private)) in self.replaced().zip(self.decision.records(entry.transaction, keeper)) {
-            let replacement = Replacement { number: before.decisions + 1, entry, id, root: private.root };
-            writes.insert(Replacement::key(self.book, self.organisation, &lost), Some(codec::encode(&replacement)));
+        writes.insert(
+            balances_key(self.book, self.organisation).into_bytes(),
+            Some(codec::encode(&entry.transaction)),
+        );
+        for (lost, (id, private)) in
+            self.replaced().zip(self.decision.records(entry.transaction, keeper))
+        {
+            let replacement =
+                Replacement { number: before.decisions + 1, entry, id, root: private.root };
+            writes.insert(
+                Replacement::key(self.book, self.organisation, &lost),
+                Some(codec::encode(&replacement)),
+            );
         }
     }
 }
@@ -162,14 +193,16 @@ pub struct Release {
 }
 
 impl Release {
-    pub const NOT_PURGED: &str = "a reservation is released by naming the last revision of a purged record";
+    pub const NOT_PURGED: &str =
+        "a reservation is released by naming the last revision of a purged record";
     pub const REPEATED: &str = "its reservation was released already";
 
     pub fn key(book: &Name, organisation: &Name, record: &Hash) -> Vec<u8> {
         format!("released/{book}/{organisation}/{record}").into_bytes()
     }
 
-    /// `None` unless `id` is the last revision of a purged record with moves. Any other could still be settled.
+    /// `None` unless `id` is the last revision of a purged record with moves. Any other could still
+    /// be settled.
     pub fn of(
         id: &Hash,
         private: &PrivateRecord,

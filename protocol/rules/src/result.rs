@@ -16,8 +16,8 @@ pub enum ExecutionResult {
     Ok,
     /// A function of a contract ran successfully.
     Returned(CallOutput),
-    /// It is on the ledger, but had no effect. In proofs and certified blocks of rules 4, `reason` is JSON: a code and
-    /// values. Everywhere else it is English.
+    /// It is on the ledger, but had no effect. In proofs and certified blocks of rules 4, `reason`
+    /// is JSON: a code and values. Everywhere else it is English.
     Failed { reason: String },
 }
 
@@ -31,8 +31,9 @@ impl ExecutionResult {
     }
 }
 
-/// A leaf of the results tree of a block. It contains its position and the number of leaves, because an inclusion path
-/// alone does not prove them: the same path fits the first of three leaves and the first of four.
+/// A leaf of the results tree of a block. It contains its position and the number of leaves,
+/// because an inclusion path alone does not prove them: the same path fits the first of three
+/// leaves and the first of four.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ResultLeaf {

@@ -1,5 +1,5 @@
-//! What clients and nodes exchange to compare rows with the ledger. These types of the API are here because the client
-//! core needs them in WebAssembly, too. They are no rule of blocks.
+//! What clients and nodes exchange to compare rows with the ledger. These types of the API are here
+//! because the client core needs them in WebAssembly, too. They are no rule of blocks.
 
 use minidlt_core::{
     content::Content,
@@ -13,7 +13,8 @@ pub use crate::tagged::PrivateFields;
 use crate::{
     detail::ErrorDetail,
     keyed::{
-        Compute, ComputedValue, Document, EditConsent, FieldChange, Matching, RecordConsent, RecordId, Revision,
+        Compute, ComputedValue, Document, EditConsent, FieldChange, Matching, RecordConsent,
+        RecordId, Revision,
         books::{Funds, Transfer},
         terms_of,
     },
@@ -53,7 +54,8 @@ pub struct Record {
     pub height: Height,
     /// The time of its block.
     pub created: Timestamp,
-    /// If it was asked for by its key alone: the other organisations that have a record with that key.
+    /// If it was asked for by its key alone: the other organisations that have a record with that
+    /// key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_owners: Vec<Name>,
     /// Only for a private record: its holders after this revision.
@@ -118,7 +120,8 @@ impl From<ViewedRecord> for Record {
     fn from(ViewedRecord { id, revision, private }: ViewedRecord) -> Self {
         let public = Self::new(id, revision);
         let Some(PrivateRevision { record, entry, superseded_by }) = private else { return public };
-        let (holders, private_id) = (entry.holders_in(&record.scope).to_vec(), Some(entry.content().record));
+        let (holders, private_id) =
+            (entry.holders_in(&record.scope).to_vec(), Some(entry.content().record));
         Self { holders, readers: entry.readers, private_id, superseded_by, ..public }
     }
 }
@@ -149,8 +152,10 @@ impl TypeVersions {
             return None;
         }
         let all = Vec::from_iter(registry.rules_by_version(name));
-        let replaced = all.iter().zip(all.iter().skip(1)).filter(|((_, rules), (_, next))| rules != next);
-        let earlier = replaced.map(|(&(until, rules), _)| EarlierRules { until, keyed: rules.clone() });
+        let replaced =
+            all.iter().zip(all.iter().skip(1)).filter(|((_, rules), (_, next))| rules != next);
+        let earlier =
+            replaced.map(|(&(until, rules), _)| EarlierRules { until, keyed: rules.clone() });
         Some(Self { first: all.first()?.0, current: all.last()?.0, earlier: earlier.collect() })
     }
 
@@ -183,13 +188,13 @@ impl From<&Refusal> for Objection {
 pub struct Rows {
     #[schemars(length(max = COMPARED_ROWS))]
     pub rows: Vec<SheetRow>,
-    /// The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and
-    /// empty texts. If left out, a row is the whole content.
+    /// The sheet's columns. Of the fields that a row lacks, its record then keeps those that are
+    /// not among these, and empty texts. If left out, a row is the whole content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fields: Option<Vec<String>>,
-    /// Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's
-    /// organisation holds a private record with its key.
-    /// A whole row with its `revision` is then taken exactly as it is written.
+    /// Allow a row to bring an earlier revision back, to have a suspicious key, or to be public
+    /// although the caller's organisation holds a private record with its key. A whole row with its
+    /// `revision` is then taken exactly as it is written.
     #[serde(default)]
     pub insist: bool,
     /// Allow suspicious keys, and nothing else that `insist` allows.
@@ -201,21 +206,24 @@ pub struct Rows {
     /// Compare with the private records that exactly these organisations hold, and the caller's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holders: Vec<Name>,
-    /// The client understands holders for each row. Private records are then found by their keys, and new ones get the
-    /// holders that their type names.
+    /// The client understands holders for each row. Private records are then found by their keys,
+    /// and new ones get the holders that their type names.
     #[serde(default, skip_serializing_if = "is_false")]
     pub private: bool,
-    /// Do not check references, because the same transaction may create their targets. Submitting checks them.
+    /// Do not check references, because the same transaction may create their targets. Submitting
+    /// checks them.
     #[serde(default, skip_serializing_if = "is_false")]
     pub skip_references: bool,
     /// Files will be attached, so a row that equals its record is `changed`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub attach: bool,
-    /// In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's
-    /// row take that step. In any type with only one first state, a new row without a state gets that.
+    /// In a type with a match step: ignore the state and the step fields of rows without
+    /// `revision`, and let a party's row take that step. In any type with only one first state, a
+    /// new row without a state gets that.
     #[serde(default, skip_serializing_if = "is_false")]
     pub matching: bool,
-    /// Fill these computed fields of each row. The client must put the `computed` of the answer into its edit.
+    /// Fill these computed fields of each row. The client must put the `computed` of the answer
+    /// into its edit.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compute: Option<Compute>,
@@ -243,11 +251,12 @@ pub struct SheetRow {
 pub struct ComparedRows {
     pub height: Height,
     pub rows: Vec<ComparedRow>,
-    /// The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again.
-    /// If the request has `private`: some row lacks `keyed` for that reason.
+    /// The holders have no secret for this type yet, so no row has `private`. Submit one, and
+    /// compare again. If the request has `private`: some row lacks `keyed` for that reason.
     #[serde(default, skip_serializing_if = "is_false")]
     pub secret_missing: bool,
-    /// The `needs` of that secret, if the caller's organisation can commit it without the other holders.
+    /// The `needs` of that secret, if the caller's organisation can commit it without the other
+    /// holders.
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_needs: Option<Policy>,
@@ -273,10 +282,11 @@ impl ComparedRows {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ComparedRow {
     pub status: RowStatus,
-    /// The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet.
+    /// The name of its record; null if it has no proper key. Two rows with one name are a fault of
+    /// the sheet.
     pub name: Option<String>,
-    /// For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it
-    /// to find keys that look alike in different requests.
+    /// For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as
+    /// `7` for `007`. Use it to find keys that look alike in different requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_name: Option<String>,
     /// For `changed`: the revision that an edit replaces.
@@ -285,30 +295,31 @@ pub struct ComparedRow {
     /// How it differs from the record.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<FieldChange>,
-    /// For `changed`: the fields in which the row only spells the record's amounts or times differently. The edit must
-    /// keep the values of `current` there.
+    /// For `changed`: the fields in which the row only spells the record's amounts or times
+    /// differently. The edit must keep the values of `current` there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
-    /// For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the
-    /// same parties.
+    /// For `new` and `changed`: the signatures that would help besides the caller's. Rows with the
+    /// same are for the same parties.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<NeededSigner>,
-    /// The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed.
-    /// Peers sign by themselves.
+    /// The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the
+    /// row must be proposed. Peers sign by themselves.
     #[serde(default)]
     pub waits_for: String,
-    /// For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the
-    /// `name` of a row of the sheet.
+    /// For `new` and `changed`: the records of its own type that it names, and that are not there.
+    /// Each must be the `name` of a row of the sheet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaits: Vec<String>,
-    /// Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records.
-    /// If it has one, commit that before this row, or with it.
+    /// Like `awaits`, but the sheet need not have these rows: without them, the keys mean other
+    /// organisations' records. If it has one, commit that before this row, or with it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub follows: Vec<String>,
     /// For `refused`: why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<Objection>,
-    /// With `holders` or `private`, for `new` and `changed`: what the operation `private` must have for this row.
+    /// With `holders` or `private`, for `new` and `changed`: what the operation `private` must have
+    /// for this row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<PrivateFields>,
     /// In a type with moves, for `new` and `changed`: what the edit must have as `consent`.
@@ -347,10 +358,13 @@ impl ComparedRow {
     }
 }
 
-/// `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are
-/// passed over. `unchanged`: the record has this content. `outdated`: the row is as it was exported, and the record has
-/// changed since. `cancelled`: the record had this content when it was cancelled.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+/// `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be
+/// loaded. The others are passed over. `unchanged`: the record has this content. `outdated`: the
+/// row is as it was exported, and the record has changed since. `cancelled`: the record had this
+/// content when it was cancelled.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
 pub enum RowStatus {

@@ -5,8 +5,8 @@
 //! | [`basic`] | version 2 of the rules takes it | always | the crate `boon` |
 //! | [`extended`] | otherwise | from version 3 on | our own code |
 //!
-//! Only its bytes decide which of the two a schema is. So a type keeps its meaning and its cost when the rules change,
-//! and the registry can be read without knowing their version.
+//! Only its bytes decide which of the two a schema is. So a type keeps its meaning and its cost
+//! when the rules change, and the registry can be read without knowing their version.
 
 mod automaton;
 mod basic;
@@ -50,7 +50,8 @@ use minidlt_core::{
     types::RulesVersion,
 };
 
-/// Limit: largest schema, in bytes as encoded. The other half of its transaction is left for policies and endorsements.
+/// Limit: largest schema, in bytes as encoded. The other half of its transaction is left for
+/// policies and endorsements.
 pub const MAX_SCHEMA_BYTES: usize = 32 << 10;
 /// Limit: largest schema before version 3 of the rules.
 pub const MAX_BASIC_SCHEMA_BYTES: usize = 16 << 10;
@@ -68,7 +69,10 @@ pub enum SchemaError {
     Form(String),
     #[error("'$schema' is {0:?}; schemas are of {DRAFT}")]
     Draft(String),
-    #[error("the keyword {keyword:?} at {at} is not known here; node/docs/govern/record-types.md lists those that are")]
+    #[error(
+        "the keyword {keyword:?} at {at} is not known here; node/docs/govern/record-types.md lists \
+         those that are"
+    )]
     Keyword { keyword: String, at: String },
     #[error("the pattern {pattern:?} at {at}: {reason}")]
     Pattern { pattern: String, at: String, reason: String },
@@ -77,8 +81,8 @@ pub enum SchemaError {
     #[error("more than {MAX_PATTERNS} patterns within it")]
     TooManyPatterns,
     #[error(
-        "compiling it takes more than {MAX_COMPILE_COST} looks; use fewer or simpler patterns, maxLength instead of long \
-         repetitions, and shorter names"
+        "compiling it takes more than {MAX_COMPILE_COST} looks; use fewer or simpler patterns, \
+         maxLength instead of long repetitions, and shorter names"
     )]
     TooCostly,
     #[error(transparent)]
@@ -86,8 +90,8 @@ pub enum SchemaError {
     #[error("{0}")]
     Invalid(String),
     #[error(
-        "it needs version 3 of the rules, which members adopt with `minidlt rules adopt 3`. In version {in_force}, which \
-         is in force: {reason}"
+        "it needs version 3 of the rules, which members adopt with `minidlt rules adopt 3`. In \
+         version {in_force}, which is in force: {reason}"
     )]
     Rules { in_force: RulesVersion, reason: Box<SchemaError> },
 }
@@ -141,7 +145,9 @@ impl<'de> Deserialize<'de> for Schema {
 /// Makes the quick checks of a schema: its size, and that it is JSON.
 pub fn check_form(content: &Content) -> Result<(), SchemaError> {
     check_size(content, MAX_SCHEMA_BYTES)?;
-    codec::scan(content.as_bytes(), Profile::Json).map(|_| ()).map_err(|error| SchemaError::Form(error.to_string()))
+    codec::scan(content.as_bytes(), Profile::Json)
+        .map(|_| ())
+        .map_err(|error| SchemaError::Form(error.to_string()))
 }
 
 fn check_size(content: &Content, limit: usize) -> Result<(), SchemaError> {
@@ -155,7 +161,8 @@ fn decode(content: &Content, limit: usize) -> Result<Value, SchemaError> {
 }
 
 impl Schema {
-    /// Compiles a schema that is on a ledger, by whichever version of the rules. A new one needs [`Self::compile_by`].
+    /// Compiles a schema that is on a ledger, by whichever version of the rules. A new one needs
+    /// [`Self::compile_by`].
     pub fn compile(content: &Content) -> Result<Self, SchemaError> {
         Self::compile_in(Mode::Accepted, content, true)
     }
@@ -165,20 +172,28 @@ impl Schema {
         Self::compile_in(rules.into(), content, rules >= RulesVersion::THIRD)
     }
 
-    fn compile_in(mode: Mode, content: &Content, may_be_extended: bool) -> Result<Self, SchemaError> {
+    fn compile_in(
+        mode: Mode,
+        content: &Content,
+        may_be_extended: bool,
+    ) -> Result<Self, SchemaError> {
         let mut patterns = PatternCompiler::new(mode);
         if mode == Mode::Metered {
             let looks = budget::structure_cost(&decode(content, MAX_SCHEMA_BYTES)?, 0);
             patterns.budget.spend(looks).map_err(|_| SchemaError::TooCostly)?;
         }
-        let basic = decode(content, MAX_BASIC_SCHEMA_BYTES).and_then(|json| BasicSchema::compile(json, &mut patterns));
+        let basic = decode(content, MAX_BASIC_SCHEMA_BYTES)
+            .and_then(|json| BasicSchema::compile(json, &mut patterns));
         let engine = match basic {
             Ok(basic) => Ok(Engine::Basic(basic.into())),
             Err(reason) if !may_be_extended => Err(reason),
-            Err(reason) => ExtendedSchema::compile(&decode(content, MAX_SCHEMA_BYTES)?, &mut patterns)
-                .map(|extended| Engine::Extended(extended, reason)),
+            Err(reason) => {
+                ExtendedSchema::compile(&decode(content, MAX_SCHEMA_BYTES)?, &mut patterns)
+                    .map(|extended| Engine::Extended(extended, reason))
+            }
         };
-        let engine = if patterns.budget.is_exceeded() { Err(SchemaError::TooCostly) } else { engine }?;
+        let engine =
+            if patterns.budget.is_exceeded() { Err(SchemaError::TooCostly) } else { engine }?;
         let (content, compile_cost, (shape, as_extended)) =
             (content.clone(), patterns.budget.spent, Default::default());
         Ok(Self(Arc::new(CompiledSchema { content, engine, compile_cost, shape, as_extended })))
@@ -204,7 +219,8 @@ impl Schema {
         }
     }
 
-    /// Checks that the engine can apply all bounds exactly. This is no rule of blocks, because older types may fail it.
+    /// Checks that the engine can apply all bounds exactly. This is no rule of blocks, because
+    /// older types may fail it.
     pub fn check_bounds(&self) -> Result<(), SchemaError> {
         let Engine::Basic(basic) = &self.0.engine else { return Ok(()) };
         basic.inexact.clone().map_or(Ok(()), |inexact| Err(inexact.into()))
@@ -212,7 +228,10 @@ impl Schema {
 
     /// The same without compiling it.
     pub fn check_bounds_of(content: &Content) -> Result<(), SchemaError> {
-        let walked = basic::walk(&decode(content, MAX_SCHEMA_BYTES)?, &mut PatternCompiler::new(Mode::Accepted));
+        let walked = basic::walk(
+            &decode(content, MAX_SCHEMA_BYTES)?,
+            &mut PatternCompiler::new(Mode::Accepted),
+        );
         walked.ok().and_then(|(_, inexact)| inexact).map_or(Ok(()), |inexact| Err(inexact.into()))
     }
 
@@ -228,9 +247,9 @@ impl Schema {
         &self.0.content
     }
 
-    /// Checks the records of one transaction. Returns the index of the first one that does not fit, and the reason.
-    /// In a basic schema, bounds from 2^53 to 2^64 are not exact. This must stay so, because old blocks were checked like
-    /// this.
+    /// Checks the records of one transaction. Returns the index of the first one that does not fit,
+    /// and the reason. In a basic schema, bounds from 2^53 to 2^64 are not exact. This must stay
+    /// so, because old blocks were checked like this.
     pub fn check(&self, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
         self.check_with(false, records)
     }
@@ -240,16 +259,21 @@ impl Schema {
         self.check_with(true, records)
     }
 
-    /// Checks only some fields at the top level of a content. `None` if all of it must be checked: `before` fits, or one
-    /// of them is too large.
+    /// Checks only some fields at the top level of a content. `None` if all of it must be checked:
+    /// `before` fits, or one of them is too large.
     pub(crate) fn check_outdated(
         &self,
         before: Option<&Content>,
         content: &Content,
         fields: &[&str],
     ) -> Option<Result<(), SchemaMismatch>> {
-        let compile =
-            || ExtendedSchema::compile(&self.0.content.to_json().ok()?, &mut PatternCompiler::new(Mode::Accepted)).ok();
+        let compile = || {
+            ExtendedSchema::compile(
+                &self.0.content.to_json().ok()?,
+                &mut PatternCompiler::new(Mode::Accepted),
+            )
+            .ok()
+        };
         let extended = match &self.0.engine {
             Engine::Extended(extended, _) => extended,
             Engine::Basic(_) => self.0.as_extended.get_or_init(compile).as_ref()?,
@@ -274,7 +298,11 @@ impl Schema {
     ) -> Result<(), (usize, SchemaMismatch)> {
         let ValidationCost { checks, patterns } = self.load();
         // `boon` keeps all misfits of a record in memory.
-        let per_record = if matches!(self.0.engine, Engine::Basic(_)) { MAX_CHECKS_PER_RECORD } else { MAX_CHECKS };
+        let per_record = if matches!(self.0.engine, Engine::Basic(_)) {
+            MAX_CHECKS_PER_RECORD
+        } else {
+            MAX_CHECKS
+        };
         let (mut validation_cost, mut reads) = (0u64, 0u64);
         for (at, record) in records.into_iter().enumerate() {
             let unreadable = |error| (at, SchemaMismatch::unreadable(error));
@@ -282,8 +310,9 @@ impl Schema {
             let takes = checks.saturating_mul(value.cursor().values() as u64);
             validation_cost = validation_cost.saturating_add(takes);
             reads = reads.saturating_add(patterns.saturating_mul(record.as_bytes().len() as u64));
-            let over =
-                [(takes, per_record), (validation_cost, MAX_CHECKS)].into_iter().find(|(had, limit)| had > limit);
+            let over = [(takes, per_record), (validation_cost, MAX_CHECKS)]
+                .into_iter()
+                .find(|(had, limit)| had > limit);
             if let Some((_, limit)) = over {
                 return Err((at, SchemaMismatch::Checks { limit }));
             }
@@ -291,9 +320,12 @@ impl Schema {
                 return Err((at, SchemaMismatch::PatternReads));
             }
             let fits = match &self.0.engine {
-                Engine::Basic(basic) => {
-                    basic.check(record, value.decode().map_err(unreadable)?, &self.0.content, exactly)
-                }
+                Engine::Basic(basic) => basic.check(
+                    record,
+                    value.decode().map_err(unreadable)?,
+                    &self.0.content,
+                    exactly,
+                ),
                 Engine::Extended(extended, _) => extended.check(value, None),
             };
             fits.map_err(|misfit| (at, misfit))?;

@@ -1,8 +1,9 @@
 //! Transactions: what an author signs, and the rules that it must meet.
 //!
-//! Nodes keep and forward the body as the very bytes that the author signed. The id is the digest of these bytes, and
-//! the author signs the id. So a changed signature does not make a second transaction. [`Transaction::leaf`] covers the
-//! signatures, too; a block's Merkle tree is made of leaves.
+//! Nodes keep and forward the body as the very bytes that the author signed. The id is the digest
+//! of these bytes, and the author signs the id. So a changed signature does not make a second
+//! transaction. [`Transaction::leaf`] covers the signatures, too; a block's Merkle tree is made of
+//! leaves.
 //!
 //! | check | needs | when |
 //! |---|---|---|
@@ -11,8 +12,8 @@
 //! | [`Transaction::authorise`] | the registry | on arrival, and in every block |
 //! | [`Transaction::verify`] | the registry | on arrival, once on each node |
 //!
-//! A user needs a role for most operations. Evidence needs none, so that anybody can submit it. A node may author only
-//! that, because nodes report what they see, and the decisions of a keeper.
+//! A user needs a role for most operations. Evidence needs none, so that anybody can submit it. A
+//! node may author only that, because nodes report what they see, and the decisions of a keeper.
 //!
 //! | module | holds |
 //! |---|---|
@@ -66,7 +67,10 @@ pub use self::{
     private::{WithContent, private_record},
     readable::{Readable, readable},
     refusal::Refusal,
-    signed::{Body, Endorsement, Operation, SignedTransaction, TransactionBytes, id_of, open, statement_of},
+    signed::{
+        Body, Endorsement, Operation, SignedTransaction, TransactionBytes, id_of, open,
+        statement_of,
+    },
     withdrawals::BlockWithdrawals,
 };
 use crate::{
@@ -105,17 +109,18 @@ pub struct Transaction {
     keys: Vec<PublicKey>,
     /// For evidence: the key of the accused with which it was verified. `None` before that.
     accused: Option<PublicKey>,
-    /// What the records were found to fit. `None` before [`Self::verify`], and if there is no schema.
+    /// What the records were found to fit. `None` before [`Self::verify`], and if there is no
+    /// schema.
     fits: Option<records::KnownFit>,
     /// The rules by which the records were found to fit.
     fits_by: RulesVersion,
-    /// The rules that were found to take the new schema that it sets. That is not kept compiled: it would take thousands
-    /// of times its size.
+    /// The rules that were found to take the new schema that it sets. That is not kept compiled: it
+    /// would take thousands of times its size.
     schema_taken_by: Option<RulesVersion>,
     /// What is ambiguous in the checks that it sets, once they are known to compile.
     ambiguities: Vec<Ambiguities>,
-    /// What is known about the module that it contains, and the first rules that allow it. `None` before
-    /// [`Self::verify`], and if it contains none.
+    /// What is known about the module that it contains, and the first rules that allow it. `None`
+    /// before [`Self::verify`], and if it contains none.
     module: Option<(contract::Module, RulesVersion)>,
     /// What its edits need. `None` before [`Self::verify`], and if it has none.
     consent: Option<Arc<Consent>>,
@@ -146,7 +151,8 @@ impl Transaction {
                 "the private record would be destroyed before its transaction expires".into(),
             ));
         }
-        let deadlines = body.operation.private_records().iter().filter_map(|private| private.deadline);
+        let deadlines =
+            body.operation.private_records().iter().filter_map(|private| private.deadline);
         let expires = deadlines.fold(body.expires, Timestamp::min);
         Ok(Self {
             id: id_of(network, &signed.body),
@@ -191,12 +197,17 @@ impl Transaction {
         Ok(())
     }
 
-    /// Checks the author's standing and role, and that the accused in evidence is a validator. `gateway` is the node
-    /// that the author submitted it to; other nodes do not know it.
-    pub fn authorise(&self, registry: &Registry, gateway: Option<&Identity>) -> Result<(), Refusal> {
+    /// Checks the author's standing and role, and that the accused in evidence is a validator.
+    /// `gateway` is the node that the author submitted it to; other nodes do not know it.
+    pub fn authorise(
+        &self,
+        registry: &Registry,
+        gateway: Option<&Identity>,
+    ) -> Result<(), Refusal> {
         self.check_kind_of_key(registry)?;
         if self.expires > self.created.plus_millis(max_lifetime_millis(registry.rules)) {
-            let what = "it lives longer than 24 hours, which is possible from version 3 of the rules on";
+            let what =
+                "it lives longer than 24 hours, which is possible from version 3 of the rules on";
             return Err(Refusal::Malformed(what.into()));
         }
         self.check_roles_are_readable(registry)?;
@@ -207,7 +218,8 @@ impl Transaction {
         if self.has_documents() && registry.rules < DOCUMENTS_SINCE {
             return Err(Refusal::DocumentsTooEarly(registry.rules));
         }
-        let has_deadline = || self.private_records().iter().any(|private| private.deadline.is_some());
+        let has_deadline =
+            || self.private_records().iter().any(|private| private.deadline.is_some());
         if registry.rules < Check::SINCE && (self.sets_checks() || has_deadline()) {
             return Err(EditRefused::Checks(registry.rules).into());
         }
@@ -222,24 +234,34 @@ impl Transaction {
                 self.permit_kept(registry)?;
                 self.effect.edits().map_or(Ok(()), |edits| self.permit_edits(edits, registry))?;
             }
-            Effect::Change(change) if registry.rules < JoinRequest::SINCE && change.needs_fourth_rules() => {
+            Effect::Change(change)
+                if registry.rules < JoinRequest::SINCE && change.needs_fourth_rules() =>
+            {
                 return Err(ChangeRefused::from(JoinRefusal::Rules(registry.rules)).into());
             }
             Effect::Change(change) if registry.rules < Book::SINCE && change.uses_books() => {
                 return Err(EditRefused::Books(registry.rules).into());
             }
-            Effect::Change(change) if registry.rules < Privacy::SINCE && change.is_of_private_type() => {
+            Effect::Change(change)
+                if registry.rules < Privacy::SINCE && change.is_of_private_type() =>
+            {
                 return Err(EditRefused::PrivateTypes(registry.rules).into());
             }
             Effect::Change(change) if registry.rules < keyed::SINCE => {
-                if matches!(&**change, Change::SetRecordType(set) if set.keyed.is_some() || !set.indexes.is_empty() || set.tally)
-                {
+                if matches!(
+                    &**change,
+                    Change::SetRecordType(set)
+                        if set.keyed.is_some() || !set.indexes.is_empty() || set.tally
+                ) {
                     return Err(EditRefused::Rules(registry.rules).into());
                 }
             }
             Effect::Change(change) => {
-                if matches!(&**change, Change::SetRecordType(set) if set.keyed.iter().any(|it| it.since() > registry.rules))
-                {
+                if matches!(
+                    &**change,
+                    Change::SetRecordType(set)
+                        if set.keyed.iter().any(|it| it.since() > registry.rules)
+                ) {
                     return Err(EditRefused::StepDocuments(registry.rules).into());
                 }
             }
@@ -253,14 +275,16 @@ impl Transaction {
             return self.author_key(registry).map(|_| ());
         };
         let roles = self.effect.roles(&self.author, registry);
-        if let Some(role) = roles.first().filter(|_| !roles.iter().any(|role| user.roles.contains(role))) {
+        if let Some(role) =
+            roles.first().filter(|_| !roles.iter().any(|role| user.roles.contains(role)))
+        {
             return Err(Refusal::NotPermitted { author: self.author.clone(), role: *role });
         }
         gateway.map_or(Ok(()), |gateway| self.check_gateway(user, gateway, registry))
     }
 
-    /// Checks that the rules allow the kind of the key that a member gets. Programs that know only the first version
-    /// cannot read others.
+    /// Checks that the rules allow the kind of the key that a member gets. Programs that know only
+    /// the first version cannot read others.
     fn check_kind_of_key(&self, registry: &Registry) -> Result<(), Refusal> {
         let key = if let Effect::Change(change) = &self.effect { change.new_key() } else { None };
         match key.map(PublicKey::kind).filter(|kind| kind.since() > registry.rules) {
@@ -279,24 +303,35 @@ impl Transaction {
 
     /// Checks that the user may submit through this node.
     ///
-    /// A user submits through its gateways. If none of them is active, any active node will do. Otherwise, its
-    /// organisation could not enrol another node, or resume the one that it suspended. The same holds for a user
-    /// without gateways as long as its organisation has never had a node, for changes that may repair a gateway, and
-    /// for withdrawals, which cannot wait for one.
+    /// A user submits through its gateways. If none of them is active, any active node will do.
+    /// Otherwise, its organisation could not enrol another node, or resume the one that it
+    /// suspended. The same holds for a user without gateways as long as its organisation has never
+    /// had a node, for changes that may repair a gateway, and for withdrawals, which cannot wait
+    /// for one.
     ///
-    /// From version 4 of the rules on, a gateway of the user's own organisation stands for all its nodes, and a hosted
-    /// member may use all nodes of its host.
-    fn check_gateway(&self, user: &User, gateway: &Identity, registry: &Registry) -> Result<(), Refusal> {
-        let usable: Vec<_> = user.gateways.iter().filter(|one| registry.active_node(one).is_some()).collect();
+    /// From version 4 of the rules on, a gateway of the user's own organisation stands for all its
+    /// nodes, and a hosted member may use all nodes of its host.
+    fn check_gateway(
+        &self,
+        user: &User,
+        gateway: &Identity,
+        registry: &Registry,
+    ) -> Result<(), Refusal> {
+        let usable: Vec<_> =
+            user.gateways.iter().filter(|one| registry.active_node(one).is_some()).collect();
         let is_first = || !registry.nodes.keys().any(|node| node.organisation == user.organisation);
         let has_none_left = usable.is_empty() && (!user.gateways.is_empty() || is_first());
-        let any_will_do =
-            has_none_left || self.effect.may_mend_a_gateway() || matches!(self.effect, Effect::Withdraw(_));
+        let any_will_do = has_none_left
+            || self.effect.may_mend_a_gateway()
+            || matches!(self.effect, Effect::Withdraw(_));
         let host = registry.host_of(&user.organisation);
         let is_at_home = registry.rules >= JoinRequest::SINCE
             && gateway.organisation == *host
-            && (*host != user.organisation || user.gateways.iter().any(|named| named.organisation == *host));
-        if registry.active_node(gateway).is_some() && (any_will_do || is_at_home || usable.contains(&gateway)) {
+            && (*host != user.organisation
+                || user.gateways.iter().any(|named| named.organisation == *host));
+        if registry.active_node(gateway).is_some()
+            && (any_will_do || is_at_home || usable.contains(&gateway))
+        {
             return Ok(());
         }
         let allowed = usable.into_iter().map(Identity::to_string).collect::<Vec<_>>().join(", ");
@@ -305,7 +340,11 @@ impl Transaction {
             (false, true) => "none is named; have it given one".to_owned(),
             (false, false) => allowed,
         };
-        Err(Refusal::GatewayNotPermitted { author: self.author.clone(), gateway: gateway.clone(), allowed })
+        Err(Refusal::GatewayNotPermitted {
+            author: self.author.clone(),
+            gateway: gateway.clone(),
+            allowed,
+        })
     }
 
     /// The key of the author: a user or, if nodes may author this operation, a node.
@@ -315,7 +354,12 @@ impl Transaction {
         }
         match registry.active_node(&self.author) {
             None => Err(Refusal::UnknownAuthor(self.author.clone())),
-            Some(node) if matches!(&self.effect, Effect::Change(change) if change.promotes(node)) => {
+            Some(node)
+                if matches!(
+                    &self.effect,
+                    Effect::Change(change) if change.promotes(node)
+                ) =>
+            {
                 Ok(node.public_key)
             }
             Some(_) if !self.effect.is_for_nodes() => Err(Refusal::NodeAuthor(self.author.clone())),
@@ -338,19 +382,26 @@ impl Transaction {
         self.verified(keys, registry)
     }
 
-    /// Verifies several transactions, with the same results. The signatures are checked together, which takes less time
-    /// for those of Ed25519.
-    pub fn verify_each(transactions: Vec<Self>, registry: &Registry) -> Vec<Result<Verified<Self>, Refusal>> {
-        let keys: Vec<_> = transactions.iter().map(|transaction| transaction.signers_keys(registry)).collect();
+    /// Verifies several transactions, with the same results. The signatures are checked together,
+    /// which takes less time for those of Ed25519.
+    pub fn verify_each(
+        transactions: Vec<Self>,
+        registry: &Registry,
+    ) -> Vec<Result<Verified<Self>, Refusal>> {
+        let keys: Vec<_> =
+            transactions.iter().map(|transaction| transaction.signers_keys(registry)).collect();
         let signed = Self::are_signed(&transactions, &keys);
-        let verify = |((transaction, keys), is_signed): ((Self, Result<Vec<PublicKey>, Refusal>), bool)| match keys {
-            Ok(keys) if is_signed => {
-                transaction.verify_effect(registry)?;
-                transaction.verified(keys, registry)
-            }
-            // This finds the reason.
-            _ => transaction.verify(registry),
-        };
+        let verify =
+            |((transaction, keys), is_signed): ((Self, Result<Vec<PublicKey>, Refusal>), bool)| {
+                match keys {
+                    Ok(keys) if is_signed => {
+                        transaction.verify_effect(registry)?;
+                        transaction.verified(keys, registry)
+                    }
+                    // This finds the reason.
+                    _ => transaction.verify(registry),
+                }
+            };
         transactions.into_iter().zip(keys).zip(signed).map(verify).collect()
     }
 
@@ -359,7 +410,8 @@ impl Transaction {
         let statements: Vec<Statement<'_>> = transactions.iter().map(Self::statement).collect();
         let (mut claims, mut owners) = (Vec::new(), Vec::new());
         for (at, (transaction, keys)) in transactions.iter().zip(keys).enumerate() {
-            let signatures = transaction.endorsements.iter().map(|endorsement| endorsement.signature);
+            let signatures =
+                transaction.endorsements.iter().map(|endorsement| endorsement.signature);
             let signatures = [transaction.signature].into_iter().chain(signatures);
             for (key, signature) in keys.iter().flatten().zip(signatures) {
                 claims.push(Claim { key: *key, statement: &statements[at], signature });
@@ -374,7 +426,11 @@ impl Transaction {
     }
 
     /// The rest of [`Self::verify`], after the signatures were verified by these keys.
-    fn verified(mut self, keys: Vec<PublicKey>, registry: &Registry) -> Result<Verified<Self>, Refusal> {
+    fn verified(
+        mut self,
+        keys: Vec<PublicKey>,
+        registry: &Registry,
+    ) -> Result<Verified<Self>, Refusal> {
         self.keys = keys;
         self.accused = self.accused_key(registry)?;
         self.fits = self.check_records(registry)?;
@@ -389,32 +445,42 @@ impl Transaction {
         Ok(verified)
     }
 
-    /// A verified transaction with these endorsements instead of its own, without those of signers that are not active.
-    /// Verifies only the signatures that it did not have before.
+    /// A verified transaction with these endorsements instead of its own, without those of signers
+    /// that are not active. Verifies only the signatures that it did not have before.
     pub fn endorsed(
         verified: &Verified<Self>,
         endorsements: &[Endorsement],
         registry: &Registry,
     ) -> Result<Verified<Self>, Refusal> {
-        let before: Vec<_> = verified.endorsements.iter().zip(verified.keys.iter().skip(1)).collect();
-        let (mut all, mut keys) = (Vec::new(), verified.keys.iter().take(1).copied().collect::<Vec<_>>());
+        let before: Vec<_> =
+            verified.endorsements.iter().zip(verified.keys.iter().skip(1)).collect();
+        let (mut all, mut keys) =
+            (Vec::new(), verified.keys.iter().take(1).copied().collect::<Vec<_>>());
         for endorsement in endorsements {
             let Some(current) = registry.key_of(&endorsement.endorser) else { continue };
             keys.push(match before.iter().find(|(known, _)| *known == endorsement) {
                 Some((_, key)) => **key,
                 None => {
                     let held = current.verify(&verified.statement(), &endorsement.signature);
-                    held.map_err(|reason| bad_endorsement(&endorsement.endorser, &reason.to_string()))?;
+                    held.map_err(|reason| {
+                        bad_endorsement(&endorsement.endorser, &reason.to_string())
+                    })?;
                     current
                 }
             });
             all.push(endorsement.clone());
         }
-        let signed = SignedTransaction::new(signed::body_in(verified.bytes.as_slice()).to_vec(), verified.signature);
+        let signed = SignedTransaction::new(
+            signed::body_in(verified.bytes.as_slice()).to_vec(),
+            verified.signature,
+        );
         let bytes = TransactionBytes::from(&SignedTransaction { endorsements: all, ..signed });
         // Endorsements make it larger, so its form is checked again.
         let parsed = Self::parse(bytes, &verified.network)?;
-        #[expect(clippy::disallowed_methods, reason = "its signatures were checked, each by the key that is kept here")]
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "its signatures were checked, each by the key that is kept here"
+        )]
         let endorsed = Verified::new_unchecked(Self {
             keys,
             accused: verified.accused,
@@ -424,12 +490,14 @@ impl Transaction {
         Ok(endorsed)
     }
 
-    /// Takes over what was found about the same body by the same rules. Then only a changed type is checked again.
+    /// Takes over what was found about the same body by the same rules. Then only a changed type is
+    /// checked again.
     pub fn with_checks_of(self, earlier: &Self, registry: &Registry) -> Self {
         if earlier.id != self.id || earlier.fits_by != registry.rules {
             return self;
         }
-        let (fits, module, consent) = (earlier.fits.clone(), earlier.module.clone(), earlier.consent.clone());
+        let (fits, module, consent) =
+            (earlier.fits.clone(), earlier.module.clone(), earlier.consent.clone());
         let Self { fits_by, schema_taken_by, .. } = *earlier;
         Self {
             fits,
@@ -451,14 +519,19 @@ impl Transaction {
         Ok(keys)
     }
 
-    /// Verifies the signatures of the author and of the endorsers. `keys` are theirs, in this order.
+    /// Verifies the signatures of the author and of the endorsers. `keys` are theirs, in this
+    /// order.
     pub fn verify_signatures(&self, keys: &[PublicKey]) -> Result<(), Refusal> {
-        let (author, endorsers) = keys.split_first().ok_or_else(|| Refusal::UnknownAuthor(self.author.clone()))?;
+        let (author, endorsers) =
+            keys.split_first().ok_or_else(|| Refusal::UnknownAuthor(self.author.clone()))?;
         let statement = self.statement();
         author.verify(&statement, &self.signature).map_err(Refusal::BadSignature)?;
         for (at, Endorsement { endorser, signature }) in self.endorsements.iter().enumerate() {
-            let key = endorsers.get(at).ok_or_else(|| bad_endorsement(endorser, "its key is not known"))?;
-            key.verify(&statement, signature).map_err(|reason| bad_endorsement(endorser, &reason.to_string()))?;
+            let key = endorsers
+                .get(at)
+                .ok_or_else(|| bad_endorsement(endorser, "its key is not known"))?;
+            key.verify(&statement, signature)
+                .map_err(|reason| bad_endorsement(endorser, &reason.to_string()))?;
         }
         Ok(())
     }
@@ -475,7 +548,9 @@ impl Transaction {
     /// The public keys of the signers, the author's first. Never empty.
     fn signers_keys(&self, registry: &Registry) -> Result<Vec<PublicKey>, Refusal> {
         let endorsers = self.endorsements.iter().map(|Endorsement { endorser, .. }| {
-            registry.key_of(endorser).ok_or_else(|| bad_endorsement(endorser, "not enrolled, or not in good standing"))
+            registry
+                .key_of(endorser)
+                .ok_or_else(|| bad_endorsement(endorser, "not enrolled, or not in good standing"))
         });
         [self.author_key(registry)].into_iter().chain(endorsers).collect()
     }
@@ -485,8 +560,8 @@ impl Transaction {
         [&self.author].into_iter().chain(self.endorsements.iter().map(|one| &one.endorser))
     }
 
-    /// Makes all checks of a rule of blocks that need the registry, which is the one after the previous block. They hold
-    /// for any block up to its [deadline](Self::deadline).
+    /// Makes all checks of a rule of blocks that need the registry, which is the one after the
+    /// previous block. They hold for any block up to its [deadline](Self::deadline).
     pub fn check_rules(&self, registry: &Registry) -> Result<(), Refusal> {
         self.check_rules_at(registry, self.deadline())
     }
@@ -507,7 +582,8 @@ impl Transaction {
         Ok(self.check_module(RulesVersion::LATEST)?.map(|(module, _)| module))
     }
 
-    /// A block with a module that is not acceptable by its rules is invalid. The result is kept by [`Self::verify`].
+    /// A block with a module that is not acceptable by its rules is invalid. The result is kept by
+    /// [`Self::verify`].
     fn check_module(
         &self,
         in_force: RulesVersion,
@@ -523,7 +599,11 @@ impl Transaction {
                 (contract::Module { hash: brought.hash(), bytes, work, functions }, since)
             }
         };
-        if since > in_force { Err(ContractRefused::Rules { since, in_force }) } else { Ok(Some((module, since))) }
+        if since > in_force {
+            Err(ContractRefused::Rules { since, in_force })
+        } else {
+            Ok(Some((module, since)))
+        }
     }
 
     /// The records. Empty for other operations.
@@ -534,9 +614,10 @@ impl Transaction {
         }
     }
 
-    /// Checks that no signer's key was replaced since [`Self::verify`]. Whoever replaces a key thereby withdraws the
-    /// transactions signed with it that are not in a block yet. The same holds for the accused in evidence about a height
-    /// whose validators may still change: otherwise, a node that verifies it later would judge it differently.
+    /// Checks that no signer's key was replaced since [`Self::verify`]. Whoever replaces a key
+    /// thereby withdraws the transactions signed with it that are not in a block yet. The same
+    /// holds for the accused in evidence about a height whose validators may still change:
+    /// otherwise, a node that verifies it later would judge it differently.
     pub fn check_keys(&self, registry: &Registry) -> Result<(), Refusal> {
         let keys = self.signers_keys(registry)?;
         if let Some((signer, _)) =
@@ -545,7 +626,9 @@ impl Transaction {
             return Err(Refusal::KeyReplaced(signer.clone()));
         }
         match &self.effect {
-            Effect::Evidence(accusation) if self.accused.is_some() && self.accused_key(registry)? != self.accused => {
+            Effect::Evidence(accusation)
+                if self.accused.is_some() && self.accused_key(registry)? != self.accused =>
+            {
                 Err(Refusal::KeyReplaced(accusation.subject.voter.clone()))
             }
             _ => Ok(()),
@@ -560,7 +643,8 @@ impl Transaction {
         }
     }
 
-    /// Checks that the transaction would be accepted if it had all endorsements that it needs, and that it would be of use.
+    /// Checks that the transaction would be accepted if it had all endorsements that it needs, and
+    /// that it would be of use.
     pub fn check_change(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         if let Effect::Contract(change) = &self.effect {
             contract::check_usable(change)?;
@@ -573,8 +657,9 @@ impl Transaction {
         }
     }
 
-    /// Reports what its execution would refuse if it were in the next block, so that the submitter learns of it at
-    /// once. Execution may still fail later, because the registry may change in between.
+    /// Reports what its execution would refuse if it were in the next block, so that the submitter
+    /// learns of it at once. Execution may still fail later, because the registry may change in
+    /// between.
     pub fn dry_run(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         self.check_endorsements(registry)?;
         self.try_on(registry, now)
@@ -583,7 +668,10 @@ impl Transaction {
     fn try_on(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { .. } => self.check_records_at(registry, now),
-            Effect::Revise { .. } | Effect::Custody(_) | Effect::Evidence(_) | Effect::Decide(_) => Ok(()),
+            Effect::Revise { .. }
+            | Effect::Custody(_)
+            | Effect::Evidence(_)
+            | Effect::Decide(_) => Ok(()),
             Effect::Change(change) => {
                 self.check_schema(registry)?;
                 self.check_bounds(registry)?;
@@ -591,9 +679,17 @@ impl Transaction {
                 Ok(governance::apply(&change, &mut registry.clone(), now).map(|_| ())?)
             }
             Effect::Contract(change) => {
-                match contract::apply(change, self.module()?, self.id, &self.signers(registry), registry) {
+                match contract::apply(
+                    change,
+                    self.module()?,
+                    self.id,
+                    &self.signers(registry),
+                    registry,
+                ) {
                     // Missing endorsements may still come.
-                    Err(refused) if !matches!(refused, ContractRefused::Policy { .. }) => Err(refused.into()),
+                    Err(refused) if !matches!(refused, ContractRefused::Policy { .. }) => {
+                        Err(refused.into())
+                    }
                     _ => Ok(()),
                 }
             }
@@ -602,7 +698,8 @@ impl Transaction {
         }
     }
 
-    /// Decodes the body again. Only its bytes are kept, because thousands of transactions may be waiting.
+    /// Decodes the body again. Only its bytes are kept, because thousands of transactions may be
+    /// waiting.
     pub fn body(&self) -> Result<Body, Refusal> {
         open(self.bytes.as_slice()).map(|(_, body)| body)
     }

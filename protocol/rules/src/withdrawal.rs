@@ -1,15 +1,16 @@
 //! Withdrawals: a user takes back signatures on a transaction that is not committed yet.
 //!
-//! A block is invalid if a transaction in it has a withdrawn signature. Committing it as failed would not do: records
-//! without a key cannot fail, and anybody could use up another's id by endorsing it and withdrawing that. Without the
-//! withdrawn endorsement, the transaction is judged like any other.
+//! A block is invalid if a transaction in it has a withdrawn signature. Committing it as failed
+//! would not do: records without a key cannot fail, and anybody could use up another's id by
+//! endorsing it and withdrawing that. Without the withdrawn endorsement, the transaction is judged
+//! like any other.
 //!
-//! From version 5 on, a submitter can also replace a colleague's *offer*: a transaction that only revises one record, and
-//! carries a consent. A withdrawal names just an id, so its mark counts only if the transaction is an offer.
-//! Otherwise a clerk could veto all that an admin signs.
+//! From version 5 on, a submitter can also replace a colleague's *offer*: a transaction that only
+//! revises one record, and carries a consent. A withdrawal names just an id, so its mark counts
+//! only if the transaction is an offer. Otherwise a clerk could veto all that an admin signs.
 //!
-//! Signatures of nodes are never withdrawn. They are no offer, and a peer that endorsed first and then withdrew could
-//! keep a gateway from collecting those of others.
+//! Signatures of nodes are never withdrawn. They are no offer, and a peer that endorsed first and
+//! then withdrew could keep a gateway from collecting those of others.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,17 +27,19 @@ use minidlt_state::{Prefetch, StateError, StateReader, StateRow, value};
 /// The first version of the rules with withdrawals.
 pub const SINCE: RulesVersion = RulesVersion::FOURTH;
 
-/// Takes back a signature on a transaction, for good. If an admin is the author, it takes back those of all users of the
-/// organisation. It fails if that transaction has taken effect.
+/// Takes back a signature on a transaction, for good. If an admin is the author, it takes back
+/// those of all users of the organisation. It fails if that transaction has taken effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Withdrawal {
     /// The id of the transaction, whether it waits at the nodes or in a file.
     pub proposal: Hash,
-    /// Its author or an endorser: the user who withdraws, or for an admin any user of the organisation.
+    /// Its author or an endorser: the user who withdraws, or for an admin any user of the
+    /// organisation.
     pub user: Identity,
-    /// Whether a correction follows. Holders then keep a private content, so that both can be compared. From
-    /// version 5 of the rules on, it also lets a submitter name a colleague who has offered to amend one record with moves.
+    /// Whether a correction follows. Holders then keep a private content, so that both can be
+    /// compared. From version 5 of the rules on, it also lets a submitter name a colleague who has
+    /// offered to amend one record with moves.
     #[serde(default, skip_serializing_if = "is_false")]
     pub replaced: bool,
 }
@@ -47,22 +50,29 @@ pub struct Withdrawal {
 pub enum Mark {
     Withdrawn,
     Replaced,
-    /// Only single users of the organisation have withdrawn. With this, most signatures take one look-up.
+    /// Only single users of the organisation have withdrawn. With this, most signatures take one
+    /// look-up.
     Users,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum WithdrawalRefused {
     #[error(
-        "withdrawals are on the ledger from version {SINCE} of the rules on, and version {0} is in force; the members can \
-         agree on newer ones (minidlt rules adopt {SINCE})"
+        "withdrawals are on the ledger from version {SINCE} of the rules on, and version {0} is in \
+         force; the members can agree on newer ones (minidlt rules adopt {SINCE})"
     )]
     Rules(RulesVersion),
-    #[error("only {0} and admins of {organisation} can withdraw it", organisation = .0.organisation)]
+    #[error(
+        "only {0} and admins of {organisation} can withdraw it",
+        organisation = .0.organisation
+    )]
     NotOwn(Identity),
     #[error("{0} is not a user, and only signatures of users can be withdrawn")]
     NoUser(Identity),
-    #[error("the signature of {0} on this transaction was withdrawn; to agree after all, sign a new transaction")]
+    #[error(
+        "the signature of {0} on this transaction was withdrawn; to agree after all, sign a new \
+         transaction"
+    )]
     Withdrawn(Identity),
 }
 
@@ -77,7 +87,8 @@ impl WithdrawalRefused {
 }
 
 impl Withdrawal {
-    /// The roles of which this author needs one. Endorsers may have any role, but a mere reader must not fill the state.
+    /// The roles of which this author needs one. Endorsers may have any role, but a mere reader
+    /// must not fill the state.
     pub(crate) fn roles(author: &Identity, registry: &Registry) -> &'static [Role] {
         let user = registry.active_user(author);
         if user.is_some_and(|user| user.roles.iter().all(|role| *role == Role::Auditor)) {
@@ -87,9 +98,13 @@ impl Withdrawal {
         }
     }
 
-    /// A rule of blocks, so a withdrawal that succeeds has voided the signature that it names. That of a colleague
-    /// voids it only on an offer, which validators cannot tell from the id.
-    pub(crate) fn permit(&self, author: &Identity, registry: &Registry) -> Result<(), WithdrawalRefused> {
+    /// A rule of blocks, so a withdrawal that succeeds has voided the signature that it names. That
+    /// of a colleague voids it only on an offer, which validators cannot tell from the id.
+    pub(crate) fn permit(
+        &self,
+        author: &Identity,
+        registry: &Registry,
+    ) -> Result<(), WithdrawalRefused> {
         if registry.rules < SINCE {
             return Err(WithdrawalRefused::Rules(registry.rules));
         }
@@ -126,19 +141,27 @@ impl Withdrawal {
             return Ok(vec![row(key, mark)]);
         }
         let first = get(&key)?.is_none().then(|| row(key, Mark::Users));
-        let offer = self.replaces_offer(author, registry).then(|| row(offer_key(&self.proposal, &self.user), mark));
-        Ok(first.into_iter().chain([row(user_key(&self.proposal, author), mark)]).chain(offer).collect())
+        let offer = self
+            .replaces_offer(author, registry)
+            .then(|| row(offer_key(&self.proposal, &self.user), mark));
+        Ok(first
+            .into_iter()
+            .chain([row(user_key(&self.proposal, author), mark)])
+            .chain(offer)
+            .collect())
     }
 }
 
 /// Whether a withdrawal by `author` voids the signature of `signer`.
 pub(crate) fn voids(author: &Identity, signer: &Identity, registry: &Registry) -> bool {
-    let is_colleague = author.organisation == signer.organisation && registry.users.contains_key(signer);
+    let is_colleague =
+        author.organisation == signer.organisation && registry.users.contains_key(signer);
     author == signer || (is_colleague && registry.has_role(author, Role::Admin.into()))
 }
 
-/// How this member's signature on a transaction was withdrawn, by the latest state. `None` if it stands. An id does not
-/// tell whether it is an offer: `Transaction::withdrawal_mark` also finds those that a colleague has replaced.
+/// How this member's signature on a transaction was withdrawn, by the latest state. `None` if it
+/// stands. An id does not tell whether it is an offer: `Transaction::withdrawal_mark` also finds
+/// those that a colleague has replaced.
 pub fn mark_of(
     id: &Hash,
     signer: &Identity,
@@ -160,7 +183,9 @@ pub(crate) fn find_mark(
         return Ok(None);
     }
     let read = |key: Vec<u8>| {
-        let mark = value(reader, u64::MAX, &key)?.map(|bytes| codec::decode(&bytes, bytes.len())).transpose();
+        let mark = value(reader, u64::MAX, &key)?
+            .map(|bytes| codec::decode(&bytes, bytes.len()))
+            .transpose();
         mark.map_err(|error| StateError(format!("{}: {error}", key.escape_ascii())))
     };
     match read(organisation_key(id, signer))? {
@@ -173,7 +198,10 @@ pub(crate) fn find_mark(
 }
 
 /// Prepares for this many calls of [`mark_of`]. Most ledgers have few withdrawals.
-pub fn prefetch<R: StateReader + ?Sized>(reader: &R, calls: usize) -> Result<Prefetch<'_, R>, StateError> {
+pub fn prefetch<R: StateReader + ?Sized>(
+    reader: &R,
+    calls: usize,
+) -> Result<Prefetch<'_, R>, StateError> {
     Prefetch::new(reader, b"withdrawal/".to_vec()..b"withdrawal/\xff".to_vec(), calls)
 }
 

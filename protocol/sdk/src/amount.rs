@@ -1,4 +1,5 @@
-//! Amounts of money and goods, as whole numbers of the smallest unit in 128 bits. Nothing is ever rounded.
+//! Amounts of money and goods, as whole numbers of the smallest unit in 128 bits. Nothing is ever
+//! rounded.
 
 use alloc::{format, string::String};
 use core::fmt;
@@ -10,9 +11,9 @@ use crate::{
 
 /// An amount with a fixed number of decimals: `Amount<2>` counts cents.
 ///
-/// It is read from a JSON number or text, such as `39.81` or `"39.81"`, and refuses one with too many decimals. It is
-/// written as text, because many programs round JSON numbers. A fraction on the ledger has some 15 digits, so pass
-/// larger amounts as text.
+/// It is read from a JSON number or text, such as `39.81` or `"39.81"`, and refuses one with too
+/// many decimals. It is written as text, because many programs round JSON numbers. A fraction on
+/// the ledger has some 15 digits, so pass larger amounts as text.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Amount<const DECIMALS: u32>(i128);
 
@@ -92,7 +93,10 @@ mod tests {
         let sum = Money::read("0.1").unwrap().plus(Money::read("0.2").unwrap()).unwrap();
         assert_eq!(sum.to_string(), "0.30");
         assert_eq!(Money::read("39.81").unwrap().times(9200).unwrap().to_string(), "366252.00");
-        assert_eq!(Money::read("1").unwrap().minus(Money::read("1.05").unwrap()).unwrap().to_string(), "-0.05");
+        assert_eq!(
+            Money::read("1").unwrap().minus(Money::read("1.05").unwrap()).unwrap().to_string(),
+            "-0.05"
+        );
         assert_eq!(Amount::<0>::from_units(-7).to_string(), "-7");
         assert!(Money::read("0.005").is_err());
         assert!(Money::read(" 1").is_err());

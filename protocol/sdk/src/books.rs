@@ -21,10 +21,17 @@ pub struct Balance<const DECIMALS: u32> {
     pub available: Amount<DECIMALS>,
 }
 
-/// Reads a balance as the transactions before this one have left it, without sub-accounts. It is zero if nothing was moved.
-/// An empty `account` means the amount outstanding. Give the book's decimals. Needs version 4 of the rules.
-pub fn balance<const DECIMALS: u32>(book: &str, account: &str, asset: &str) -> Result<Balance<DECIMALS>> {
-    match ask_text(|room| host::balance(book.as_bytes(), account.as_bytes(), asset.as_bytes(), room)) {
+/// Reads a balance as the transactions before this one have left it, without sub-accounts. It is
+/// zero if nothing was moved. An empty `account` means the amount outstanding. Give the book's
+/// decimals. Needs version 4 of the rules.
+pub fn balance<const DECIMALS: u32>(
+    book: &str,
+    account: &str,
+    asset: &str,
+) -> Result<Balance<DECIMALS>> {
+    match ask_text(|room| {
+        host::balance(book.as_bytes(), account.as_bytes(), asset.as_bytes(), room)
+    }) {
         Some(text) => read(&text),
         None => Err(format!("there is no book '{book}', or '{account}' is not an account").into()),
     }

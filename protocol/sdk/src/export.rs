@@ -10,7 +10,8 @@ use crate::{
 /// The name of a callable function, and a function that runs a call.
 pub type Function = (&'static str, fn());
 
-/// Runs a call: reads the arguments, calls the function, and passes on its result or failure. A `null` sets no result.
+/// Runs a call: reads the arguments, calls the function, and passes on its result or failure. A
+/// `null` sets no result.
 pub fn run<A: FromJson, R: ToJson>(function: fn(A) -> Result<R>) {
     #[cfg(all(target_arch = "wasm32", feature = "std"))]
     crate::runtime::report_panics();
@@ -25,8 +26,9 @@ pub fn run<A: FromJson, R: ToJson>(function: fn(A) -> Result<R>) {
 
 /// Makes functions callable by their names. Use it once in each contract.
 ///
-/// Each function takes one argument that implements [`FromJson`](crate::json::FromJson) (`()` if it needs none), and
-/// returns a [`Result`] with a value that implements [`ToJson`](crate::json::ToJson).
+/// Each function takes one argument that implements [`FromJson`](crate::json::FromJson) (`()` if it
+/// needs none), and returns a [`Result`] with a value that implements
+/// [`ToJson`](crate::json::ToJson).
 ///
 /// The macro also defines `FUNCTIONS`, for [`fake::Ledger`](crate::fake::Ledger).
 #[macro_export]

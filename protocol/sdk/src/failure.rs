@@ -1,4 +1,5 @@
-//! The reason why a call fails. The ledger keeps the reason, and discards everything else that the call did.
+//! The reason why a call fails. The ledger keeps the reason, and discards everything else that the
+//! call did.
 
 use alloc::{borrow::ToOwned, string::String};
 use core::fmt;

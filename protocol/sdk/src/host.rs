@@ -1,5 +1,5 @@
-//! The imports of the host interface, version 1. The functions are safe, because each passes only memory that it
-//! borrowed.
+//! The imports of the host interface, version 1. The functions are safe, because each passes only
+//! memory that it borrowed.
 
 mod raw {
     #[link(wasm_import_module = "minidlt_v1")]
@@ -69,7 +69,17 @@ pub fn delete(key: &[u8]) {
 }
 
 pub fn range(from: &[u8], to: &[u8], limit: u32, room: &mut [u8]) -> i32 {
-    unsafe { raw::range(from.as_ptr(), from.len(), to.as_ptr(), to.len(), limit, room.as_mut_ptr(), room.len()) }
+    unsafe {
+        raw::range(
+            from.as_ptr(),
+            from.len(),
+            to.as_ptr(),
+            to.len(),
+            limit,
+            room.as_mut_ptr(),
+            room.len(),
+        )
+    }
 }
 
 pub fn record(id: &[u8; 32], room: &mut [u8]) -> i32 {
@@ -78,12 +88,34 @@ pub fn record(id: &[u8; 32], room: &mut [u8]) -> i32 {
 
 pub fn keyed_record(of: &[u8], key: &[u8], owner: &[u8], room: &mut [u8]) -> i32 {
     let (ptr, cap) = (room.as_mut_ptr(), room.len());
-    unsafe { raw::keyed_record(of.as_ptr(), of.len(), key.as_ptr(), key.len(), owner.as_ptr(), owner.len(), ptr, cap) }
+    unsafe {
+        raw::keyed_record(
+            of.as_ptr(),
+            of.len(),
+            key.as_ptr(),
+            key.len(),
+            owner.as_ptr(),
+            owner.len(),
+            ptr,
+            cap,
+        )
+    }
 }
 
 pub fn balance(book: &[u8], of: &[u8], asset: &[u8], room: &mut [u8]) -> i32 {
     let (ptr, cap) = (room.as_mut_ptr(), room.len());
-    unsafe { raw::balance(book.as_ptr(), book.len(), of.as_ptr(), of.len(), asset.as_ptr(), asset.len(), ptr, cap) }
+    unsafe {
+        raw::balance(
+            book.as_ptr(),
+            book.len(),
+            of.as_ptr(),
+            of.len(),
+            asset.as_ptr(),
+            asset.len(),
+            ptr,
+            cap,
+        )
+    }
 }
 
 pub fn caller(room: &mut [u8]) -> i32 {

@@ -9,15 +9,18 @@ const ROOM_BYTES: usize = 128;
 
 const HEX: &[u8; 16] = b"0123456789ABCDEF";
 
-/// Makes a key from parts: `key(&["cash", "Larkspur Capital"])` is `cash/Larkspur%20Capital`. Characters that a key
-/// cannot have, and `/` and `%`, are percent-encoded (RFC 3986), so different parts never make the same key.
+/// Makes a key from parts: `key(&["cash", "Larkspur Capital"])` is `cash/Larkspur%20Capital`.
+/// Characters that a key cannot have, and `/` and `%`, are percent-encoded (RFC 3986), so different
+/// parts never make the same key.
 pub fn key(parts: &[&str]) -> String {
     let mut key = String::with_capacity(ROOM_BYTES);
     for (at, part) in parts.iter().enumerate() {
         if at > 0 {
             key.push('/');
         }
-        let marks = |eight: Eight| eight.below(b'!') | eight.above(b'~') | eight.equal(b'/') | eight.equal(b'%');
+        let marks = |eight: Eight| {
+            eight.below(b'!') | eight.above(b'~') | eight.equal(b'/') | eight.equal(b'%')
+        };
         escape(part, &mut key, marks, |byte, key| {
             key.push('%');
             key.push(char::from(HEX[usize::from(byte >> 4)]));
@@ -27,7 +30,8 @@ pub fn key(parts: &[&str]) -> String {
     key
 }
 
-/// The common prefix of all keys with these parts and more. Use it with [`state::under`](crate::state::under).
+/// The common prefix of all keys with these parts and more. Use it with
+/// [`state::under`](crate::state::under).
 pub fn prefix(parts: &[&str]) -> String {
     let mut prefix = key(parts);
     prefix.push('/');

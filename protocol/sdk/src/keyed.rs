@@ -9,7 +9,8 @@ use crate::{
     ledger::{ask_text, TransactionId},
 };
 
-/// What tells a record from all others. In JSON: `{"key": "L-0042", "owner": "Farm", "type": "lot"}`.
+/// What tells a record from all others. In JSON:
+/// `{"key": "L-0042", "owner": "Farm", "type": "lot"}`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RecordId {
     /// Its record type.
@@ -55,12 +56,14 @@ pub struct KeyedRecord {
     pub created: u64,
 }
 
-/// Reads a record by its key, as the transactions before this one have left it. `None` if there is none; one that was
-/// cancelled is still there. A module that calls this can be deployed from version 3 of the rules on.
+/// Reads a record by its key, as the transactions before this one have left it. `None` if there is
+/// none; one that was cancelled is still there. A module that calls this can be deployed from
+/// version 3 of the rules on.
 pub fn keyed_record(id: &RecordId) -> Result<Option<KeyedRecord>> {
     let owner = id.owner.as_deref().unwrap_or_default();
-    let text =
-        ask_text(|room| host::keyed_record(id.record_type.as_bytes(), id.key.as_bytes(), owner.as_bytes(), room));
+    let text = ask_text(|room| {
+        host::keyed_record(id.record_type.as_bytes(), id.key.as_bytes(), owner.as_bytes(), room)
+    });
     text.map(|text| read(&text)).transpose()
 }
 
@@ -79,8 +82,12 @@ impl FromJson for RecordId {
 impl ToJson for RecordId {
     fn write_json(&self, text: &mut String) {
         let Self { record_type, key, owner } = self;
-        Json::object([("key", key.to_json()), ("owner", owner.to_json()), ("type", record_type.to_json())])
-            .write_json(text);
+        Json::object([
+            ("key", key.to_json()),
+            ("owner", owner.to_json()),
+            ("type", record_type.to_json()),
+        ])
+        .write_json(text);
     }
 }
 

@@ -13,11 +13,12 @@ use crate::{
     json::{read, taken, text_of, FromJson, Json, Reader, ToJson},
 };
 
-/// The size of the first buffer. It is enough for most arguments, callers and records; others need a second call.
+/// The size of the first buffer. It is enough for most arguments, callers and records; others need
+/// a second call.
 const ROOM_BYTES: usize = 1024;
 
-/// Calls a host function that fills a buffer, and calls it again if the buffer was too small. `None` if there is no
-/// value.
+/// Calls a host function that fills a buffer, and calls it again if the buffer was too small.
+/// `None` if there is no value.
 pub(crate) fn ask(room: usize, ask: impl Fn(&mut [u8]) -> i32) -> Option<Vec<u8>> {
     let mut bytes = vec![0; room];
     let size = usize::try_from(ask(&mut bytes)).ok()?;
@@ -170,7 +171,8 @@ pub fn height() -> u64 {
     host::height()
 }
 
-/// The time of this block, in milliseconds since 1970-01-01 UTC, the same for all its transactions. In a query, the present.
+/// The time of this block, in milliseconds since 1970-01-01 UTC, the same for all its transactions.
+/// In a query, the present.
 pub fn time() -> u64 {
     host::time()
 }
@@ -216,8 +218,8 @@ impl FromJson for Record {
     }
 }
 
-/// Reads the records of a transaction, if it was committed before this block. `None` if there are none. A call can read
-/// 16 transactions.
+/// Reads the records of a transaction, if it was committed before this block. `None` if there are
+/// none. A call can read 16 transactions.
 pub fn record(id: &TransactionId) -> Result<Option<Record>> {
     match ask_text(|room| host::record(&id.0, room)) {
         Some(text) => read(&text).map(Some),

@@ -1,7 +1,8 @@
 //! A library for writing contracts of minidlt.
 //!
-//! A contract is a set of functions. Each takes one argument and returns a result or a [`Failure`]; [`export!`] makes
-//! them callable. They have access to the ledger only through the functions of this crate:
+//! A contract is a set of functions. Each takes one argument and returns a result or a [`Failure`];
+//! [`export!`] makes them callable. They have access to the ledger only through the functions of
+//! this crate:
 //!
 //! ```
 //! use minidlt_contract::prelude::*;
@@ -29,8 +30,9 @@
 //! assert_eq!(ledger.query(&ada, "read", r#""Bo""#).unwrap().result, r#""at six""#);
 //! ```
 //!
-//! Compiled for WebAssembly, these functions are those of the host interface (`protocol/engine/README.md`).
-//! Compiled for your own machine, they use a [`fake::Ledger`], which has the same limits and the same error messages.
+//! Compiled for WebAssembly, these functions are those of the host interface
+//! (`protocol/engine/README.md`). Compiled for your own machine, they use a [`fake::Ledger`], which
+//! has the same limits and the same error messages.
 //!
 //! | module | holds |
 //! |---|---|
@@ -45,10 +47,11 @@
 //! | `host`, `runtime` | for WebAssembly: imported functions; memory and panics |
 //! | `fake` | a ledger for tests |
 //!
-//! The crate has no dependencies: JSON libraries read fractions as floats, and procedural macros need a newer compiler
-//! than Debian has. JSON is read directly into the type that wants it, and written directly as text, because every
-//! instruction costs fuel: with a tree of values in between, a settlement takes 1.7 times as long. `state`, `caller`
-//! and the others are plain functions, since a contract runs alone, and in tests each thread has one call at a time.
+//! The crate has no dependencies: JSON libraries read fractions as floats, and procedural macros
+//! need a newer compiler than Debian has. JSON is read directly into the type that wants it, and
+//! written directly as text, because every instruction costs fuel: with a tree of values in
+//! between, a settlement takes 1.7 times as long. `state`, `caller` and the others are plain
+//! functions, since a contract runs alone, and in tests each thread has one call at a time.
 #![cfg_attr(all(target_arch = "wasm32", not(feature = "std")), no_std)]
 #![warn(missing_docs)]
 
@@ -96,7 +99,9 @@ pub mod prelude {
         json::{FromJson, Json, ToJson},
         key::{key, prefix},
         keyed::{keyed_record, KeyedRecord, RecordId},
-        ledger::{caller, emit, height, record, time, transaction, Caller, Member, Record, TransactionId},
+        ledger::{
+            caller, emit, height, record, time, transaction, Caller, Member, Record, TransactionId,
+        },
         object, state,
     };
 }

@@ -17,8 +17,9 @@ extern "C" {
     static __heap_base: u8;
 }
 
-/// A bump allocator that frees only the last allocation. More is not worth its cost, because an instance lives for one
-/// call. `next` is atomic only because a static must be `Sync`; there is one thread.
+/// A bump allocator that frees only the last allocation. More is not worth its cost, because an
+/// instance lives for one call. `next` is atomic only because a static must be `Sync`; there is one
+/// thread.
 struct Upwards {
     next: AtomicUsize,
 }
@@ -36,7 +37,8 @@ impl Upwards {
         }
     }
 
-    /// Makes `end` the first free byte. Grows the memory if necessary. `None` if it cannot grow so far.
+    /// Makes `end` the first free byte. Grows the memory if necessary. `None` if it cannot grow so
+    /// far.
     fn reach(&self, end: usize) -> Option<()> {
         let have = memory_size::<0>() * PAGE_BYTES;
         if end > have {

@@ -1,5 +1,5 @@
-//! A fast search for characters that need an escape. It compares eight bytes at once, because every instruction costs
-//! fuel.
+//! A fast search for characters that need an escape. It compares eight bytes at once, because every
+//! instruction costs fuel.
 
 use alloc::string::String;
 
@@ -10,8 +10,8 @@ const HIGHEST: u64 = 0x80 * EACH;
 #[derive(Clone, Copy)]
 pub(crate) struct Eight(u64);
 
-/// The result of a comparison: the highest bit of each byte that matches. Only the first match is reliable; a carry may
-/// mark bytes after it.
+/// The result of a comparison: the highest bit of each byte that matches. Only the first match is
+/// reliable; a carry may mark bytes after it.
 pub(crate) type Marks = u64;
 
 impl Eight {
@@ -35,7 +35,8 @@ pub(crate) fn find(bytes: &[u8], marks: impl Fn(Eight) -> Marks) -> usize {
     let mut eights = bytes.chunks_exact(8);
     let mut at = 0;
     for eight in &mut eights {
-        let eight = [eight[0], eight[1], eight[2], eight[3], eight[4], eight[5], eight[6], eight[7]];
+        let eight =
+            [eight[0], eight[1], eight[2], eight[3], eight[4], eight[5], eight[6], eight[7]];
         let marked = marks(Eight(u64::from_le_bytes(eight)));
         if marked != 0 {
             return at + marked.trailing_zeros() as usize / 8;
@@ -47,9 +48,14 @@ pub(crate) fn find(bytes: &[u8], marks: impl Fn(Eight) -> Marks) -> usize {
     bytes.len().min(at + marks(Eight(last)).trailing_zeros() as usize / 8)
 }
 
-/// Appends a text. Copies unmarked bytes in pieces as large as possible, and calls `write` for each marked one. Of a
-/// character with several bytes, either all must be marked or none.
-pub(crate) fn escape(text: &str, to: &mut String, marks: impl Fn(Eight) -> Marks, write: impl Fn(u8, &mut String)) {
+/// Appends a text. Copies unmarked bytes in pieces as large as possible, and calls `write` for each
+/// marked one. Of a character with several bytes, either all must be marked or none.
+pub(crate) fn escape(
+    text: &str,
+    to: &mut String,
+    marks: impl Fn(Eight) -> Marks,
+    write: impl Fn(u8, &mut String),
+) {
     let mut from = 0;
     loop {
         let at = from + find(&text.as_bytes()[from..], &marks);
@@ -74,17 +80,30 @@ mod tests {
     fn scan_finds_the_first_match_at_any_position() {
         for byte in 0..=255 {
             for (limit, at) in [(1, 0), (32, 3), (33, 7), (127, 8), (128, 12)] {
-                // The other bytes are as close to the limit as possible, so that a wrong carry would show.
+                // The other bytes are as close to the limit as possible, so that a wrong carry
+                // would show.
                 for other in [limit, 255] {
                     let mut bytes = vec![other; 13];
                     bytes[at] = byte;
                     let expected = if byte < limit { at } else { 13 };
-                    assert_eq!(find(&bytes, |eight| eight.below(limit)), expected, "{} below {}", byte, limit);
+                    assert_eq!(
+                        find(&bytes, |eight| eight.below(limit)),
+                        expected,
+                        "{} below {}",
+                        byte,
+                        limit
+                    );
                 }
                 let (limit, mut bytes) = (limit - 1, vec![limit - 1; 13]);
                 bytes[at] = byte;
                 let expected = if byte > limit { at } else { 13 };
-                assert_eq!(find(&bytes, |eight| eight.above(limit)), expected, "{} above {}", byte, limit);
+                assert_eq!(
+                    find(&bytes, |eight| eight.above(limit)),
+                    expected,
+                    "{} above {}",
+                    byte,
+                    limit
+                );
                 let mut bytes = vec![byte.wrapping_add(1); 13];
                 bytes[at] = byte;
                 assert_eq!(find(&bytes, |eight| eight.equal(byte)), at, "{}", byte);

@@ -1,7 +1,8 @@
 //! The contract's own state: keys and values that no other contract can write.
 //!
-//! A key has 1 to 128 visible ASCII characters; [`key`](crate::prelude::key) makes one from any text. A value has 1 to
-//! 65,536 bytes. A call that breaks these rules or exceeds a limit ends with a failure.
+//! A key has 1 to 128 visible ASCII characters; [`key`](crate::prelude::key) makes one from any
+//! text. A value has 1 to 65,536 bytes. A call that breaks these rules or exceeds a limit ends with
+//! a failure.
 
 use alloc::{
     borrow::ToOwned,
@@ -55,11 +56,13 @@ pub fn store(key: &str, value: &impl ToJson) {
 }
 
 fn read<T: FromJson>(key: &str, bytes: &[u8]) -> Result<T> {
-    let text = core::str::from_utf8(bytes).map_err(|_| Failure::from(format!("{} is not text", key)))?;
+    let text =
+        core::str::from_utf8(bytes).map_err(|_| Failure::from(format!("{} is not text", key)))?;
     json::read(text).map_err(|failure| Failure::from(format!("{}: {}", key, failure)))
 }
 
-/// The entries from key `from` up to, but not including, `to`, ordered by their bytes. An empty `to` means the end.
+/// The entries from key `from` up to, but not including, `to`, ordered by their bytes. An empty
+/// `to` means the end.
 pub fn range(from: &str, to: &str) -> Entries {
     Entries {
         from: from.as_bytes().to_vec(),
@@ -75,16 +78,16 @@ pub fn range(from: &str, to: &str) -> Entries {
 /// The entries whose keys have this prefix.
 pub fn under(prefix: &str) -> Entries {
     let mut to = prefix.as_bytes().to_vec();
-    // The end is the prefix with its last byte increased by one. This cannot overflow, because keys have no byte above
-    // '~'. An empty prefix leaves `to` empty, which means the end.
+    // The end is the prefix with its last byte increased by one. This cannot overflow, because keys
+    // have no byte above '~'. An empty prefix leaves `to` empty, which means the end.
     if let Some(last) = to.last_mut() {
         *last = last.saturating_add(1);
     }
     Entries { to, ..range(prefix, "") }
 }
 
-/// An iterator over entries of the state. It reads them in pages. Each entry costs fuel, so use [`limit`](Self::limit)
-/// to say how many you need.
+/// An iterator over entries of the state. It reads them in pages. Each entry costs fuel, so use
+/// [`limit`](Self::limit) to say how many you need.
 #[derive(Debug)]
 pub struct Entries {
     from: Vec<u8>,

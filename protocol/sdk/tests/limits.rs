@@ -9,7 +9,21 @@ object! {
     struct Span { from: String, to: String, limit: u32, after: Option<String> }
 }
 
-export!(write, write_many, remove, emit_many, emit_as, answer, give_reason, overflow, look, sizes, who, count_up, free);
+export!(
+    write,
+    write_many,
+    remove,
+    emit_many,
+    emit_as,
+    answer,
+    give_reason,
+    overflow,
+    look,
+    sizes,
+    who,
+    count_up,
+    free
+);
 
 fn write(what: Write) -> Result<()> {
     state::put(&what.key, &vec![b'x'; what.bytes as usize]);
@@ -18,7 +32,8 @@ fn write(what: Write) -> Result<()> {
 
 /// Writes this many keys, each with a value of this many bytes.
 fn write_many(what: (u64, u64)) -> Result<()> {
-    (0..what.0).for_each(|number| state::put(&format!("many/{number:05}"), &vec![b'x'; what.1 as usize]));
+    (0..what.0)
+        .for_each(|number| state::put(&format!("many/{number:05}"), &vec![b'x'; what.1 as usize]));
     Ok(())
 }
 
@@ -64,7 +79,8 @@ fn look(count: u64) -> Result<()> {
 
 /// Returns the keys of a range with the sizes of their values.
 fn sizes(span: Span) -> Result<Vec<String>> {
-    let entries = state::range(&span.from, &span.to).after(&span.after.unwrap_or_default()).limit(span.limit);
+    let entries =
+        state::range(&span.from, &span.to).after(&span.after.unwrap_or_default()).limit(span.limit);
     Ok(entries.map(|(key, value)| format!("{key} {}", value.len())).collect())
 }
 
@@ -76,7 +92,11 @@ fn who(_: ()) -> Result<Json> {
     let caller = caller()?;
     let signers: Vec<String> =
         caller.signers().map(|signer| format!("{} {:?}", signer.identity, signer.roles)).collect();
-    Ok(Json::object([("signers", signers.to_json()), ("height", height().to_json()), ("time", time().to_json())]))
+    Ok(Json::object([
+        ("signers", signers.to_json()),
+        ("height", height().to_json()),
+        ("time", time().to_json()),
+    ]))
 }
 
 fn count_up(_: ()) -> Result<u64> {
@@ -114,7 +134,11 @@ fn fake_ledger_limits_keys_and_values() {
     fails("write", &write_of("a b", 1), key);
     fails("write", &write_of("ü", 1), key);
     fails("write", &write_of(&"k".repeat(129), 1), "a key of more than 128 bytes");
-    fails("write", &write_of("k", 0), "an empty value, which could not be proven; delete the key instead");
+    fails(
+        "write",
+        &write_of("k", 0),
+        "an empty value, which could not be proven; delete the key instead",
+    );
     fails("write", &write_of("k", MAX_VALUE_BYTES + 1), "a value of more than 65536 bytes");
     goes("write", &write_of(&"k".repeat(128), MAX_VALUE_BYTES));
 }
@@ -131,7 +155,8 @@ fn fake_ledger_limits_events_results_reasons_and_reads() {
     goes("emit_many", "16");
     fails("emit_many", "17", "more than 16 events");
     goes("emit_as", r#""an.event-1""#);
-    let name = "an event's name that is none: letters, digits, '.', '_' or '-', a letter or digit first";
+    let name =
+        "an event's name that is none: letters, digits, '.', '_' or '-', a letter or digit first";
     for bad in ["", ".first", "two words", "ü"] {
         fails("emit_as", &format!("\"{bad}\""), name);
     }
@@ -143,7 +168,8 @@ fn fake_ledger_limits_events_results_reasons_and_reads() {
     goes("look", "16");
     fails("look", "17", "more than 16 looks at records");
     fails("nothing", "1", "it offers no function 'nothing'");
-    let rounded = "has more digits than a 64-bit float keeps and would be rounded; write it as a string";
+    let rounded =
+        "has more digits than a 64-bit float keeps and would be rounded; write it as a string";
     fails("answer", "12345678901234567.89", &format!("the number 12345678901234567.89 {rounded}"));
     let rounded = "does not fit 64 bits and would be rounded; write it as a string";
     fails(
@@ -169,7 +195,9 @@ fn failed_call_changes_nothing() {
 fn query_cannot_write() {
     let mut ledger = Ledger::new(FUNCTIONS);
     let reason = "a query writes nothing and emits no events";
-    for (function, arguments) in [("count_up", "null"), ("remove", r#""count""#), ("emit_many", "1")] {
+    for (function, arguments) in
+        [("count_up", "null"), ("remove", r#""count""#), ("emit_many", "1")]
+    {
         assert_eq!(ledger.query(&ada(), function, arguments).unwrap_err(), reason);
     }
     ledger.invoke(&ada(), "count_up", "null").unwrap();
@@ -179,9 +207,12 @@ fn query_cannot_write() {
 
 #[test]
 fn range_is_in_order_across_pages() {
-    // The SDK reads pages of 4 KiB. Small entries share a page; the large one does not fit, and is read again.
+    // The SDK reads pages of 4 KiB. Small entries share a page; the large one does not fit, and is
+    // read again.
     let mut ledger = goes("write_many", "[900,30]");
-    for (key, bytes) in [("a", 3), ("big", 60_000), ("many", 5), ("many/", 6), ("many0", 7), ("z", 5000)] {
+    for (key, bytes) in
+        [("a", 3), ("big", 60_000), ("many", 5), ("many/", 6), ("many0", 7), ("z", 5000)]
+    {
         ledger.invoke(&ada(), "write", &write_of(key, bytes)).unwrap();
     }
     let ask = |from: &str, to: &str, limit: u32, after: &str| -> Vec<String> {
@@ -189,14 +220,22 @@ fn range_is_in_order_across_pages() {
         let result = ledger.query(&ada(), "sizes", &span).unwrap().result;
         read(&result).unwrap()
     };
-    let expected: Vec<String> = ledger.state().iter().map(|(key, value)| format!("{key} {}", value.len())).collect();
+    let expected: Vec<String> =
+        ledger.state().iter().map(|(key, value)| format!("{key} {}", value.len())).collect();
     assert_eq!(expected.len(), 906);
     assert_eq!(ask("", "", 906, ""), expected);
-    assert_eq!(ask("", "", 5000, "many/00897"), ["many/00898 30", "many/00899 30", "many0 7", "z 5000"]);
+    assert_eq!(
+        ask("", "", 5000, "many/00897"),
+        ["many/00898 30", "many/00899 30", "many0 7", "z 5000"]
+    );
     assert_eq!(ask("b", "many/00001", 9, ""), ["big 60000", "many 5", "many/ 6", "many/00000 30"]);
     assert_eq!(ask("b", "c", 1, "a"), ["big 60000"]);
     assert_eq!(ask("b", "z", 2, "big"), ["many 5", "many/ 6"]);
-    assert!(ask("c", "b", 9, "").is_empty() && ask("c", "c", 9, "").is_empty() && ask("", "", 0, "").is_empty());
+    assert!(
+        ask("c", "b", 9, "").is_empty()
+            && ask("c", "c", 9, "").is_empty()
+            && ask("", "", 0, "").is_empty()
+    );
 }
 
 #[test]
@@ -213,8 +252,16 @@ fn caller_height_and_time_are_those_of_the_call() {
 fn time_goes_on_from_the_one_that_is_set() {
     let mut ledger = Ledger::new(FUNCTIONS);
     ledger.set_time(1_800_000_000_000);
-    assert!(ledger.query(&ada(), "who", "null").unwrap().result.ends_with(r#""time":1800000000000}"#));
-    assert!(ledger.invoke(&ada(), "who", "null").unwrap().result.ends_with(r#""time":1800000001000}"#));
+    assert!(ledger
+        .query(&ada(), "who", "null")
+        .unwrap()
+        .result
+        .ends_with(r#""time":1800000000000}"#));
+    assert!(ledger
+        .invoke(&ada(), "who", "null")
+        .unwrap()
+        .result
+        .ends_with(r#""time":1800000001000}"#));
 }
 
 #[test]
@@ -233,7 +280,9 @@ fn state_that_the_ledger_cannot_have_is_not_put() {
 #[test]
 fn balance_is_read_from_a_known_book() {
     let mut ledger = Ledger::new(FUNCTIONS);
-    let free = |ledger: &Ledger, account: &str| ledger.query(&Signers::of("ada@Bank"), "free", &format!("{account:?}"));
+    let free = |ledger: &Ledger, account: &str| {
+        ledger.query(&Signers::of("ada@Bank"), "free", &format!("{account:?}"))
+    };
     assert!(free(&ledger, "Bank").unwrap_err().contains("no book 'cash'"));
     ledger.set_balance("cash", "Bank", "EUR", "100.5", "30");
     assert_eq!(free(&ledger, "Bank").unwrap().result, r#""70.50""#);

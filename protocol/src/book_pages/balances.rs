@@ -1,4 +1,5 @@
-//! The balances of a book as readers see them: with limits and freezes in place of memo assets, or by value date.
+//! The balances of a book as readers see them: with limits and freezes in place of memo assets, or
+//! by value date.
 
 use std::collections::BTreeMap;
 
@@ -49,7 +50,8 @@ pub struct BalancePage {
     pub next: Option<BalancePlace>,
 }
 
-/// The balance after which a page begins. Without `sum`, it is encoded as in the cursors of release 0.4.0.
+/// The balance after which a page begins. Without `sum`, it is encoded as in the cursors of release
+/// 0.4.0.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct BalancePlace {
     book: Name,
@@ -64,7 +66,11 @@ pub struct BalancePlace {
 type Cache = BTreeMap<BalanceId, Option<Balance>>;
 
 impl BalancePage {
-    fn continued(rows: Vec<ListedBalance>, BalanceId { book, account, asset }: BalanceId, sum: Option<DaySum>) -> Self {
+    fn continued(
+        rows: Vec<ListedBalance>,
+        BalanceId { book, account, asset }: BalanceId,
+        sum: Option<DaySum>,
+    ) -> Self {
         Self { rows, next: Some(BalancePlace { book, account, asset, sum }) }
     }
 }
@@ -81,7 +87,12 @@ impl ListedBalance {
 
 impl<'a> BalanceList<'a> {
     /// All of a book, except the empty ones.
-    pub fn new(books: &'a dyn StateReader, moment: Moment, book: &'a Name, definition: &Book) -> Self {
+    pub fn new(
+        books: &'a dyn StateReader,
+        moment: Moment,
+        book: &'a Name,
+        definition: &Book,
+    ) -> Self {
         Self {
             books,
             table: BookTable::at(books, moment),
@@ -94,7 +105,11 @@ impl<'a> BalanceList<'a> {
         }
     }
 
-    pub fn page(&self, begin: Option<BalancePlace>, limits: PageLimits) -> Result<BalancePage, StateError> {
+    pub fn page(
+        &self,
+        begin: Option<BalancePlace>,
+        limits: PageLimits,
+    ) -> Result<BalancePage, StateError> {
         let mut begun = begin.as_ref().and_then(|place| place.sum);
         let mut after = match begin {
             Some(BalancePlace { book, account, asset, .. }) => BalanceId { book, account, asset },
@@ -106,7 +121,9 @@ impl<'a> BalanceList<'a> {
         for _ in 0..limits.scanned_balances / at_once {
             let stored = self.table.list(self.book, self.account, Some(&after), at_once)?;
             let cached = stored.iter().filter(|_| self.shows_controls());
-            let mut cache = cached.map(|(id, entry)| (id.clone(), entry.as_ref().map(BalanceEntry::balance))).collect();
+            let mut cache = cached
+                .map(|(id, entry)| (id.clone(), entry.as_ref().map(BalanceEntry::balance)))
+                .collect();
             let is_last = stored.len() < at_once;
             for (id, entry) in stored {
                 let row = match (entry, self.value_date) {
@@ -117,8 +134,10 @@ impl<'a> BalanceList<'a> {
                     _ if id.control().is_some() || !self.has_asset(&id.asset) => None,
                     (Some(entry), None) => Some(ListedBalance::plain(&id, entry.balance())),
                     (Some(entry), Some(end)) => {
-                        let mut sum = begun.take().map_or_else(|| end.begin(self.books, &id, &entry), Ok)?;
-                        let Some(balance) = end.advance(self.books, &id, &mut sum, &mut budget)? else {
+                        let mut sum =
+                            begun.take().map_or_else(|| end.begin(self.books, &id, &entry), Ok)?;
+                        let Some(balance) = end.advance(self.books, &id, &mut sum, &mut budget)?
+                        else {
                             return Ok(BalancePage::continued(rows, after, Some(sum)));
                         };
                         Some(ListedBalance::plain(&id, unreserved(balance)))
@@ -156,25 +175,32 @@ impl<'a> BalanceList<'a> {
         cache: &mut Cache,
     ) -> Result<Option<ListedBalance>, StateError> {
         let of_asset = |asset: &str| BalanceId::new(self.book, &stored.account, asset);
-        let mut has_entry = |asset: &str| self.read(&of_asset(asset), cache).map(|found| found.is_some());
+        let mut has_entry =
+            |asset: &str| self.read(&of_asset(asset), cache).map(|found| found.is_some());
         let asset = match (Control::of_asset(&stored.asset), self.asset) {
             (None, _) => Some(stored.asset.as_str()).filter(|asset| self.has_asset(asset)),
-            (Some((_, Some(limited))), _) => (self.has_asset(limited) && !has_entry(limited)?).then_some(limited),
+            (Some((_, Some(limited))), _) => {
+                (self.has_asset(limited) && !has_entry(limited)?).then_some(limited)
+            }
             // What remains is a freeze.
             _ if stored.account == OUTSTANDING || balance.balance == Decimal::ZERO => None,
             // Whoever asks for the holders of an asset does not want every frozen account.
             (_, Some(_)) if self.account.is_none() => None,
-            (_, Some(asked)) => (!has_entry(asked)? && !has_entry(&Control::Limit.memo_asset(asked))?).then_some(asked),
+            (_, Some(asked)) => (!has_entry(asked)?
+                && !has_entry(&Control::Limit.memo_asset(asked))?)
+            .then_some(asked),
             (_, None) => (!self.has_rows_after(stored)?).then_some(""),
         };
         let Some(id) = asset.map(of_asset) else { return Ok(None) };
-        let controls = Controls::read(&id, |memo| self.read(memo, cache).map(Option::unwrap_or_default))?;
+        let controls =
+            Controls::read(&id, |memo| self.read(memo, cache).map(Option::unwrap_or_default))?;
         let balance = if id == *stored { balance } else { Balance::default() };
         Ok(Some(ListedBalance { id, balance, controls }))
     }
 
     fn has_rows_after(&self, freeze: &BalanceId) -> Result<bool, StateError> {
-        let following = self.table.list(self.book, Some(&freeze.account), Some(freeze), ROWS_AFTER_FREEZE)?;
+        let following =
+            self.table.list(self.book, Some(&freeze.account), Some(freeze), ROWS_AFTER_FREEZE)?;
         Ok(following.iter().any(|(id, entry)| id.account == freeze.account && entry.is_some()))
     }
 
@@ -187,7 +213,8 @@ impl<'a> BalanceList<'a> {
         Ok(found)
     }
 
-    /// An account may have millions. Skips to just before the asked one or its limit, or to the account's end.
+    /// An account may have millions. Skips to just before the asked one or its limit, or to the
+    /// account's end.
     fn skip_other_assets(&self, last: BalanceId) -> BalanceId {
         let Some(asked) = self.asset else { return last };
         let wanted = [Control::Limit.memo_asset(asked), asked.to_owned()];

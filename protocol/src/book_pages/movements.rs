@@ -1,6 +1,7 @@
 //! The statement of an account by value date. Its lines are in the order of commits.
 //!
-//! The last movement may be dated before the first line. So both balances are summed before any line is given.
+//! The last movement may be dated before the first line. So both balances are summed before any
+//! line is given.
 
 use serde::{Deserialize, Serialize};
 
@@ -46,7 +47,9 @@ impl DatedPage {
         begin: Option<DatedPlace>,
         limits: PageLimits,
     ) -> Result<Self, StateError> {
-        let Some(entry) = BookTable::at(books, moment).entry(id)? else { return Ok(Self::default()) };
+        let Some(entry) = BookTable::at(books, moment).entry(id)? else {
+            return Ok(Self::default());
+        };
         let postings = period.postings(books, id, &entry)?;
         let mut place = match begin {
             Some(place) => place,
@@ -71,7 +74,9 @@ impl DatedPage {
             let (posting, movements) = id.movements(books, place.posting)?;
             budget = budget.saturating_sub(movements.len());
             let unread = movements.into_iter().enumerate().skip(place.position);
-            for (position, movement) in unread.filter(|(_, movement)| period.lists(movement, posting.created)) {
+            for (position, movement) in
+                unread.filter(|(_, movement)| period.lists(movement, posting.created))
+            {
                 if page.movements.len() == limits.rows {
                     return Ok(Self { next: Some(DatedPlace { position, ..place }), ..page });
                 }

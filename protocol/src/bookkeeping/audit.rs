@@ -1,8 +1,9 @@
-//! Follows a committed decision: repeats the holders' checks of its records, recomputes its extracts from them, and
-//! compares these and the balances with the keeper's roots.
-//! A party does so for its own accounts, a reader of all records and the keeper's nodes for all.
+//! Follows a committed decision: repeats the holders' checks of its records, recomputes its
+//! extracts from them, and compares these and the balances with the keeper's roots. A party does so
+//! for its own accounts, a reader of all records and the keeper's nodes for all.
 //!
-//! A missing content never stops this. The decision stays open, and is visited again when the content arrives.
+//! A missing content never stops this. The decision stays open, and is visited again when the
+//! content arrives.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,10 @@ use super::{
     registries::RegistryHistory,
     restating::{begun_key, correctable_key, misstated_key, note_restatement},
     rows::{DecisionProgress, Evidence, Rows, Stage},
-    view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
+    view::{
+        BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key,
+        position_key,
+    },
     visit::{AuditStore, Audits, BookUpdate, CommittedDecision, Erased, Visit},
 };
 use crate::{
@@ -32,16 +36,21 @@ impl<'a> Bookkeeping<'a> {
     /// Whether it has an extract that this node gets, or one of a book that this has whole.
     pub fn concerns(&self, decision: &Decision) -> Result<bool, StateError> {
         let is_own = self.tenants().contains_any(
-            decision.extracts.iter().flat_map(|extract| extract.readers.iter().chain([&extract.organisation])),
+            decision
+                .extracts
+                .iter()
+                .flat_map(|extract| extract.readers.iter().chain([&extract.organisation])),
         );
         Ok(is_own || self.audits(decision)?.values().any(|audit| !audit.is_partial))
     }
 
-    /// Those of the decision's books. A book is partial from the first extract on that this organisation does not get.
+    /// Those of the decision's books. A book is partial from the first extract on that this
+    /// organisation does not get.
     fn audits<'d>(&self, decision: &'d Decision) -> Result<Audits<'d>, StateError> {
         let books = decision.extracts.chunk_by(|one, next| one.book == next.book).map(|extracts| {
-            let (book, gets) =
-                (&extracts[0].book, |it: &ExtractRoots| it.organisation == *self.own || it.readers.contains(self.own));
+            let (book, gets) = (&extracts[0].book, |it: &ExtractRoots| {
+                it.organisation == *self.own || it.readers.contains(self.own)
+            });
             let audit = self.audit(book)?;
             let is_partial = audit.is_partial || !(self.keeps(book) || extracts.iter().all(gets));
             Ok((book, BookAudit { is_partial, ..audit }))
@@ -51,7 +60,10 @@ impl<'a> Bookkeeping<'a> {
 
     /// The contents of the decision's records that this node posts, in their order.
     #[doc(hidden)]
-    pub fn needed_contents(&self, committed: &CommittedDecision<'a>) -> Result<Vec<ContentId>, StateError> {
+    pub fn needed_contents(
+        &self,
+        committed: &CommittedDecision<'a>,
+    ) -> Result<Vec<ContentId>, StateError> {
         let audits = self.audits(committed.decision)?;
         let is_whole = |book: &Name| audits.get(book).is_some_and(|audit| !audit.is_partial);
         let mut needed = Vec::new();
@@ -67,13 +79,17 @@ impl<'a> Bookkeeping<'a> {
     }
 
     /// [Visits](Self::visit) the next decision of its keeper. `None` while a content is missing.
-    pub fn follow(&self, committed: &CommittedDecision<'a>) -> Result<Option<BookUpdate>, StateError> {
+    pub fn follow(
+        &self,
+        committed: &CommittedDecision<'a>,
+    ) -> Result<Option<BookUpdate>, StateError> {
         let number = self.position(&committed.author.organisation)?.decisions + 1;
         let Visit { update, lacks_contents } = self.visit(committed, number, &|_| Ok(false))?;
         Ok((!lacks_contents).then_some(update))
     }
 
-    /// Posts and checks as much as possible of a decision: the next of its keeper, or an [open](Self::next_open) one.
+    /// Posts and checks as much as possible of a decision: the next of its keeper, or an
+    /// [open](Self::next_open) one.
     #[doc(hidden)]
     pub fn inspect(
         &self,
@@ -96,7 +112,10 @@ impl<'a> Bookkeeping<'a> {
                 registries,
                 keeper,
                 height,
-                has_whole_book: self.audits(committed.decision)?.values().any(|audit| !audit.is_partial),
+                has_whole_book: self
+                    .audits(committed.decision)?
+                    .values()
+                    .any(|audit| !audit.is_partial),
                 registry,
                 version,
                 found: Inspection { registry: Some(registry.clone()), ..inspection },
@@ -132,19 +151,26 @@ impl<'a> Bookkeeping<'a> {
         let mut update = BookUpdate::default();
         let mut before = DecisionProgress::default();
         if number > self.position(keeper)?.decisions {
-            update.differences.extend(self.advance(committed, number, &audits, inspection, &mut rows)?);
+            update
+                .differences
+                .extend(self.advance(committed, number, &audits, inspection, &mut rows)?);
         } else {
             before = rows.get(&DecisionProgress::key(keeper, number))?;
         }
         let mut after = DecisionProgress::default();
         // A replacement is posted with the decision whose extract it replaces.
-        if committed.decision.restatement().is_none_or(|restatement| restatement.released().is_some()) {
+        if committed
+            .decision
+            .restatement()
+            .is_none_or(|restatement| restatement.released().is_some())
+        {
             let block = committed.entry.moment();
             let pass = Pass {
                 books: self,
                 committed,
                 number,
-                rules: TagTable::at(self.ledger, Moment::LATEST).rules_of_books(block, self.registry)?,
+                rules: TagTable::at(self.ledger, Moment::LATEST)
+                    .rules_of_books(block, self.registry)?,
                 days: OpenDays::new(self, block),
                 is_erased,
                 audits: &audits,
@@ -174,11 +200,15 @@ impl<'a> Bookkeeping<'a> {
             rows.put(audit_key(book), &audit);
         }
         let lacks_contents = after.is_postponed
-            || after.extracts.values().any(|extract| extract.stage == Stage::Missing || !extract.missing.is_empty());
+            || after
+                .extracts
+                .values()
+                .any(|extract| extract.stage == Stage::Missing || !extract.missing.is_empty());
         Ok(Visit { update: BookUpdate { writes: rows.writes, ..update }, lacks_contents })
     }
 
-    /// Moves the position to a new decision. Returns a difference if that is a restatement hidden from this reader.
+    /// Moves the position to a new decision. Returns a difference if that is a restatement hidden
+    /// from this reader.
     fn advance(
         &self,
         &CommittedDecision { entry, author, decision, .. }: &CommittedDecision<'_>,
@@ -188,7 +218,8 @@ impl<'a> Bookkeeping<'a> {
         rows: &mut Rows<'_>,
     ) -> Result<Option<(Name, Difference)>, StateError> {
         let keeper = &author.organisation;
-        let position = Position { decisions: number, last: Some(entry), arrivals: self.tenants().arrivals() };
+        let position =
+            Position { decisions: number, last: Some(entry), arrivals: self.tenants().arrivals() };
         rows.put(position_key(keeper), &position);
         if number == 1 {
             rows.put(begun_key(keeper), &KeeperEntry::read(self.ledger, keeper)?.decisions);
@@ -204,8 +235,8 @@ impl<'a> Bookkeeping<'a> {
     }
 }
 
-/// The difference that a book shows from now on, if that changes. One of a decision stays for ever, so it displaces one
-/// of a restatement.
+/// The difference that a book shows from now on, if that changes. One of a decision stays for ever,
+/// so it displaces one of a restatement.
 fn note_difference<'d>(
     rows: &mut Rows<'_>,
     book: &Name,
@@ -214,20 +245,29 @@ fn note_difference<'d>(
     found: impl Iterator<Item = &'d Difference> + Clone,
 ) -> Result<Option<Difference>, StateError> {
     let is_correctable = |difference: &Difference| {
-        difference.decision != committed.entry.transaction || committed.decision.restatement().is_some()
+        difference.decision != committed.entry.transaction
+            || committed.decision.restatement().is_some()
     };
-    for misstated in found.clone().filter(|found| is_correctable(found) && found.kind == DifferenceKind::Movements) {
+    for misstated in found
+        .clone()
+        .filter(|found| is_correctable(found) && found.kind == DifferenceKind::Movements)
+    {
         rows.change(misstated_key(book), |all: &mut BTreeMap<Name, Difference>| {
             all.entry(misstated.organisation.clone()).or_insert_with(|| misstated.clone());
         })?;
     }
     // The kinds are ordered from cause to consequence.
-    let Some(cause) = found.min_by_key(|difference| (is_correctable(difference), difference.kind as u8)) else {
+    let Some(cause) =
+        found.min_by_key(|difference| (is_correctable(difference), difference.kind as u8))
+    else {
         return Ok(None);
     };
     let is_shown = match &audit.difference {
         None => true,
-        shown => !is_correctable(cause) && *shown == rows.get::<Option<Difference>>(&correctable_key(book))?,
+        shown => {
+            !is_correctable(cause)
+                && *shown == rows.get::<Option<Difference>>(&correctable_key(book))?
+        }
     };
     if is_shown && is_correctable(cause) {
         rows.put(correctable_key(book), &Some(cause));

@@ -18,7 +18,8 @@ type Found = Result<Option<PrivateContent>, StateError>;
 pub(super) struct AuditedContents<'a> {
     vault: &'a dyn Fn(&ContentId) -> Found,
     store: &'a dyn AuditStore,
-    /// They stay missing for this visit. Otherwise one that arrives meanwhile would be posted unchecked.
+    /// They stay missing for this visit. Otherwise one that arrives meanwhile would be posted
+    /// unchecked.
     missed: RefCell<BTreeSet<ContentId>>,
     indexes: RefCell<BTreeMap<&'a Name, Box<dyn Contents + 'a>>>,
     /// Those in whose indexes it looks now.
@@ -39,7 +40,8 @@ impl<'a> AuditedContents<'a> {
         }
     }
 
-    /// A host looks for a transaction's references only among the records of the members that get it.
+    /// A host looks for a transaction's references only among the records of the members that get
+    /// it.
     pub fn set_viewers(&self, viewers: Vec<&'a Name>) {
         self.viewers.replace(viewers);
         self.lacks_index.set(false);
@@ -75,7 +77,11 @@ impl Contents for AuditedContents<'_> {
         self.search(|index| index.locate(record_type, key))
     }
 
-    fn late_revisions(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+    fn late_revisions(
+        &self,
+        record_type: &Name,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, HoldingsError> {
         self.search(|index| index.late_revisions(record_type, limit))
     }
 }

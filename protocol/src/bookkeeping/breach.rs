@@ -1,4 +1,5 @@
-//! Why a keeper should have refused a record: the holders' check, compared with those who have really signed.
+//! Why a keeper should have refused a record: the holders' check, compared with those who have
+//! really signed.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -29,14 +30,17 @@ impl Breach {
         registry: &Registry,
     ) -> Option<Self> {
         match checked {
-            CheckOutcome::Passed(report) => Self::of_signatures(transaction, private, report, registry),
+            CheckOutcome::Passed(report) => {
+                Self::of_signatures(transaction, private, report, registry)
+            }
             CheckOutcome::Refused(refusal) => Some(Self::Rule(refusal.clone())),
             CheckOutcome::Missing | CheckOutcome::Purged => None,
         }
     }
 
-    /// An honest keeper insists on the right `needs`, and validators on the signatures that meet them. So stripping a
-    /// spare endorsement causes no breach. Wrong `needs` alone are none either, if everybody has signed.
+    /// An honest keeper insists on the right `needs`, and validators on the signatures that meet
+    /// them. So stripping a spare endorsement causes no breach. Wrong `needs` alone are none
+    /// either, if everybody has signed.
     fn of_signatures(
         transaction: &Transaction,
         private: &PrivateRecord,
@@ -52,19 +56,29 @@ impl Breach {
         let mut missing = BTreeSet::new();
         for (_, demand) in &report.demands {
             // As in `needs`, the peer of a removed holder counts as having signed.
-            let rest = needs(record_type, [demand.policy.clone()], &private.holders, &transaction.author.organisation);
+            let rest = needs(
+                record_type,
+                [demand.policy.clone()],
+                &private.holders,
+                &transaction.author.organisation,
+            );
             let rest = rest.unwrap_or_else(|_| Some(demand.policy.clone()));
             missing.extend(rest.and_then(|policy| unmet(Demand { policy, ..demand.clone() })));
         }
         // Only the right `needs` excuse a holder's node.
         for holder in private.holders.iter().filter(|holder| registry.is_active(holder)) {
             let policy = Policy::Leaf { organisation: holder.clone(), role: NodeRole::Peer.into() };
-            missing.extend(unmet(Demand { record_type: record_type.clone(), rule: "holders".into(), policy }));
+            missing.extend(unmet(Demand {
+                record_type: record_type.clone(),
+                rule: "holders".into(),
+                policy,
+            }));
         }
         (!missing.is_empty()).then_some(Self::Signatures(missing))
     }
 
-    /// Whether an old version is still open depends on all other types, and no proof shows that it has them all.
+    /// Whether an old version is still open depends on all other types, and no proof shows that it
+    /// has them all.
     pub(super) fn is_provable(&self) -> bool {
         self.code() != "stale-terms"
     }
@@ -97,7 +111,11 @@ impl fmt::Display for Breach {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Signatures(missing) => {
-                write!(f, "lacks the signature of {}", Vec::from_iter(missing.iter().cloned()).join(", and of "))
+                write!(
+                    f,
+                    "lacks the signature of {}",
+                    Vec::from_iter(missing.iter().cloned()).join(", and of ")
+                )
             }
             Self::Rule(refusal) => write!(f, "breaks a rule: {refusal}"),
         }

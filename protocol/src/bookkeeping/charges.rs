@@ -1,5 +1,6 @@
-//! Whose quota extracts count against. A node stores them under the name of their keeper, but members cause them.
-//! The charges are part of the books, so they are the same after a node has fetched or restored everything.
+//! Whose quota extracts count against. A node stores them under the name of their keeper, but
+//! members cause them. The charges are part of the books, so they are the same after a node has
+//! fetched or restored everything.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +34,8 @@ pub(super) struct Authors<'a> {
 impl<'a> Authors<'a> {
     pub fn of(committed: &CommittedDecision<'a>, registry: &'a Registry) -> Self {
         let keeper = &committed.author.organisation;
-        let mut authors = Self { keeper, by_transaction: BTreeMap::new(), by_extract: BTreeMap::new() };
+        let mut authors =
+            Self { keeper, by_transaction: BTreeMap::new(), by_extract: BTreeMap::new() };
         for transaction in &committed.accepted {
             let author = &transaction.author.organisation;
             authors.by_transaction.insert(transaction.id, author);
@@ -54,11 +56,14 @@ impl<'a> Authors<'a> {
         content: &PrivateContent,
         extract: &Extract,
     ) -> Result<(), StateError> {
-        let authors = self.by_extract.get(&(&roots.book, &roots.organisation)).into_iter().flatten();
+        let authors =
+            self.by_extract.get(&(&roots.book, &roots.organisation)).into_iter().flatten();
         let mut weights = BTreeMap::from_iter(authors.map(|author| (*author, LINE_BYTES)));
         for ExtractLine { account, asset, movement } in &extract.lines {
-            let author = self.by_transaction.get(&movement.transaction).copied().unwrap_or(self.keeper);
-            let names = account.len() + asset.len() + movement.counterparty.as_ref().map_or(0, String::len);
+            let author =
+                self.by_transaction.get(&movement.transaction).copied().unwrap_or(self.keeper);
+            let names =
+                account.len() + asset.len() + movement.counterparty.as_ref().map_or(0, String::len);
             *weights.entry(author).or_default() += LINE_BYTES + names;
         }
         let mut bytes_left = CONTENT_OVERHEAD_BYTES as i64 + content.size() as i64;
@@ -79,9 +84,14 @@ pub(super) fn charge_key(keeper: &Name, organisation: &Name) -> Vec<u8> {
 }
 
 impl Bookkeeping<'_> {
-    /// The bytes of extracts that an organisation has caused, less those that others have caused in books that it keeps.
+    /// The bytes of extracts that an organisation has caused, less those that others have caused in
+    /// books that it keeps.
     pub fn charge(&self, organisation: &Name) -> Result<i64, StateError> {
-        let keepers = BTreeSet::from_iter(self.registry.books.values().flat_map(|book| &book.keeper));
-        keepers.into_iter().map(|keeper| Rows::new(self.books).get::<i64>(&charge_key(keeper, organisation))).sum()
+        let keepers =
+            BTreeSet::from_iter(self.registry.books.values().flat_map(|book| &book.keeper));
+        keepers
+            .into_iter()
+            .map(|keeper| Rows::new(self.books).get::<i64>(&charge_key(keeper, organisation)))
+            .sum()
     }
 }

@@ -63,8 +63,8 @@ impl From<EditRefusal> for Obstacle {
 }
 
 impl<'a> Bookkeeping<'a> {
-    /// Those of the records that it holds, or that move a book which it has whole. Those that are not here are added
-    /// to `absent`. Closed dates are deferred as in the next block.
+    /// Those of the records that it holds, or that move a book which it has whole. Those that are
+    /// not here are added to `absent`. Closed dates are deferred as in the next block.
     pub(super) fn entries(
         &self,
         transaction: &'a Transaction,
@@ -90,15 +90,27 @@ impl<'a> Bookkeeping<'a> {
             let books = self.books_of(private);
             let is_whole = books.iter().copied().any(&is_whole);
             if is_whole || self.tenants().contains_any(&private.holders) {
-                match self.entry(index, record, books, (&transaction.author.organisation, is_whole))? {
+                match self.entry(
+                    index,
+                    record,
+                    books,
+                    (&transaction.author.organisation, is_whole),
+                )? {
                     Ok(entry) => entries.push(entry),
                     Err(record) => absent.push(record),
                 }
             }
         }
-        let issues = |moved: &&RecordTransfers| moved.transfers.iter().any(|transfer| transfer.from.is_none());
-        let issuing = Vec::from_iter(entries.iter().map(|entry| &entry.moved).filter(issues).cloned());
-        if made_of_itself(&issuing, self.registry).is_some() { Err(Obstacle::Invalid) } else { Ok(entries) }
+        let issues = |moved: &&RecordTransfers| {
+            moved.transfers.iter().any(|transfer| transfer.from.is_none())
+        };
+        let issuing =
+            Vec::from_iter(entries.iter().map(|entry| &entry.moved).filter(issues).cloned());
+        if made_of_itself(&issuing, self.registry).is_some() {
+            Err(Obstacle::Invalid)
+        } else {
+            Ok(entries)
+        }
     }
 
     pub(super) fn books_of(&self, private: &PrivateRecord) -> BTreeSet<&'a Name> {
@@ -113,33 +125,61 @@ impl<'a> Bookkeeping<'a> {
         (author, is_whole): (&Name, bool),
     ) -> Result<Result<Entry<'a>, AbsentRecord<'a>>, Obstacle> {
         let (scope, keyed) = Scope::of(private).zip(private.keyed).ok_or(Obstacle::Invalid)?;
-        let (_, rules) = keyed_type(&scope.record_type, self.registry).map_err(|_| Obstacle::Invalid)?;
+        let (_, rules) =
+            keyed_type(&scope.record_type, self.registry).map_err(|_| Obstacle::Invalid)?;
         let table = TagTable::at(self.ledger, Moment::LATEST);
-        let read = |content: ContentId| -> Result<Result<PrivateContent, AbsentRecord<'a>>, StateError> {
-            if let Some(found) = (self.contents)(&content)? {
-                return Ok(Ok(found));
-            }
-            let is_purged = table.last(&scope, keyed.tag())?.is_some_and(|last| last.standing == Standing::Purged);
-            let awaited = (!is_purged).then_some(content);
-            Ok(Err(AbsentRecord { id, awaited, holders: &private.holders, books: books.clone() }))
-        };
+        let read =
+            |content: ContentId| -> Result<Result<PrivateContent, AbsentRecord<'a>>, StateError> {
+                if let Some(found) = (self.contents)(&content)? {
+                    return Ok(Ok(found));
+                }
+                let is_purged = table
+                    .last(&scope, keyed.tag())?
+                    .is_some_and(|last| last.standing == Standing::Purged);
+                let awaited = (!is_purged).then_some(content);
+                Ok(Err(AbsentRecord {
+                    id,
+                    awaited,
+                    holders: &private.holders,
+                    books: books.clone(),
+                }))
+            };
         let content = match read(ContentId { record: id, root: private.root })? {
             Ok(content) => content,
             Err(absent) => return Ok(Err(absent)),
         };
-        let replaced = keyed.replaces().map(|revision| table.get(&scope, keyed.tag(), revision)).transpose()?;
-        let replaced: Option<TagEntry> = replaced.map(|found| found.ok_or(Obstacle::Invalid)).transpose()?;
+        let replaced = keyed
+            .replaces()
+            .map(|revision| table.get(&scope, keyed.tag(), revision))
+            .transpose()?;
+        let replaced: Option<TagEntry> =
+            replaced.map(|found| found.ok_or(Obstacle::Invalid)).transpose()?;
         // A joining holder lacks the old content, which moves none of its accounts.
-        let before = replaced.as_ref().filter(|_| is_whole || self.tenants().contains_any(&private.holders_before()));
+        let before = replaced
+            .as_ref()
+            .filter(|_| is_whole || self.tenants().contains_any(&private.holders_before()));
         let before = match before.map(|entry| read(entry.content())).transpose()?.transpose() {
             Ok(before) => before.map(|content| content.record),
             Err(absent) => return Ok(Err(absent)),
         };
-        let (secret, owner) = (content.secret(), replaced.as_ref().map(|entry| entry.owner.clone()));
+        let (secret, owner) =
+            (content.secret(), replaced.as_ref().map(|entry| entry.owner.clone()));
         let content = Some(content.record).filter(|_| !matches!(keyed, PrivateEdit::Cancel { .. }));
         let (record_type, replaces) = (scope.record_type.clone(), keyed.replaces());
-        let mut edit = Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None };
-        edit.state_consent(replaced.and_then(|entry| entry.consent).as_ref(), private.consent.clone(), self.registry);
+        let mut edit = Edit {
+            record_type,
+            owner,
+            replaces,
+            before,
+            content,
+            documents: vec![],
+            consent: None,
+        };
+        edit.state_consent(
+            replaced.and_then(|entry| entry.consent).as_ref(),
+            private.consent.clone(),
+            self.registry,
+        );
         let record = edit.id(rules, author)?;
         let derivation = Derivation::new(&edit, &record, author, self.registry)?;
         let [_, new] = derivation.moves()?;

@@ -1,7 +1,7 @@
 //! What one decision does to the accounts of one organisation in one book.
 //!
-//! An extract is a private content, which the organisation and the keeper store and archive like any other. It is never
-//! purged, so balances can be rebuilt without the records.
+//! An extract is a private content, which the organisation and the keeper store and archive like
+//! any other. It is never purged, so balances can be rebuilt without the records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{entry::Entry, view::Bookkeeping};
 use crate::{
-    books::{BalanceId, BalanceTree, BookTable, Control, Journal, Movement, OUTSTANDING, movements_under},
+    books::{
+        BalanceId, BalanceTree, BookTable, Control, Journal, Movement, OUTSTANDING, movements_under,
+    },
     codec,
     day::Day,
     decimal::Decimal,
@@ -44,9 +46,14 @@ impl ExtractLine {
         Control::of_asset(&self.asset).is_some()
     }
 
-    /// What it adds to that which only its record or a release can take back: a reservation, or a control.
+    /// What it adds to that which only its record or a release can take back: a reservation, or a
+    /// control.
     pub(super) fn releasable(&self) -> Decimal {
-        if self.is_control() && self.account != OUTSTANDING { self.movement.amount } else { self.movement.reserved }
+        if self.is_control() && self.account != OUTSTANDING {
+            self.movement.amount
+        } else {
+            self.movement.reserved
+        }
     }
 }
 
@@ -99,7 +106,17 @@ struct SortedMovement<'a> {
 
 impl<'a> SortedLine<'a> {
     fn of(ExtractLine { account, asset, movement }: &'a ExtractLine) -> Self {
-        let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved, .. } = movement;
+        let Movement {
+            record_type,
+            key,
+            owner,
+            revision,
+            transaction,
+            counterparty,
+            amount,
+            reserved,
+            ..
+        } = movement;
         let transaction = transaction.to_string();
         let movement = SortedMovement {
             amount,
@@ -131,8 +148,13 @@ impl Default for Draft {
 
 impl Draft {
     /// `author` is that of the decision.
-    pub fn content(&self, author: &Identity, (book, organisation): (&Name, &Name)) -> PrivateContent {
-        let seed = inner_hash(&self.seed, &crate::keyed::digest(&codec::encode(&(book, organisation))));
+    pub fn content(
+        &self,
+        author: &Identity,
+        (book, organisation): (&Name, &Name),
+    ) -> PrivateContent {
+        let seed =
+            inner_hash(&self.seed, &crate::keyed::digest(&codec::encode(&(book, organisation))));
         PrivateContent::new(author.clone(), *seed.as_bytes(), self.extract.to_content())
     }
 }
@@ -144,7 +166,8 @@ pub(super) struct Drafts(pub BTreeMap<(Name, Name), Draft>);
 /// What an extract does to a node's copy.
 pub(super) struct Outcome {
     pub root: Hash,
-    /// Whether it overdraws an account, pays from a frozen one, releases more than was reserved, or repeats an asset.
+    /// Whether it overdraws an account, pays from a frozen one, releases more than was reserved, or
+    /// repeats an asset.
     pub breaks_rules: bool,
     /// The balances that it opens.
     pub opened: Vec<BalanceId>,
@@ -159,15 +182,18 @@ impl Bookkeeping<'_> {
         rules: RulesVersion,
         entries: Vec<Entry<'_>>,
     ) {
-        for alike in
-            entries.chunk_by(|entry, next| entry.books == next.books && entry.private.holders == next.private.holders)
-        {
+        for alike in entries.chunk_by(|entry, next| {
+            entry.books == next.books && entry.private.holders == next.private.holders
+        }) {
             let Entry { private, books, .. } = &alike[0];
             // Extracts with the same records so far have the same seed, which is hashed once.
             let mut seeds = BTreeMap::new();
-            let extend = |seed: &Hash| alike.iter().fold(*seed, |seed, entry| inner_hash(&seed, &entry.secret));
-            for (book, holder) in
-                books.iter().flat_map(|book| private.holders.iter().map(move |holder| (*book, holder)))
+            let extend = |seed: &Hash| {
+                alike.iter().fold(*seed, |seed, entry| inner_hash(&seed, &entry.secret))
+            };
+            for (book, holder) in books
+                .iter()
+                .flat_map(|book| private.holders.iter().map(move |holder| (*book, holder)))
             {
                 let draft = drafts.0.entry((book.clone(), holder.clone())).or_default();
                 draft.seed = *seeds.entry(draft.seed).or_insert_with_key(extend);
@@ -192,9 +218,11 @@ impl Bookkeeping<'_> {
         entry.created.as_deref().filter(|_| assets == Some(&entry.moved.record.record_type))
     }
 
-    /// Whether a record of this name was an asset before, whoever held it, and even if it was purged.
+    /// Whether a record of this name was an asset before, whoever held it, and even if it was
+    /// purged.
     pub(super) fn has_asset(&self, book: &Name, asset: &str) -> Result<bool, StateError> {
-        Ok(state::value(self.books, u64::MAX, &asset_key(book, asset))? == Some(self.asset_row(book)?))
+        Ok(state::value(self.books, u64::MAX, &asset_key(book, asset))?
+            == Some(self.asset_row(book)?))
     }
 
     /// Before the first reset, it is the row of release 0.4.0.
@@ -236,27 +264,37 @@ impl Bookkeeping<'_> {
         let lengths = group_lengths(&movements);
         let mut movements = movements.into_iter();
         for length in lengths {
-            let uncovered = journal.add_all(movements.by_ref().take(length), rules, &table, self.registry)?;
+            let uncovered =
+                journal.add_all(movements.by_ref().take(length), rules, &table, self.registry)?;
             breaks_rules |= !uncovered.is_empty();
         }
-        breaks_rules |= released.iter().filter_map(|id| journal.balance(id)).any(|left| left.reserved < Decimal::ZERO);
+        breaks_rules |= released
+            .iter()
+            .filter_map(|id| journal.balance(id))
+            .any(|left| left.reserved < Decimal::ZERO);
         for asset in assets {
             breaks_rules |= self.has_asset(book, &asset)?;
             writes.insert(asset_key(book, &asset), Some(self.asset_row(book)?));
         }
         let tree = BalanceTree { reader: self.books, book, organisation };
-        let (root, opened) = (tree.update(&journal, (decision, secret), writes)?, journal.opened().cloned().collect());
+        let (root, opened) = (
+            tree.update(&journal, (decision, secret), writes)?,
+            journal.opened().cloned().collect(),
+        );
         journal.write(moment, writes)?;
         Ok(Outcome { root, breaks_rules, opened })
     }
 }
 
-/// Divides an extract into the movements that are judged together. It does not show which transactions the keeper has
-/// netted, so each run counts as one group. If the keeper's groups are covered, so is the run.
+/// Divides an extract into the movements that are judged together. It does not show which
+/// transactions the keeper has netted, so each run counts as one group. If the keeper's groups are
+/// covered, so is the run.
 fn group_lengths(movements: &[(BalanceId, Movement)]) -> Vec<usize> {
     let mut lengths = Vec::new();
     let mut is_in_run = false;
-    for transaction in movements.chunk_by(|(_, movement), (_, next)| movement.transaction == next.transaction) {
+    for transaction in
+        movements.chunk_by(|(_, movement), (_, next)| movement.transaction == next.transaction)
+    {
         let may_be_netted = !transaction.iter().any(|(id, movement)| id.prevents_netting(movement));
         match lengths.last_mut() {
             Some(length) if is_in_run && may_be_netted => *length += transaction.len(),

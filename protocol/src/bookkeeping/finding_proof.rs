@@ -1,5 +1,5 @@
-//! The proof of a finding, for anybody who has the genesis. It states no accusation: the verifier repeats the
-//! holders' check, and accepts the proof only if the record fails that.
+//! The proof of a finding, for anybody who has the genesis. It states no accusation: the verifier
+//! repeats the holders' check, and accepts the proof only if the record fails that.
 //!
 //! ```text
 //! contents → their roots → transactions → receipts
@@ -47,7 +47,8 @@ pub struct FindingProof {
     /// The entries of the registry that its check reads, before its block.
     pub definitions: Vec<ProvenEntry>,
     pub receipt: Receipt,
-    /// That of its first revision, which shows the owner, and that of the replaced one, unless they are the same.
+    /// That of its first revision, which shows the owner, and that of the replaced one, unless they
+    /// are the same.
     pub earlier: Vec<Receipt>,
 }
 
@@ -92,8 +93,8 @@ impl ProvenFinding {
     pub fn caveat(&self) -> Option<String> {
         (self.rules < Basis::SINCE).then(|| {
             format!(
-                "under rules version {}, a keeper checks a record only when it endorses it; this does not show that \
-                 the issuer, the schema and the members were the same then",
+                "under rules version {}, a keeper checks a record only when it endorses it; this \
+                 does not show that the issuer, the schema and the members were the same then",
                 self.rules
             )
         })
@@ -107,7 +108,9 @@ pub(super) fn required_keys(
     contents: &[PrivateContent],
     registry: &Registry,
 ) -> BTreeSet<String> {
-    let signers = transaction.signed_by().map(|signer| EntryKey::Organisation(signer.organisation.clone()).to_string());
+    let signers = transaction
+        .signed_by()
+        .map(|signer| EntryKey::Organisation(signer.organisation.clone()).to_string());
     definition_keys(private, contents, registry).into_iter().chain(signers).collect()
 }
 
@@ -128,7 +131,8 @@ impl FindingProof {
         }
         let transaction = accepted(&self.receipt, genesis)?;
         let position = transaction.private_ids().position(|(id, _)| id == self.record);
-        let position = position.ok_or(FindingError::Part("record: it is not in the receipt's transaction"))?;
+        let position =
+            position.ok_or(FindingError::Part("record: it is not in the receipt's transaction"))?;
         let private = &transaction.private_records()[position];
         let replaced = self.replaced(private, genesis)?;
         let mut ids = vec![ContentId { record: self.record, root: private.root }];
@@ -137,27 +141,41 @@ impl FindingProof {
 
         let registry = self.registry(genesis)?;
         let given = BTreeSet::from_iter(self.definitions.iter().map(|entry| entry.key.clone()));
-        if let Some(key) = required_keys(&transaction, private, &contents, &registry).difference(&given).next() {
+        if let Some(key) =
+            required_keys(&transaction, private, &contents, &registry).difference(&given).next()
+        {
             return Err(FindingError::LeftOut(key.clone()));
         }
         let keeper = private.record_type.as_ref().and_then(|name| registry.keeper_of(name));
         let keeper = keeper.filter(|_| private.consent.is_some());
         let keeper = keeper.ok_or(FindingError::Part("record: it moves no private book"))?.clone();
 
-        let rows = replaced
-            .map(|(key, entry)| (Table::Current, key.clone(), encode_row(&key, 0, Some(&codec::encode(&entry)))));
+        let rows = replaced.map(|(key, entry)| {
+            (Table::Current, key.clone(), encode_row(&key, 0, Some(&codec::encode(&entry))))
+        });
         let ledger = Memory::of(Vec::from_iter(rows));
         let disclosed = Disclosure(ids.into_iter().zip(&contents).collect());
-        let checked = Recheck::check_isolated(&transaction, position, &keeper, &ledger, &registry, &disclosed)?;
+        let checked = Recheck::check_isolated(
+            &transaction,
+            position,
+            &keeper,
+            &ledger,
+            &registry,
+            &disclosed,
+        )?;
         let breach = Breach::of(&transaction, private, &checked, &registry);
         let breach = breach.filter(Breach::is_provable).ok_or(FindingError::NoBreach)?;
         Ok(ProvenFinding { keeper, transaction, breach, contents, rules: registry.rules })
     }
 
     fn decode_contents(&self, ids: &[ContentId]) -> Result<Vec<PrivateContent>, FindingError> {
-        let decoded = self.contents.iter().map(|Base64(bytes)| codec::decode(bytes, MAX_BULK_TRANSACTION_BYTES));
+        let decoded = self
+            .contents
+            .iter()
+            .map(|Base64(bytes)| codec::decode(bytes, MAX_BULK_TRANSACTION_BYTES));
         let contents: Vec<PrivateContent> = decoded.collect::<Result<_, _>>()?;
-        if contents.iter().map(|content| content.root().ok()).ne(ids.iter().map(|id| Some(id.root))) {
+        if contents.iter().map(|content| content.root().ok()).ne(ids.iter().map(|id| Some(id.root)))
+        {
             return Err(FindingError::Part("contents: they are not those that were signed"));
         }
         Ok(contents)
@@ -165,9 +183,12 @@ impl FindingProof {
 
     /// The receipt must be verified.
     fn registry(&self, genesis: &Genesis) -> Result<Registry, FindingError> {
-        self.definitions.iter().try_for_each(|entry| entry.verify(&self.receipt.block.header.state_root))?;
+        self.definitions
+            .iter()
+            .try_for_each(|entry| entry.verify(&self.receipt.block.header.state_root))?;
         let entries = self.definitions.iter().chain(&self.receipt.signers);
-        let present = entries.filter_map(|entry| Some((entry.key.clone().into_bytes(), entry.value.clone()?.0)));
+        let present = entries
+            .filter_map(|entry| Some((entry.key.clone().into_bytes(), entry.value.clone()?.0)));
         Ok(Registry::read(genesis.consensus, present)?)
     }
 
@@ -177,7 +198,11 @@ impl FindingProof {
         private: &PrivateRecord,
         genesis: &Genesis,
     ) -> Result<Option<(Vec<u8>, TagEntry)>, FindingError> {
-        let unfit = || FindingError::Part("earlier: they are not the receipts of the first and the replaced revision");
+        let unfit = || {
+            FindingError::Part(
+                "earlier: they are not the receipts of the first and the replaced revision",
+            )
+        };
         let (scope, keyed) = Scope::of(private).zip(private.keyed).ok_or_else(unfit)?;
         let revisions = earlier_revisions(private);
         if revisions.len() != self.earlier.len() {
@@ -191,10 +216,12 @@ impl FindingProof {
                     && other.keyed.is_some_and(|keyed| keyed.revision() == revision)
             };
             let mut records = transaction.private_records().iter().zip(0..u16::MAX);
-            let (record, index) = records.find(|(other, _)| is_revision(other)).ok_or_else(unfit)?;
+            let (record, index) =
+                records.find(|(other, _)| is_revision(other)).ok_or_else(unfit)?;
             last = Some(TagEntry {
                 revision,
-                owner: last.map_or_else(|| transaction.author.organisation.clone(), |first| first.owner),
+                owner: last
+                    .map_or_else(|| transaction.author.organisation.clone(), |first| first.owner),
                 standing: Standing::Active,
                 root: record.root,
                 author: transaction.author.clone(),
@@ -213,7 +240,12 @@ impl FindingProof {
 
 /// The numbers of those whose receipts a proof has.
 pub(super) fn earlier_revisions(private: &PrivateRecord) -> BTreeSet<u64> {
-    private.keyed.and_then(|keyed| keyed.replaces()).into_iter().flat_map(|replaced| [1, replaced]).collect()
+    private
+        .keyed
+        .and_then(|keyed| keyed.replaces())
+        .into_iter()
+        .flat_map(|replaced| [1, replaced])
+        .collect()
 }
 
 /// A record with moves takes effect only with its keeper's decision, so the result proves that.

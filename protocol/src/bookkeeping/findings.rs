@@ -1,4 +1,5 @@
-//! The transactions that a keeper should have refused, and those that a node could check only in part.
+//! The transactions that a keeper should have refused, and those that a node could check only in
+//! part.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -15,7 +16,8 @@ use crate::{
     types::{Hash, Height, Name},
 };
 
-/// A transaction that a keeper has accepted without a signature that it needs, or against a rule of its type.
+/// A transaction that a keeper has accepted without a signature that it needs, or against a rule of
+/// its type.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Finding {
@@ -42,9 +44,10 @@ impl fmt::Display for Finding {
     }
 }
 
-/// `references`: the node lacks a referenced record, or cannot tell which revision the keeper read. `joined`: it lacks
-/// the revision from before it became a holder. `changed-definitions`: under rules version 4, the transaction is valid
-/// only by earlier definitions, under which the keeper may have endorsed it.
+/// `references`: the node lacks a referenced record, or cannot tell which revision the keeper read.
+/// `joined`: it lacks the revision from before it became a holder. `changed-definitions`: under
+/// rules version 4, the transaction is valid only by earlier definitions, under which the keeper
+/// may have endorsed it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(inline)]
@@ -67,8 +70,8 @@ impl fmt::Display for SkipReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::ChangedDefinitions => {
-                "a record is valid only by an earlier issuer, type or membership, and rules version 4 does not show \
-                 when it was endorsed"
+                "a record is valid only by an earlier issuer, type or membership, and rules \
+                 version 4 does not show when it was endorsed"
             }
             Self::References => "this node cannot read the referenced records as the keeper did",
             Self::Joined => "this node lacks the revision from before it became a holder",
@@ -108,7 +111,11 @@ fn skipped_key(keeper: &Name, number: u64) -> Vec<u8> {
     key("skipped-checks", format_args!("{keeper}/{number}"))
 }
 
-pub(super) fn note_finding(rows: &mut Rows<'_>, book: &Name, finding: &Finding) -> Result<(), StateError> {
+pub(super) fn note_finding(
+    rows: &mut Rows<'_>,
+    book: &Name,
+    finding: &Finding,
+) -> Result<(), StateError> {
     // A keeper could fill the list with trifles, so each finding can also be looked up.
     rows.change(finding_key(book, &finding.transaction), |known: &mut Option<Finding>| {
         known.get_or_insert_with(|| finding.clone());
@@ -129,7 +136,8 @@ pub(super) fn note_skipped(
     number: u64,
     new: &[SkippedTransaction],
 ) -> Result<(), StateError> {
-    let old = rows.change(skipped_key(keeper, number), |known| std::mem::replace(known, new.to_vec()))?;
+    let old =
+        rows.change(skipped_key(keeper, number), |known| std::mem::replace(known, new.to_vec()))?;
     for (all, is_listed) in [(old.as_slice(), false), (new, true)] {
         let mut lists = BTreeSet::new();
         for SkippedTransaction { reason, books, holders, .. } in all {
@@ -157,12 +165,21 @@ impl Bookkeeping<'_> {
     }
 
     /// That on one transaction, whether it is listed or not.
-    pub fn finding_on(&self, transaction: &Hash, book: &Name, view: &BookView) -> Result<Option<Finding>, StateError> {
+    pub fn finding_on(
+        &self,
+        transaction: &Hash,
+        book: &Name,
+        view: &BookView,
+    ) -> Result<Option<Finding>, StateError> {
         let found: Option<Finding> = Rows::new(self.books).get(&finding_key(book, transaction))?;
         Ok(found.filter(|finding| view.includes_any(&finding.holders)))
     }
 
-    pub fn skipped_checks(&self, book: &Name, view: &BookView) -> Result<Vec<SkippedChecks>, StateError> {
+    pub fn skipped_checks(
+        &self,
+        book: &Name,
+        view: &BookView,
+    ) -> Result<Vec<SkippedChecks>, StateError> {
         let rows = Rows::new(self.books);
         let mut all = Vec::new();
         for reason in SkipReason::ALL {
@@ -172,9 +189,12 @@ impl Bookkeeping<'_> {
             while transactions.len() < MAX_LISTED_GAPS
                 && let Some(number) = numbers.after(&rows, last)?
             {
-                let mut noted: Vec<SkippedTransaction> = rows.get(&skipped_key(self.keeper_of(book)?, number))?;
+                let mut noted: Vec<SkippedTransaction> =
+                    rows.get(&skipped_key(self.keeper_of(book)?, number))?;
                 noted.retain(|skipped| {
-                    skipped.reason == reason && skipped.books.contains(book) && view.includes_any(&skipped.holders)
+                    skipped.reason == reason
+                        && skipped.books.contains(book)
+                        && view.includes_any(&skipped.holders)
                 });
                 transactions.extend(noted.iter().map(|skipped| skipped.transaction));
                 last = number;

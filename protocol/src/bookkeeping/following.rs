@@ -21,7 +21,8 @@ pub enum Course {
 /// What the next decision of a keeper does to a node's books.
 pub enum Advance {
     Visit(Visit),
-    /// It supersedes what the node has posted or found. The node then follows this keeper from its first decision.
+    /// It supersedes what the node has posted or found. The node then follows this keeper from its
+    /// first decision.
     Reset(BookUpdate),
 }
 
@@ -31,9 +32,14 @@ impl<'a> Bookkeeping<'a> {
     pub fn course(&self, keeper: &Name, is_followed: bool) -> Result<Course, StateError> {
         let position = self.position(keeper)?;
         if self.is_outdated(&position) {
-            return Ok(Course::Rebuild { reason: "hosted members have moved", kept: self.findings()? });
+            return Ok(Course::Rebuild {
+                reason: "hosted members have moved",
+                kept: self.findings()?,
+            });
         }
-        if !is_followed && position.last != DecisionEntry::read(self.ledger, keeper, position.decisions)? {
+        if !is_followed
+            && position.last != DecisionEntry::read(self.ledger, keeper, position.decisions)?
+        {
             let reason = "they have a decision that the ledger lacks";
             return Ok(Course::Rebuild { reason, kept: BookUpdate::default() });
         }

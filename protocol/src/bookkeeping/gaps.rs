@@ -1,4 +1,5 @@
-//! What a node lacks of a book: the accounts that are blocked, and the decisions that it could not check.
+//! What a node lacks of a book: the accounts that are blocked, and the decisions that it could not
+//! check.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -18,7 +19,8 @@ use crate::{
     types::{Hash, Height, Name, RulesVersion},
 };
 
-/// Limit: most unchecked decisions, missing records of each, findings and restatements that a node lists for a private book.
+/// Limit: most unchecked decisions, missing records of each, findings and restatements that a node
+/// lists for a private book.
 pub const MAX_LISTED_GAPS: usize = 100;
 
 /// An organisation's accounts in a book, which a node knows only up to an extract that it lacks.
@@ -36,10 +38,11 @@ impl BlockedAccounts {
     /// What to do about it.
     pub fn remedy(&self, book: &Name, keeper: &Name, rules: RulesVersion) -> String {
         let since = Restatement::SINCE;
-        let adopt = (rules < since).then(|| format!("the members upgrade (minidlt rules adopt {since}), and "));
+        let adopt = (rules < since)
+            .then(|| format!("the members upgrade (minidlt rules adopt {since}), and "));
         format!(
-            "start a node that has it, or restore it from an archive; if it is lost for good, {}an admin of {keeper} \
-             restates it (minidlt book restate {book} {})",
+            "start a node that has it, or restore it from an archive; if it is lost for good, {}an \
+             admin of {keeper} restates it (minidlt book restate {book} {})",
             adopt.unwrap_or_default(),
             self.organisation
         )
@@ -49,7 +52,11 @@ impl BlockedAccounts {
 impl fmt::Display for BlockedAccounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { organisation, extract, height } = self;
-        write!(f, "the accounts of {organisation} are blocked: this node lacks extract {extract} of block {height}")
+        write!(
+            f,
+            "the accounts of {organisation} are blocked: this node lacks extract {extract} of \
+             block {height}"
+        )
     }
 }
 
@@ -59,7 +66,8 @@ impl fmt::Display for BlockedAccounts {
 pub struct UncheckedDecision {
     pub decision: Hash,
     pub height: Height,
-    /// The private ids of the records that it lacks. Empty if it waits only for an extract, or for its index.
+    /// The private ids of the records that it lacks. Empty if it waits only for an extract, or for
+    /// its index.
     pub records: Vec<Hash>,
 }
 
@@ -76,8 +84,9 @@ impl BookView {
 impl BookView {
     /// Whether it has this balance, and none of these gaps affects that.
     pub fn knows(&self, id: &BalanceId, blocked: &[BlockedAccounts]) -> bool {
-        let is_unaffected =
-            |gap: &BlockedAccounts| organisation_of(&id.account).is_some_and(|name| name != gap.organisation);
+        let is_unaffected = |gap: &BlockedAccounts| {
+            organisation_of(&id.account).is_some_and(|name| name != gap.organisation)
+        };
         self.has(id) && blocked.iter().all(is_unaffected)
     }
 }
@@ -87,22 +96,39 @@ impl Bookkeeping<'_> {
         Rows::new(self.books).get(&key("blocked", book))
     }
 
-    pub(super) fn progress(&self, book: &Name, number: u64) -> Result<DecisionProgress, StateError> {
+    pub(super) fn progress(
+        &self,
+        book: &Name,
+        number: u64,
+    ) -> Result<DecisionProgress, StateError> {
         Rows::new(self.books).get(&DecisionProgress::key(self.keeper_of(book)?, number))
     }
 
-    /// The accounts in a view whose balances this node does not know. The books must not change meanwhile.
-    pub fn blocked(&self, book: &Name, view: &BookView) -> Result<Vec<BlockedAccounts>, StateError> {
+    /// The accounts in a view whose balances this node does not know. The books must not change
+    /// meanwhile.
+    pub fn blocked(
+        &self,
+        book: &Name,
+        view: &BookView,
+    ) -> Result<Vec<BlockedAccounts>, StateError> {
         let describe = |organisation: Name| {
             let first = NumberSet::unposted(book, &organisation).first(&Rows::new(self.books))?;
-            let DecisionProgress { entry, extracts, .. } = self.progress(book, first.unwrap_or_default())?;
-            let found =
-                extracts.iter().find(|(_, extract)| extract.book == *book && extract.organisation == organisation);
-            let ((id, extract), entry) = found.zip(entry).ok_or_else(|| StateError("a gap has no extract".into()))?;
-            let extract = extract.replacement.map_or(*id, |replacement| replacement.content().record);
+            let DecisionProgress { entry, extracts, .. } =
+                self.progress(book, first.unwrap_or_default())?;
+            let found = extracts
+                .iter()
+                .find(|(_, extract)| extract.book == *book && extract.organisation == organisation);
+            let ((id, extract), entry) =
+                found.zip(entry).ok_or_else(|| StateError("a gap has no extract".into()))?;
+            let extract =
+                extract.replacement.map_or(*id, |replacement| replacement.content().record);
             Ok(BlockedAccounts { organisation, extract, height: entry.height })
         };
-        self.blocked_organisations(book)?.into_iter().filter(|name| view.includes(name)).map(describe).collect()
+        self.blocked_organisations(book)?
+            .into_iter()
+            .filter(|name| view.includes(name))
+            .map(describe)
+            .collect()
     }
 
     /// How many of the decisions up to its position this node has not checked in full.
@@ -111,7 +137,11 @@ impl Bookkeeping<'_> {
     }
 
     /// The first of them.
-    pub fn unchecked(&self, book: &Name, view: &BookView) -> Result<Vec<UncheckedDecision>, StateError> {
+    pub fn unchecked(
+        &self,
+        book: &Name,
+        view: &BookView,
+    ) -> Result<Vec<UncheckedDecision>, StateError> {
         let numbers = NumberSet::unchecked(book, view.organisation());
         let mut unchecked = Vec::new();
         let mut last = 0;
@@ -119,8 +149,9 @@ impl Bookkeeping<'_> {
             && let Some(number) = numbers.after(&Rows::new(self.books), last)?
         {
             let DecisionProgress { entry, extracts, .. } = self.progress(book, number)?;
-            let seen =
-                extracts.into_values().filter(|extract| extract.book == *book && view.includes(&extract.organisation));
+            let seen = extracts
+                .into_values()
+                .filter(|extract| extract.book == *book && view.includes(&extract.organisation));
             let records = BTreeSet::from_iter(seen.flat_map(|extract| extract.missing));
             let records = records.into_iter().take(MAX_LISTED_GAPS).collect();
             unchecked.extend(entry.map(|entry| UncheckedDecision {
@@ -139,14 +170,19 @@ impl Bookkeeping<'_> {
     }
 
     /// Whether another [visit](Self::visit) of an open decision would come further.
-    pub fn is_due(&self, keeper: &Name, number: u64, is_erased: Erased<'_>) -> Result<bool, StateError> {
+    pub fn is_due(
+        &self,
+        keeper: &Name,
+        number: u64,
+        is_erased: Erased<'_>,
+    ) -> Result<bool, StateError> {
         let rows = Rows::new(self.books);
         let DecisionProgress { extracts, awaited, is_postponed, .. } =
             rows.get(&DecisionProgress::key(keeper, number))?;
         for (id, extract) in extracts.iter().filter(|(_, extract)| extract.is_unposted()) {
             let ExtractProgress { book, organisation, stage, replacement, .. } = extract;
-            let is_next =
-                *stage == Stage::Queued && NumberSet::unposted(book, organisation).first(&rows)? == Some(number);
+            let is_next = *stage == Stage::Queued
+                && NumberSet::unposted(book, organisation).first(&rows)? == Some(number);
             if is_next || Replacement::read(self.ledger, book, organisation, id)? != *replacement {
                 return Ok(true);
             }
@@ -182,8 +218,9 @@ pub(super) fn note_progress(
         };
         rows.change(Source::key(id), |known| *known = source)?;
     }
-    let is_open =
-        after.is_postponed || !after.awaited.is_empty() || after.extracts.values().any(ExtractProgress::is_unposted);
+    let is_open = after.is_postponed
+        || !after.awaited.is_empty()
+        || after.extracts.values().any(ExtractProgress::is_unposted);
     if is_open || before.entry.is_some() {
         NumberSet::open(keeper).set(rows, number, is_open)?;
         let row = if is_open { after.clone() } else { DecisionProgress::default() };
@@ -193,8 +230,15 @@ pub(super) fn note_progress(
 }
 
 /// Adds a decision to the lists of its unchecked extracts, or removes it from them.
-fn list(rows: &mut Rows<'_>, number: u64, progress: &DecisionProgress, is_listed: bool) -> Result<(), StateError> {
-    for extract in progress.extracts.values().filter(|extract| progress.is_postponed || extract.is_unchecked()) {
+fn list(
+    rows: &mut Rows<'_>,
+    number: u64,
+    progress: &DecisionProgress,
+    is_listed: bool,
+) -> Result<(), StateError> {
+    for extract in
+        progress.extracts.values().filter(|extract| progress.is_postponed || extract.is_unchecked())
+    {
         let ExtractProgress { book, organisation, .. } = extract;
         NumberSet::unchecked(book, None).set(rows, number, is_listed)?;
         NumberSet::unchecked(book, Some(organisation)).set(rows, number, is_listed)?;
@@ -202,7 +246,9 @@ fn list(rows: &mut Rows<'_>, number: u64, progress: &DecisionProgress, is_listed
             let unposted = NumberSet::unposted(book, organisation);
             unposted.set(rows, number, is_listed)?;
             let is_blocked = unposted.count(rows)? > 0;
-            rows.change(key("blocked", book), |blocked| set_member(blocked, organisation.clone(), is_blocked))?;
+            rows.change(key("blocked", book), |blocked| {
+                set_member(blocked, organisation.clone(), is_blocked)
+            })?;
         }
     }
     Ok(())

@@ -13,7 +13,8 @@ use crate::{
     types::{Hash, Timestamp},
 };
 
-/// Limit: how long a keeper waits for the next transaction of a group. Then it decides those that it has.
+/// Limit: how long a keeper waits for the next transaction of a group. Then it decides those that
+/// it has.
 const GROUP_WAIT_MILLIS: u64 = 10_000;
 
 /// What a keeper's node knows of the labels of waiting transactions.
@@ -86,7 +87,8 @@ impl WaitingGroups {
         Ok(Some(Arrival { label: GroupLabel::of(&content), time: now }))
     }
 
-    /// A run that is repeated after a crash uses the same labels. The first transaction with each label counts.
+    /// A run that is repeated after a crash uses the same labels. The first transaction with each
+    /// label counts.
     fn add_group(&mut self, members: &[Member], size: usize, now: Timestamp) {
         let mut positions = BTreeSet::new();
         for member in members {
@@ -100,14 +102,17 @@ impl WaitingGroups {
         }
     }
 
-    /// Whether a transaction should be left out of decisions, because the rest of its group may still come.
+    /// Whether a transaction should be left out of decisions, because the rest of its group may
+    /// still come.
     pub fn is_held(&self, transaction: &Hash) -> bool {
         self.held.contains(transaction)
     }
 
-    /// Whether a transaction is known to have no label, and no content is unread. If all are, no update is needed.
+    /// Whether a transaction is known to have no label, and no content is unread. If all are, no
+    /// update is needed.
     pub fn is_unlabelled(&self, transaction: &Hash) -> bool {
-        self.unread.is_empty() && self.arrivals.get(transaction).is_some_and(|arrival| arrival.label.is_none())
+        self.unread.is_empty()
+            && self.arrivals.get(transaction).is_some_and(|arrival| arrival.label.is_none())
     }
 
     pub(super) fn is_unread(&self, content: &ContentId) -> bool {
@@ -115,11 +120,17 @@ impl WaitingGroups {
     }
 
     /// Each group takes the place of its first member. Any other transaction is alone.
-    pub(super) fn arrange<'t>(&self, waiting: impl Iterator<Item = &'t Transaction>) -> Vec<Vec<&'t Transaction>> {
+    pub(super) fn arrange<'t>(
+        &self,
+        waiting: impl Iterator<Item = &'t Transaction>,
+    ) -> Vec<Vec<&'t Transaction>> {
         let mut groups = Vec::<Vec<_>>::new();
         let mut places = BTreeMap::new();
         for transaction in waiting {
-            let place = self.leaders.get(&transaction.id).map(|leader| *places.entry(leader).or_insert(groups.len()));
+            let place = self
+                .leaders
+                .get(&transaction.id)
+                .map(|leader| *places.entry(leader).or_insert(groups.len()));
             match place.and_then(|place| groups.get_mut(place)) {
                 Some(group) => group.push(transaction),
                 None => groups.push(vec![transaction]),

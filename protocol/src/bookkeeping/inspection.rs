@@ -34,7 +34,8 @@ use crate::{
     types::{Height, Name},
 };
 
-/// A check that lacks a referenced record is repeated when one of so many missing revisions of its type arrives.
+/// A check that lacks a referenced record is repeated when one of so many missing revisions of its
+/// type arrives.
 const AWAITED_TARGETS: usize = 16;
 
 /// What the checks of a decision's transactions have found.
@@ -52,17 +53,20 @@ pub(super) struct Inspection {
 }
 
 impl Inspection {
-    /// Whether the book's authority has signed for each control and forced move in an extract. This needs no record.
+    /// Whether the book's authority has signed for each control and forced move in an extract. This
+    /// needs no record.
     pub fn is_authorised(&self, book: &Name, extract: &Extract, accepted: &[&Transaction]) -> bool {
         let Some(registry) = &self.registry else { return true };
         let authority = registry.books.get(book).and_then(|book| book.authority());
-        let mut acts = extract.lines.iter().filter(|line| line.is_control() || line.movement.is_forced());
+        let mut acts =
+            extract.lines.iter().filter(|line| line.is_control() || line.movement.is_forced());
         let named = BTreeSet::from_iter(acts.clone().map(|line| line.movement.transaction));
         let mut signed = BTreeSet::new();
         for transaction in accepted.iter().filter(|transaction| named.contains(&transaction.id)) {
             let signers = transaction.signers(registry);
-            if authority.is_some_and(|authority| authority.is_met(&PolicyContext::without_content(&signers, registry)))
-            {
+            if authority.is_some_and(|authority| {
+                authority.is_met(&PolicyContext::without_content(&signers, registry))
+            }) {
                 signed.extend(transaction.private_ids().map(|(record, _)| record.to_string()));
             }
         }
@@ -86,12 +90,24 @@ pub(super) struct Inspector<'i, 'a> {
 }
 
 impl<'i, 'a> Inspector<'i, 'a> {
-    pub fn run(mut self, committed: &CommittedDecision<'a>, number: u64) -> Result<Inspection, StateError> {
-        if self.keeper_rechecks() && self.store.has_passed(&committed.entry.transaction, self.registry) {
+    pub fn run(
+        mut self,
+        committed: &CommittedDecision<'a>,
+        number: u64,
+    ) -> Result<Inspection, StateError> {
+        if self.keeper_rechecks()
+            && self.store.has_passed(&committed.entry.transaction, self.registry)
+        {
             return Ok(self.found);
         }
-        let mut recheck =
-            Recheck::of_decision(self.books.ledger, self.registry, self.contents, self.keeper, committed, number)?;
+        let mut recheck = Recheck::of_decision(
+            self.books.ledger,
+            self.registry,
+            self.contents,
+            self.keeper,
+            committed,
+            number,
+        )?;
         let mut shown = 0;
         let mut late_targets = BTreeMap::new();
         for (position, &transaction) in committed.accepted.iter().enumerate() {
@@ -107,7 +123,9 @@ impl<'i, 'a> Inspector<'i, 'a> {
                 continue;
             }
             if has_references(transaction, self.registry) {
-                committed.accepted[shown..position].iter().try_for_each(|earlier| recheck.accept(earlier))?;
+                committed.accepted[shown..position]
+                    .iter()
+                    .try_for_each(|earlier| recheck.accept(earlier))?;
                 shown = position;
             }
             self.contents.set_viewers(viewers.clone());
@@ -146,13 +164,19 @@ impl<'i, 'a> Inspector<'i, 'a> {
     }
 
     fn joins(&self, transaction: &Transaction) -> bool {
-        transaction.private_records().iter().any(|private| self.books.tenants().contains_any(&private.joining))
+        transaction
+            .private_records()
+            .iter()
+            .any(|private| self.books.tenants().contains_any(&private.joining))
     }
 
     /// The types that the checks of its records may read.
     fn read_types(&self, transaction: &Transaction) -> BTreeSet<&'i Name> {
         let definitions = versions_for(transaction, self.registry).into_iter();
-        definitions.flat_map(|definition| definition.checked_references()).map(|(_, target)| target).collect()
+        definitions
+            .flat_map(|definition| definition.checked_references())
+            .map(|(_, target)| target)
+            .collect()
     }
 
     fn late_revisions(&self, types: &BTreeSet<&Name>) -> Result<Vec<ContentId>, StateError> {
@@ -168,7 +192,8 @@ impl<'i, 'a> Inspector<'i, 'a> {
         Ok(late)
     }
 
-    /// Notes the first breach in a transaction. `whole` is the result of checking all its records together.
+    /// Notes the first breach in a transaction. `whole` is the result of checking all its records
+    /// together.
     fn judge(&mut self, transaction: &Transaction, whole: CheckOutcome) -> Result<(), StateError> {
         if matches!(&whole, CheckOutcome::Passed(report) if !report.has_other_needs) {
             return Ok(());
@@ -182,12 +207,19 @@ impl<'i, 'a> Inspector<'i, 'a> {
                 holder = joined;
                 checked = self.check_alone(transaction, position, holder, self.registry)?;
             }
-            let Some(breach) = Breach::of(transaction, private, &checked, self.registry) else { continue };
+            let Some(breach) = Breach::of(transaction, private, &checked, self.registry) else {
+                continue;
+            };
             if !self.keeper_rechecks() && self.was_valid(transaction, position, holder)? {
                 self.skip(transaction, SkipReason::ChangedDefinitions);
                 continue;
             }
-            self.report(transaction, position, &breach, holder == self.keeper && breach.is_provable());
+            self.report(
+                transaction,
+                position,
+                &breach,
+                holder == self.keeper && breach.is_provable(),
+            );
             return Ok(());
         }
         if let CheckOutcome::Refused(refusal) = whole
@@ -206,20 +238,37 @@ impl<'i, 'a> Inspector<'i, 'a> {
         holder: &Name,
         registry: &Registry,
     ) -> Result<CheckOutcome, StateError> {
-        Recheck::check_isolated(transaction, position, holder, self.books.ledger, registry, self.contents)
+        Recheck::check_isolated(
+            transaction,
+            position,
+            holder,
+            self.books.ledger,
+            registry,
+            self.contents,
+        )
     }
 
-    /// Whether a record passes by any earlier definitions with its `terms`. No time rules one out: a transaction can
-    /// wait for months, and the keeper's node may have been behind.
-    fn was_valid(&mut self, transaction: &Transaction, position: usize, holder: &Name) -> Result<bool, StateError> {
-        let Some((record, private)) = transaction.private_ids().nth(position) else { return Ok(false) };
+    /// Whether a record passes by any earlier definitions with its `terms`. No time rules one out:
+    /// a transaction can wait for months, and the keeper's node may have been behind.
+    fn was_valid(
+        &mut self,
+        transaction: &Transaction,
+        position: usize,
+        holder: &Name,
+    ) -> Result<bool, StateError> {
+        let Some((record, private)) = transaction.private_ids().nth(position) else {
+            return Ok(false);
+        };
         let content = self.contents.content(&ContentId { record, root: private.root })?;
         let keys = definition_keys(private, content.as_slice(), self.registry);
         let mut version = self.version;
         while let Some(before) = self.registries.before_last_change(&keys, version) {
             let earlier = self.registries.at(self.books.ledger, &self.store.registry(), before)?;
-            let definition = private.record_type.as_ref().and_then(|name| earlier.record_types.get(name));
-            if definition.is_none_or(|found| found.moves().is_empty() || found.terms != private.terms()) {
+            let definition =
+                private.record_type.as_ref().and_then(|name| earlier.record_types.get(name));
+            if definition
+                .is_none_or(|found| found.moves().is_empty() || found.terms != private.terms())
+            {
                 break;
             }
             let checked = self.check_alone(transaction, position, holder, &earlier)?;
@@ -232,21 +281,42 @@ impl<'i, 'a> Inspector<'i, 'a> {
     }
 
     fn books_of(&self, transaction: &Transaction) -> BTreeSet<Name> {
-        transaction.private_records().iter().flat_map(|private| self.books.books_of(private)).cloned().collect()
+        transaction
+            .private_records()
+            .iter()
+            .flat_map(|private| self.books.books_of(private))
+            .cloned()
+            .collect()
     }
 
     fn skip(&mut self, transaction: &Transaction, reason: SkipReason) {
-        let mut noted = self.found.skipped.iter().rev().take_while(|skipped| skipped.transaction == transaction.id);
+        let mut noted = self
+            .found
+            .skipped
+            .iter()
+            .rev()
+            .take_while(|skipped| skipped.transaction == transaction.id);
         if noted.any(|skipped| skipped.reason == reason) {
             return;
         }
         let mut holders = transaction.holders().unwrap_or_default().to_vec();
         holders.retain(|holder| self.books.tenants().contains(holder));
         let books = self.books_of(transaction);
-        self.found.skipped.push(SkippedTransaction { transaction: transaction.id, reason, books, holders });
+        self.found.skipped.push(SkippedTransaction {
+            transaction: transaction.id,
+            reason,
+            books,
+            holders,
+        });
     }
 
-    fn report(&mut self, transaction: &Transaction, position: usize, breach: &Breach, provable: bool) {
+    fn report(
+        &mut self,
+        transaction: &Transaction,
+        position: usize,
+        breach: &Breach,
+        provable: bool,
+    ) {
         let finding = Finding {
             transaction: transaction.id,
             record: transaction.private_ids().nth(position).map_or(transaction.id, |(id, _)| id),

@@ -1,9 +1,12 @@
-//! Makes a keeper's decision. It depends only on the ledger and the contents, so two nodes of a keeper judge alike.
+//! Makes a keeper's decision. It depends only on the ledger and the contents, so two nodes of a
+//! keeper judge alike.
 //!
-//! A transaction waits if it moves accounts whose extract the node lacks. If their owner only holds its records, as the
-//! keeper always does, the decision *marks* the accounts: it repeats their last root, which otherwise always changes.
+//! A transaction waits if it moves accounts whose extract the node lacks. If their owner only holds
+//! its records, as the keeper always does, the decision *marks* the accounts: it repeats their last
+//! root, which otherwise always changes.
 //!
-//! From version 5 of the rules, a labelled group is netted in its turn. What lacks only cover is netted at the end.
+//! From version 5 of the rules, a labelled group is netted in its turn. What lacks only cover is
+//! netted at the end.
 
 use std::{collections::BTreeSet, mem, ops::ControlFlow};
 
@@ -52,9 +55,13 @@ pub struct KeeperChecks<'a> {
 }
 
 impl<'a> KeeperChecks<'a> {
-    /// The registry and the index of `contents` must not be older than `basis`. `has_passed` tells whether this node has
-    /// checked a transaction under that registry.
-    pub fn new(basis: &'a Basis, contents: &'a dyn Contents, has_passed: &'a dyn Fn(&Hash) -> bool) -> Self {
+    /// The registry and the index of `contents` must not be older than `basis`. `has_passed` tells
+    /// whether this node has checked a transaction under that registry.
+    pub fn new(
+        basis: &'a Basis,
+        contents: &'a dyn Contents,
+        has_passed: &'a dyn Fn(&Hash) -> bool,
+    ) -> Self {
         Self { basis, contents, has_passed }
     }
 }
@@ -83,7 +90,9 @@ impl<'b, 'a> Selection<'b, 'a> {
     }
 
     fn usage_with(&self, more: &[&Transaction]) -> BlockUsage {
-        let usages = more.iter().map(|transaction| BlockUsage::of(transaction, self.progress.books.registry));
+        let usages = more
+            .iter()
+            .map(|transaction| BlockUsage::of(transaction, self.progress.books.registry));
         usages.fold(self.usage, BlockUsage::plus)
     }
 
@@ -118,12 +127,17 @@ impl<'b, 'a> Selection<'b, 'a> {
         Ok(ControlFlow::Continue(()))
     }
 
-    /// The same for a group. The members that do not net, or all if no decision has room for them, are judged one by one.
-    fn add_group(&mut self, mut members: Vec<&'a Transaction>) -> Result<ControlFlow<()>, StateError> {
+    /// The same for a group. The members that do not net, or all if no decision has room for them,
+    /// are judged one by one.
+    fn add_group(
+        &mut self,
+        mut members: Vec<&'a Transaction>,
+    ) -> Result<ControlFlow<()>, StateError> {
         if members.len() > 1 {
             match self.net_group(&members)? {
                 Some(NettingOutcome::Accepted(ids)) => {
-                    let accepted = Vec::from_iter(members.extract_if(.., |member| ids.contains(&member.id)));
+                    let accepted =
+                        Vec::from_iter(members.extract_if(.., |member| ids.contains(&member.id)));
                     self.usage = self.usage_with(&accepted);
                     self.transactions.extend(ids);
                 }
@@ -141,7 +155,10 @@ impl<'b, 'a> Selection<'b, 'a> {
     }
 
     /// `None` if the group waits for a content.
-    fn net_group(&mut self, members: &[&'a Transaction]) -> Result<Option<NettingOutcome>, StateError> {
+    fn net_group(
+        &mut self,
+        members: &[&'a Transaction],
+    ) -> Result<Option<NettingOutcome>, StateError> {
         if !self.has_room(members.len(), self.usage_with(members)) {
             return Ok(Some(NettingOutcome::Postponed));
         }
@@ -166,7 +183,9 @@ impl<'b, 'a> Selection<'b, 'a> {
 
     /// Those that are accepted after all move to the end of the decision.
     fn net_uncovered(&mut self) -> Result<(), StateError> {
-        if let NettingOutcome::Accepted(ids) = mem::take(&mut self.uncovered).settle(&mut self.progress)? {
+        if let NettingOutcome::Accepted(ids) =
+            mem::take(&mut self.uncovered).settle(&mut self.progress)?
+        {
             let accepted = BTreeSet::from_iter(&ids);
             self.refused.retain(|id| !accepted.contains(id));
             self.transactions.retain(|id| !accepted.contains(id));
@@ -186,22 +205,39 @@ impl<'a> Bookkeeping<'a> {
         now: Timestamp,
         &KeeperChecks { basis, contents, has_passed }: &KeeperChecks<'a>,
     ) -> Result<Round, StateError> {
-        // A content that has arrived after the labels were read may belong to a group, so it counts only in the next round.
-        let read = |id: &ContentId| if groups.is_unread(id) { Ok(None) } else { (self.contents)(id) };
+        // A content that has arrived after the labels were read may belong to a group, so it counts
+        // only in the next round.
+        let read =
+            |id: &ContentId| if groups.is_unread(id) { Ok(None) } else { (self.contents)(id) };
         let books = Bookkeeping { contents: &read, ..*self };
         let recheck = basis.moment().map(|moment| Recheck::of_keeper(&books, contents, moment));
         let waiting: Vec<&Transaction> = waiting.into_iter().collect();
-        books.round(author, waiting, groups, now, basis, recheck.map(|recheck| Scrutiny { recheck, has_passed }))
+        books.round(
+            author,
+            waiting,
+            groups,
+            now,
+            basis,
+            recheck.map(|recheck| Scrutiny { recheck, has_passed }),
+        )
     }
 
-    /// The same without repeating the holders' check. That is enough only up to version 4 of the rules.
+    /// The same without repeating the holders' check. That is enough only up to version 4 of the
+    /// rules.
     pub fn decide(
         &self,
         author: &Identity,
         waiting: impl IntoIterator<Item = &'a Transaction>,
         now: Timestamp,
     ) -> Result<Round, StateError> {
-        self.round(author, waiting, &WaitingGroups::default(), now, &Basis::read(self.ledger, self.own)?, None)
+        self.round(
+            author,
+            waiting,
+            &WaitingGroups::default(),
+            now,
+            &Basis::read(self.ledger, self.own)?,
+            None,
+        )
     }
 
     fn round(
@@ -219,7 +255,9 @@ impl<'a> Bookkeeping<'a> {
             return Ok(Round::default());
         }
         let mut selection = Selection::new(Progress::new(self, block, scrutiny)?);
-        let own = waiting.into_iter().filter(|transaction| transaction.keeper(self.registry) == Some(self.own));
+        let own = waiting
+            .into_iter()
+            .filter(|transaction| transaction.keeper(self.registry) == Some(self.own));
         for group in groups.arrange(own) {
             if selection.add_group(group)?.is_break() {
                 break;
@@ -238,25 +276,39 @@ impl<'a> Bookkeeping<'a> {
 
     fn seal(
         &self,
-        Progress { drafts: Drafts(drafts), accepted: Predecessors { extracts, .. }, blocked, .. }: Progress<'_, '_>,
+        Progress {
+            drafts: Drafts(drafts), accepted: Predecessors { extracts, .. }, blocked, ..
+        }: Progress<'_, '_>,
         author: &Identity,
         number: u64,
     ) -> Result<(Vec<ExtractRoots>, Vec<PrivateContent>), StateError> {
-        let sealed = drafts.into_iter().zip(extracts.into_values()).map(|(((book, organisation), draft), readers)| {
-            let content = draft.content(author, (&book, &organisation));
-            let root = content.root().map_err(|_| StateError("an extract has no root".into()))?;
-            let (extract, when) = ((draft.extract, content.secret()), (number, Moment::LATEST));
-            let balances = if blocked.get(&book).is_some_and(|organisations| organisations.contains(&organisation)) {
-                let last = latest(self.ledger, balances_key(&book, &organisation).as_bytes())?;
-                last.ok_or_else(|| StateError("blocked accounts have no root".into()))?
-            } else {
-                self.post((&book, &organisation), extract, when, &mut Writes::new())?.root
-            };
-            Ok((
-                ExtractRoots { book, organisation, root, balances, readers: readers.into_iter().cloned().collect() },
-                content,
-            ))
-        });
+        let sealed = drafts.into_iter().zip(extracts.into_values()).map(
+            |(((book, organisation), draft), readers)| {
+                let content = draft.content(author, (&book, &organisation));
+                let root =
+                    content.root().map_err(|_| StateError("an extract has no root".into()))?;
+                let (extract, when) = ((draft.extract, content.secret()), (number, Moment::LATEST));
+                let balances = if blocked
+                    .get(&book)
+                    .is_some_and(|organisations| organisations.contains(&organisation))
+                {
+                    let last = latest(self.ledger, balances_key(&book, &organisation).as_bytes())?;
+                    last.ok_or_else(|| StateError("blocked accounts have no root".into()))?
+                } else {
+                    self.post((&book, &organisation), extract, when, &mut Writes::new())?.root
+                };
+                Ok((
+                    ExtractRoots {
+                        book,
+                        organisation,
+                        root,
+                        balances,
+                        readers: readers.into_iter().cloned().collect(),
+                    },
+                    content,
+                ))
+            },
+        );
         sealed.collect()
     }
 }

@@ -20,7 +20,8 @@ use crate::{
     types::Hash,
 };
 
-/// Limit: how often a keeper drops payments from a set that it tries to net. Then it gives up on that set.
+/// Limit: how often a keeper drops payments from a set that it tries to net. Then it gives up on
+/// that set.
 const NETTING_PASSES: usize = 16;
 /// Limit: how often a keeper nets one set, if some of its transactions fail other checks.
 const NETTING_ATTEMPTS: usize = 3;
@@ -97,7 +98,8 @@ impl<'a> NettingSet<'a> {
         let mut journal = progress.journal.clone();
         for pass in 0..NETTING_PASSES {
             let mut all = Vec::from_iter(self.candidates.iter().flat_map(movements));
-            // With credits first, the journal names the first payment that exceeds all that its account gets.
+            // With credits first, the journal names the first payment that exceeds all that its
+            // account gets.
             all.sort_by_key(|(_, movement)| movement.change().available() < Decimal::ZERO);
             let sources = Vec::from_iter(all.iter().map(|(_, movement)| movement.transaction));
             let uncovered = journal.try_add_all(all, &table, progress.books.registry)?;
@@ -105,11 +107,13 @@ impl<'a> NettingSet<'a> {
                 return Ok((!self.candidates.is_empty()).then_some(journal));
             }
             self.remove(&uncovered.iter().map(|uncovered| sources[uncovered.position]).collect());
-            // Otherwise one account with many uncovered payments would use up the passes of all others.
+            // Otherwise one account with many uncovered payments would use up the passes of all
+            // others.
             if pass >= NETTING_PASSES / 2 {
                 let short = BTreeSet::from_iter(uncovered.iter().map(|uncovered| &uncovered.id));
-                let draws =
-                    |(id, movement): (BalanceId, Movement)| short.contains(&id) && movement.amount < movement.reserved;
+                let draws = |(id, movement): (BalanceId, Movement)| {
+                    short.contains(&id) && movement.amount < movement.reserved
+                };
                 self.candidates.retain(|candidate| !movements(candidate).any(draws));
             }
         }
@@ -122,5 +126,6 @@ impl<'a> NettingSet<'a> {
 }
 
 fn movements(candidate: &Candidate<'_>) -> impl Iterator<Item = (BalanceId, Movement)> {
-    movements_under(SINCE, candidate.transaction.id, &candidate.moved).map(|(id, movement, _)| (id, movement))
+    movements_under(SINCE, candidate.transaction.id, &candidate.moved)
+        .map(|(id, movement, _)| (id, movement))
 }

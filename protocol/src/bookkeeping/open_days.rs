@@ -1,5 +1,5 @@
-//! The value dates to which a committed block could post. The state has all closings, so a node comes to the same answer
-//! whenever it asks.
+//! The value dates to which a committed block could post. The state has all closings, so a node
+//! comes to the same answer whenever it asks.
 
 use std::collections::BTreeMap;
 
@@ -41,12 +41,13 @@ impl<'a> OpenDays<'a> {
         Ok(())
     }
 
-    /// Whether no line has a closed or a future date. A line does not show whether it takes an amount back, so the time
-    /// of the block counts instead of that of its transaction.
+    /// Whether no line has a closed or a future date. A line does not show whether it takes an
+    /// amount back, so the time of the block counts instead of that of its transaction.
     pub fn admit(&mut self, book: &Name, extract: &Extract) -> Result<bool, StateError> {
         let is_dated = self.registry.books.get(book).is_none_or(Book::is_dated);
         for date in extract.lines.iter().filter_map(|line| line.movement.date()) {
-            let is_future = date.previous().is_some_and(|eve| self.block.created < first_commit_after(eve));
+            let is_future =
+                date.previous().is_some_and(|eve| self.block.created < first_commit_after(eve));
             if !is_dated || is_future || self.first_from(book, date)? != date {
                 return Ok(false);
             }

@@ -1,4 +1,5 @@
-//! One pass over a committed decision. It posts and checks what it can, and notes what it must come back for.
+//! One pass over a committed decision. It posts and checks what it can, and notes what it must come
+//! back for.
 //!
 //! | the node has, for one extract | it posts | it checks |
 //! |---|---|---|
@@ -73,8 +74,13 @@ impl<'a> Pass<'_, 'a> {
     pub fn run(mut self) -> Result<DecisionProgress, StateError> {
         let CommittedDecision { entry, decision, .. } = *self.committed;
         let is_whole = |book: &Name| is_whole(self.audits, book);
-        let mut recount =
-            self.books.recount(&self.committed.accepted, self.keeper(), self.rules, &mut self.days, is_whole)?;
+        let mut recount = self.books.recount(
+            &self.committed.accepted,
+            self.keeper(),
+            self.rules,
+            &mut self.days,
+            is_whole,
+        )?;
         let authors = Authors::of(self.committed, self.books.registry);
         let mut summaries = BTreeMap::<&Name, BookSummary>::new();
         self.after.entry = Some(entry);
@@ -86,18 +92,31 @@ impl<'a> Pass<'_, 'a> {
         {
             let id = ContentId { record, root: roots.root };
             if self.is_whole(&roots.book) || self.books.tenants().contains(&roots.organisation) {
-                self.follow(roots, id, &mut recount, &authors, summaries.entry(&roots.book).or_default())?;
+                self.follow(
+                    roots,
+                    id,
+                    &mut recount,
+                    &authors,
+                    summaries.entry(&roots.book).or_default(),
+                )?;
             } else if self.books.tenants().contains_any(private.recipients()) {
                 self.stored(roots, id, &authors)?;
             }
         }
         for (book, summary) in summaries {
             if self.is_whole(book) && !summary.lacks_extracts && !summary.sums.is_balanced() {
-                let latest = summary.replacements.iter().max_by_key(|replacement| replacement.number);
-                self.report(latest.map_or(entry, |latest| latest.entry), book, self.keeper(), DifferenceKind::Rules);
+                let latest =
+                    summary.replacements.iter().max_by_key(|replacement| replacement.number);
+                self.report(
+                    latest.map_or(entry, |latest| latest.entry),
+                    book,
+                    self.keeper(),
+                    DifferenceKind::Rules,
+                );
             }
             if !summary.is_unchecked && !self.after.is_postponed {
-                let evidence = if summary.lacks_records { Evidence::Extracts } else { Evidence::Records };
+                let evidence =
+                    if summary.lacks_records { Evidence::Extracts } else { Evidence::Records };
                 let earlier = self.before.counted.get(book).copied().unwrap_or(evidence);
                 self.after.counted.insert(book.clone(), evidence.min(earlier));
             }
@@ -113,7 +132,13 @@ impl<'a> Pass<'_, 'a> {
         is_whole(self.audits, book)
     }
 
-    fn report(&mut self, entry: DecisionEntry, book: &Name, organisation: &Name, kind: DifferenceKind) {
+    fn report(
+        &mut self,
+        entry: DecisionEntry,
+        book: &Name,
+        organisation: &Name,
+        kind: DifferenceKind,
+    ) {
         self.update.differences.push((book.clone(), Difference::new(entry, organisation, kind)));
     }
 
@@ -145,7 +170,12 @@ impl<'a> Pass<'_, 'a> {
     ) -> Result<Option<PrivateContent>, StateError> {
         let Some(content) = self.content(id)? else { return Ok(None) };
         if self.after.charged.insert(id.record) {
-            authors.charge(self.rows, roots, &content, &Extract::of(&content).unwrap_or_default())?;
+            authors.charge(
+                self.rows,
+                roots,
+                &content,
+                &Extract::of(&content).unwrap_or_default(),
+            )?;
         }
         Ok(Some(content))
     }
@@ -159,11 +189,20 @@ impl<'a> Pass<'_, 'a> {
         summary: &mut BookSummary,
     ) -> Result<(), StateError> {
         let ExtractRoots { book, organisation, .. } = roots;
-        let draft = recount.drafts.0.remove(&(book.clone(), organisation.clone())).unwrap_or_default();
-        let absent = Vec::from_iter(recount.absent.iter().filter(|record| record.concerns(book, organisation)));
+        let draft =
+            recount.drafts.0.remove(&(book.clone(), organisation.clone())).unwrap_or_default();
+        let absent = Vec::from_iter(
+            recount.absent.iter().filter(|record| record.concerns(book, organisation)),
+        );
         let missing = self.await_records(absent.iter().filter_map(|record| record.awaited))?;
         let absent = BTreeSet::from_iter(absent.iter().map(|record| record.id.to_string()));
-        let expected = Expectation { book, organisation, keeper: self.keeper(), recomputed: &draft.extract, absent };
+        let expected = Expectation {
+            book,
+            organisation,
+            keeper: self.keeper(),
+            recomputed: &draft.extract,
+            absent,
+        };
         if recount.invalid.contains_key(&(book, organisation)) {
             self.report(self.committed.entry, book, organisation, DifferenceKind::Rules);
         }
@@ -177,7 +216,8 @@ impl<'a> Pass<'_, 'a> {
             self.check_lines(self.committed.entry, roots, original.as_ref())?;
             original
         };
-        let moves = *found.as_ref().map_or(&draft.extract, |found| &found.extract) != Extract::default();
+        let moves =
+            *found.as_ref().map_or(&draft.extract, |found| &found.extract) != Extract::default();
         let repeats_root = self.repeats_root(roots, &id.record)?;
         if repeats_root && moves {
             self.report(self.committed.entry, book, organisation, DifferenceKind::Balances);
@@ -189,7 +229,11 @@ impl<'a> Pass<'_, 'a> {
             if let Some(replacement) = replacement {
                 let lacks_original = found.is_none();
                 found = self.restated(replacement, found, &expected)?;
-                self.check_lines(replacement.entry, roots, found.as_ref().filter(|_| lacks_original))?;
+                self.check_lines(
+                    replacement.entry,
+                    roots,
+                    found.as_ref().filter(|_| lacks_original),
+                )?;
             }
             summary.lacks_extracts |= found.is_none();
         }
@@ -197,7 +241,8 @@ impl<'a> Pass<'_, 'a> {
         let lines = found.iter().flat_map(|found| &found.extract.lines);
         summary.sums.add(lines.filter(|line| !(self.is_release() && line.is_control())));
         if matches!(stage, Stage::Missing | Stage::Queued) {
-            stage = found.map_or(Ok(Stage::Missing), |found| self.post(roots, found, replacement))?;
+            stage =
+                found.map_or(Ok(Stage::Missing), |found| self.post(roots, found, replacement))?;
         }
         let progress = ExtractProgress {
             book: book.clone(),
@@ -214,22 +259,30 @@ impl<'a> Pass<'_, 'a> {
         Ok(())
     }
 
-    /// The part of the holders' check that an extract allows without its records. `source` has stated it.
+    /// The part of the holders' check that an extract allows without its records. `source` has
+    /// stated it.
     fn check_lines(
         &mut self,
         source: DecisionEntry,
         ExtractRoots { book, organisation, .. }: &ExtractRoots,
         found: Option<&Found>,
     ) -> Result<(), StateError> {
-        let Some(Found { extract, .. }) = found.filter(|_| !self.is_release()) else { return Ok(()) };
-        if !self.days.admit(book, extract)? || !self.inspection.is_authorised(book, extract, &self.committed.accepted) {
+        let Some(Found { extract, .. }) = found.filter(|_| !self.is_release()) else {
+            return Ok(());
+        };
+        if !self.days.admit(book, extract)?
+            || !self.inspection.is_authorised(book, extract, &self.committed.accepted)
+        {
             self.report(source, book, organisation, DifferenceKind::Rules);
         }
         Ok(())
     }
 
     /// Returns the ids of those that can still come.
-    fn await_records(&mut self, contents: impl Iterator<Item = ContentId>) -> Result<BTreeSet<Hash>, StateError> {
+    fn await_records(
+        &mut self,
+        contents: impl Iterator<Item = ContentId>,
+    ) -> Result<BTreeSet<Hash>, StateError> {
         let mut missing = BTreeSet::new();
         for ContentId { record, root } in contents {
             if !(self.is_erased)(&record)? {
@@ -260,22 +313,34 @@ impl<'a> Pass<'_, 'a> {
             }
             self.update.extracts.push((id, content));
         } else {
-            self.report(self.committed.entry, &roots.book, &roots.organisation, DifferenceKind::Movements);
+            self.report(
+                self.committed.entry,
+                &roots.book,
+                &roots.organisation,
+                DifferenceKind::Movements,
+            );
         }
         Ok(Found { extract: extract.clone(), secret })
     }
 
     /// `None` if the keeper's extract is false. The true one is unknown then.
     fn original(&mut self, content: &PrivateContent, expected: &Expectation<'_>) -> Option<Found> {
-        let extract = Extract::of(content).filter(|extract| self.is_release() || expected.admits(extract));
+        let extract =
+            Extract::of(content).filter(|extract| self.is_release() || expected.admits(extract));
         if extract.is_none() {
-            self.report(self.committed.entry, expected.book, expected.organisation, DifferenceKind::Movements);
+            self.report(
+                self.committed.entry,
+                expected.book,
+                expected.organisation,
+                DifferenceKind::Movements,
+            );
         }
         Some(Found { extract: extract?, secret: content.secret() })
     }
 
-    /// A false restatement is reported, and posted all the same: its signers have agreed on it, and nodes that lack the
-    /// original must come to the same balances. But it never reaches the accounts of others.
+    /// A false restatement is reported, and posted all the same: its signers have agreed on it, and
+    /// nodes that lack the original must come to the same balances. But it never reaches the
+    /// accounts of others.
     fn restated(
         &mut self,
         replacement: Replacement,
@@ -293,12 +358,18 @@ impl<'a> Pass<'_, 'a> {
             None => expected.admits_restated(extract),
         });
         if !is_right {
-            self.report(replacement.entry, expected.book, expected.organisation, DifferenceKind::Movements);
+            self.report(
+                replacement.entry,
+                expected.book,
+                expected.organisation,
+                DifferenceKind::Movements,
+            );
         }
         Ok(extract.map(|extract| Found { extract, secret: content.secret() }))
     }
 
-    /// Whether the keeper has repeated the last root of these accounts. Only the first pass can see that root.
+    /// Whether the keeper has repeated the last root of these accounts. Only the first pass can see
+    /// that root.
     fn repeats_root(&mut self, roots: &ExtractRoots, id: &Hash) -> Result<bool, StateError> {
         let ExtractRoots { book, organisation, balances, .. } = roots;
         if let Some(progress) = self.before.extracts.get(id) {
@@ -319,7 +390,9 @@ impl<'a> Pass<'_, 'a> {
     fn stage(&self, id: &Hash, looks_like_mark: bool) -> Stage {
         match self.before.extracts.get(id) {
             Some(progress) => progress.stage,
-            None if looks_like_mark && self.books.registry.rules >= Restatement::SINCE => Stage::Marked,
+            None if looks_like_mark && self.books.registry.rules >= Restatement::SINCE => {
+                Stage::Marked
+            }
             None => Stage::Queued,
         }
     }
@@ -331,27 +404,40 @@ impl<'a> Pass<'_, 'a> {
         Found { mut extract, secret }: Found,
         replacement: Option<Replacement>,
     ) -> Result<Stage, StateError> {
-        if NumberSet::unposted(book, organisation).first(self.rows)?.is_some_and(|first| first < self.number) {
+        if NumberSet::unposted(book, organisation)
+            .first(self.rows)?
+            .is_some_and(|first| first < self.number)
+        {
             return Ok(Stage::Queued);
         }
-        let latest = self.rows.change(AccountsRow::key(book, organisation), |accounts: &mut AccountsRow| {
-            accounts.replacement = accounts.replacement.into_iter().chain(replacement).max_by_key(|by| by.number);
-            accounts.replacement
-        })?;
+        let latest = self.rows.change(
+            AccountsRow::key(book, organisation),
+            |accounts: &mut AccountsRow| {
+                accounts.replacement =
+                    accounts.replacement.into_iter().chain(replacement).max_by_key(|by| by.number);
+                accounts.replacement
+            },
+        )?;
         // The keeper made this decision with other books, so only the restatement can be at fault.
         let restated = latest.filter(|replacement| replacement.number > self.number);
         let entry = self.committed.entry;
         let culprit = restated.map_or(entry, |replacement| replacement.entry);
         if let Some(restatement) = self.committed.decision.restatement() {
-            let released = self.books.released_by(&restatement)?.extract(book, organisation, self.keeper());
+            let released =
+                self.books.released_by(&restatement)?.extract(book, organisation, self.keeper());
             if !have_same_effect(&released, &extract) {
                 self.report(culprit, book, organisation, DifferenceKind::Movements);
             }
             extract = released;
         }
         let when = (self.number, entry.moment());
-        let outcome =
-            self.books.post_under(self.rules, (book, organisation), (extract, secret), when, &mut self.rows.writes)?;
+        let outcome = self.books.post_under(
+            self.rules,
+            (book, organisation),
+            (extract, secret),
+            when,
+            &mut self.rows.writes,
+        )?;
         let has_other_root = outcome.root != *balances && !self.is_release();
         if outcome.breaks_rules {
             self.report(culprit, book, organisation, DifferenceKind::Rules);

@@ -1,5 +1,6 @@
-//! What a node has checked itself, so that it need not repeat all of that when it decides or audits. Its signature would
-//! prove less: that names no registry, and its key may have been stolen.
+//! What a node has checked itself, so that it need not repeat all of that when it decides or
+//! audits. Its signature would prove less: that names no registry, and its key may have been
+//! stolen.
 
 use std::{
     collections::BTreeSet,
@@ -11,7 +12,8 @@ use crate::{decision::MAX_DECIDED, registry::Registry, types::Hash};
 /// With more, all are forgotten, and those that still wait are checked in full.
 const REMEMBERED: usize = 16 * MAX_DECIDED;
 
-/// The transactions that have passed a holder's check under one registry, and the node's own decisions.
+/// The transactions that have passed a holder's check under one registry, and the node's own
+/// decisions.
 #[derive(Clone, Default)]
 pub struct PassedChecks {
     registry: Weak<Registry>,
@@ -20,7 +22,8 @@ pub struct PassedChecks {
 
 impl PassedChecks {
     pub fn add(&mut self, transaction: Hash, registry: &Arc<Registry>) {
-        if self.registry.as_ptr() != Arc::as_ptr(registry) || self.transactions.len() == REMEMBERED {
+        if self.registry.as_ptr() != Arc::as_ptr(registry) || self.transactions.len() == REMEMBERED
+        {
             *self = Self { registry: Arc::downgrade(registry), transactions: BTreeSet::new() };
         }
         self.transactions.insert(transaction);

@@ -26,7 +26,8 @@ use crate::{
     types::{Hash, Name},
 };
 
-/// With more, a decision takes no further transaction, so that the keeper's extract fits into a message.
+/// With more, a decision takes no further transaction, so that the keeper's extract fits into a
+/// message.
 const MAX_NEW_ASSETS: usize = 2_000;
 
 pub(super) struct Progress<'b, 'a> {
@@ -101,9 +102,18 @@ impl Candidate<'_> {
 }
 
 impl<'a> Predecessors<'a> {
-    pub fn add(&mut self, candidate: &Candidate<'a>, additions: Additions<'a>, registry: &'a Registry) {
+    pub fn add(
+        &mut self,
+        candidate: &Candidate<'a>,
+        additions: Additions<'a>,
+        registry: &'a Registry,
+    ) {
         if let Some(scrutiny) = &mut self.scrutiny {
-            scrutiny.recheck.add(&candidate.rows, additions.created, &candidate.transaction.author.organisation);
+            scrutiny.recheck.add(
+                &candidate.rows,
+                additions.created,
+                &candidate.transaction.author.organisation,
+            );
         }
         self.records.extend(candidate.rows.iter().cloned());
         self.assets.extend(additions.assets);
@@ -114,7 +124,11 @@ impl<'a> Predecessors<'a> {
 }
 
 impl<'b, 'a> Progress<'b, 'a> {
-    pub fn new(books: &'b Bookkeeping<'a>, block: Moment, scrutiny: Option<Scrutiny<'a>>) -> Result<Self, StateError> {
+    pub fn new(
+        books: &'b Bookkeeping<'a>,
+        block: Moment,
+        scrutiny: Option<Scrutiny<'a>>,
+    ) -> Result<Self, StateError> {
         Ok(Self {
             books,
             block,
@@ -133,8 +147,16 @@ impl<'b, 'a> Progress<'b, 'a> {
             Err(verdict) => return Ok(verdict),
         };
         let table = BookTable::at(self.books.books, Moment::LATEST);
-        if self.journal.post((transaction.id, &candidate.moved), &table, self.books.registry)?.is_err() {
-            return Ok(if self.may_get_funds(&candidate) { Verdict::Wait } else { Verdict::Uncovered(candidate) });
+        if self
+            .journal
+            .post((transaction.id, &candidate.moved), &table, self.books.registry)?
+            .is_err()
+        {
+            return Ok(if self.may_get_funds(&candidate) {
+                Verdict::Wait
+            } else {
+                Verdict::Uncovered(candidate)
+            });
         }
         self.accepted.add(&candidate, additions, self.books.registry);
         self.add_to_extracts(candidate);
@@ -146,7 +168,9 @@ impl<'b, 'a> Progress<'b, 'a> {
         &mut self,
         transaction: &'a Transaction,
     ) -> Result<Result<(Candidate<'a>, Additions<'a>), Verdict<'a>>, StateError> {
-        let Some(rows) = self.rows(transaction, &self.accepted)? else { return Ok(Err(Verdict::Refuse)) };
+        let Some(rows) = self.rows(transaction, &self.accepted)? else {
+            return Ok(Err(Verdict::Refuse));
+        };
         let mut absent = Vec::new();
         let entries = match self.books.entries(transaction, |_| true, &mut absent) {
             Ok(entries) => entries,
@@ -154,14 +178,15 @@ impl<'b, 'a> Progress<'b, 'a> {
             Err(Obstacle::Invalid) => return Ok(Err(Verdict::Refuse)),
         };
         // A purged record has failed above.
-        let must_wait =
-            !absent.is_empty() || entries.iter().any(|entry| self.books.needs_blocked(entry, &self.blocked));
+        let must_wait = !absent.is_empty()
+            || entries.iter().any(|entry| self.books.needs_blocked(entry, &self.blocked));
         let moved = entries.iter().map(|entry| entry.moved.clone()).collect();
         let inputs = entries.iter().flat_map(|entry| entry.moved.inputs(self.books.registry));
         let inputs = inputs.map(|(book, asset)| (book.clone(), asset.clone())).collect();
         let candidate = Candidate { transaction, moved, inputs, entries, rows };
 
-        let checked = if must_wait { Err(Verdict::Wait) } else { self.check(&candidate, &self.accepted)? };
+        let checked =
+            if must_wait { Err(Verdict::Wait) } else { self.check(&candidate, &self.accepted)? };
         if matches!(checked, Err(Verdict::Wait)) {
             self.unsettled.extend(candidate.balances());
         }
@@ -192,12 +217,19 @@ impl<'b, 'a> Progress<'b, 'a> {
         earlier: &Predecessors<'a>,
     ) -> Result<Result<Additions<'a>, Verdict<'a>>, StateError> {
         let &Candidate { transaction, ref entries, .. } = candidate;
-        let created = Vec::from_iter(entries.iter().filter_map(|entry| Some((entry.private, entry.new_id.clone()?))));
-        let outcome = earlier.scrutiny.as_ref().map(|scrutiny| self.books.recheck(transaction, &created, scrutiny));
+        let created = Vec::from_iter(
+            entries.iter().filter_map(|entry| Some((entry.private, entry.new_id.clone()?))),
+        );
+        let outcome = earlier
+            .scrutiny
+            .as_ref()
+            .map(|scrutiny| self.books.recheck(transaction, &created, scrutiny));
         match outcome.transpose()? {
             None | Some(CheckOutcome::Passed(_)) => {}
             Some(CheckOutcome::Missing) => return Ok(Err(Verdict::Wait)),
-            Some(CheckOutcome::Purged | CheckOutcome::Refused(_)) => return Ok(Err(Verdict::Refuse)),
+            Some(CheckOutcome::Purged | CheckOutcome::Refused(_)) => {
+                return Ok(Err(Verdict::Refuse));
+            }
         }
 
         let mut sizes = earlier.sizes.clone();
@@ -211,9 +243,13 @@ impl<'b, 'a> Progress<'b, 'a> {
             return Ok(Err(Verdict::Postpone));
         }
 
-        let Some(assets) = self.books.new_assets(entries, &earlier.assets)? else { return Ok(Err(Verdict::Refuse)) };
-        // So no decision has records that are made of each other, which an auditor could not tell from netted ones.
-        let mut issued = candidate.moved.iter().flat_map(|record| record.issued_records(self.books.registry));
+        let Some(assets) = self.books.new_assets(entries, &earlier.assets)? else {
+            return Ok(Err(Verdict::Refuse));
+        };
+        // So no decision has records that are made of each other, which an auditor could not tell
+        // from netted ones.
+        let mut issued =
+            candidate.moved.iter().flat_map(|record| record.issued_records(self.books.registry));
         if self.books.registry.rules >= netting::SINCE
             && issued.any(|(book, asset)| earlier.inputs.contains(&(book.clone(), asset.clone())))
         {
@@ -231,7 +267,12 @@ impl<'b, 'a> Progress<'b, 'a> {
     }
 
     pub fn add_to_extracts(&mut self, Candidate { transaction, entries, .. }: Candidate<'_>) {
-        self.books.add(&mut self.drafts, (transaction.id, self.books.own), self.books.registry.rules, entries);
+        self.books.add(
+            &mut self.drafts,
+            (transaction.id, self.books.own),
+            self.books.registry.rules,
+            entries,
+        );
     }
 
     /// After a false restatement, an account may have reserved less than its records say.
@@ -244,17 +285,21 @@ impl<'b, 'a> Progress<'b, 'a> {
             let balance = self.journal.balance(&payer).map_or_else(|| table.balance(&payer), Ok)?;
             reserved.insert(payer, balance.reserved);
         }
-        for (id, change, _) in
-            transfers().filter(|transfer| transfer.reserved != Decimal::ZERO).flat_map(Transfer::sides)
+        for (id, change, _) in transfers()
+            .filter(|transfer| transfer.reserved != Decimal::ZERO)
+            .flat_map(Transfer::sides)
         {
-            reserved.entry(id).and_modify(|sum| *sum = sum.checked_add(change.reserved).unwrap_or(*sum));
+            reserved
+                .entry(id)
+                .and_modify(|sum| *sum = sum.checked_add(change.reserved).unwrap_or(*sum));
         }
         Ok(reserved.values().any(|left| *left < Decimal::ZERO))
     }
 }
 
 impl<'a> Bookkeeping<'a> {
-    /// Besides the registry, only other records can change the result of a check: by their keys, or as its targets.
+    /// Besides the registry, only other records can change the result of a check: by their keys, or
+    /// as its targets.
     fn recheck(
         &self,
         transaction: &Transaction,
@@ -278,17 +323,25 @@ impl<'a> Bookkeeping<'a> {
     }
 
     fn needs_blocked(&self, entry: &Entry<'_>, blocked: &Blocked<'_>) -> bool {
-        blocked.iter().filter(|(book, _)| entry.books.contains(*book)).any(|(book, organisations)| {
-            if self.registry.rules < Restatement::SINCE {
-                return entry.private.holders.iter().any(|holder| organisations.contains(holder));
-            }
-            let mut sides = entry.moved.transfers.iter().flat_map(Transfer::sides);
-            sides.any(|(id, ..)| id.book == **book && organisations.contains(&id.organisation(self.own)))
-                || (self.asset(book, entry).is_some() && organisations.contains(self.own))
-        })
+        blocked.iter().filter(|(book, _)| entry.books.contains(*book)).any(
+            |(book, organisations)| {
+                if self.registry.rules < Restatement::SINCE {
+                    return entry
+                        .private
+                        .holders
+                        .iter()
+                        .any(|holder| organisations.contains(holder));
+                }
+                let mut sides = entry.moved.transfers.iter().flat_map(Transfer::sides);
+                sides.any(|(id, ..)| {
+                    id.book == **book && organisations.contains(&id.organisation(self.own))
+                }) || (self.asset(book, entry).is_some() && organisations.contains(self.own))
+            },
+        )
     }
 
-    /// Whether this organisation is the keeper of a transaction, and cannot decide it for lack of an extract.
+    /// Whether this organisation is the keeper of a transaction, and cannot decide it for lack of
+    /// an extract.
     pub fn is_blocked(&self, transaction: &'a Transaction) -> Result<bool, StateError> {
         let is_keeper = transaction.keeper(self.registry) == Some(self.own);
         let blocked = if is_keeper { self.all_blocked()? } else { Blocked::new() };
@@ -309,8 +362,13 @@ impl<'a> Bookkeeping<'a> {
         earlier: &BTreeSet<(Name, String)>,
     ) -> Result<Option<BTreeSet<(Name, String)>>, StateError> {
         let mut new = BTreeSet::new();
-        for (book, entry) in entries.iter().flat_map(|entry| entry.books.iter().map(move |book| (*book, entry))) {
-            let Some(asset) = self.asset(book, entry).map(|name| (book.clone(), name.to_owned())) else { continue };
+        for (book, entry) in
+            entries.iter().flat_map(|entry| entry.books.iter().map(move |book| (*book, entry)))
+        {
+            let Some(asset) = self.asset(book, entry).map(|name| (book.clone(), name.to_owned()))
+            else {
+                continue;
+            };
             if earlier.contains(&asset) || self.has_asset(book, &asset.1)? || !new.insert(asset) {
                 return Ok(None);
             }

@@ -1,5 +1,6 @@
-//! Repeats the holders' check for the transactions of a decision. Its keeper and its auditors see the same ledger: that
-//! of the block which the decision names, with the transactions that it has accepted so far.
+//! Repeats the holders' check for the transactions of a decision. Its keeper and its auditors see
+//! the same ledger: that of the block which the decision names, with the transactions that it has
+//! accepted so far.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -10,7 +11,10 @@ use crate::{
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord, PrivateRefused},
     registry::Registry,
     state::{Entry, StateError, StateReader, StateRow, Table, Writes, encode_row},
-    tagged::{CheckReport, Contents, Holdings, HoldingsError, Location, Occasion, Scope, Standing, TagTable},
+    tagged::{
+        CheckReport, Contents, Holdings, HoldingsError, Location, Occasion, Scope, Standing,
+        TagTable,
+    },
     transaction::{Refusal, Transaction},
     types::{Hash, Height, Name},
 };
@@ -57,7 +61,8 @@ pub struct Recheck<'a> {
 }
 
 impl<'a> Recheck<'a> {
-    /// For an auditor. `registry` is the one before the decision's block, and `contents` are those of `own`.
+    /// For an auditor. `registry` is the one before the decision's block, and `contents` are those
+    /// of `own`.
     pub fn of_decision(
         ledger: &'a dyn StateReader,
         registry: &'a Registry,
@@ -67,16 +72,26 @@ impl<'a> Recheck<'a> {
         number: u64,
     ) -> Result<Self, StateError> {
         let moment = if registry.rules < Basis::SINCE {
-            Moment { height: Height::new(committed.entry.height.get() - 1), ..committed.entry.moment() }
+            Moment {
+                height: Height::new(committed.entry.height.get() - 1),
+                ..committed.entry.moment()
+            }
         } else {
             // No keeper can claim not to have known its own decisions.
             let previous = DecisionEntry::read(ledger, &committed.author.organisation, number - 1)?;
-            previous.iter().map(DecisionEntry::moment).fold(committed.decision.read_at(), Moment::max)
+            previous
+                .iter()
+                .map(DecisionEntry::moment)
+                .fold(committed.decision.read_at(), Moment::max)
         };
         Ok(Self::new(ledger, registry, contents, own, moment))
     }
 
-    pub(super) fn of_keeper(keeper: &Bookkeeping<'a>, contents: &'a dyn Contents, moment: Moment) -> Self {
+    pub(super) fn of_keeper(
+        keeper: &Bookkeeping<'a>,
+        contents: &'a dyn Contents,
+        moment: Moment,
+    ) -> Self {
         let Bookkeeping { own, ledger, registry, books, .. } = *keeper;
         Self { books: Some(books), ..Self::new(ledger, registry, contents, own, moment) }
     }
@@ -88,7 +103,16 @@ impl<'a> Recheck<'a> {
         own: &'a Name,
         moment: Moment,
     ) -> Self {
-        Self { ledger, registry, contents, own, moment, books: None, records: Writes::new(), created: BTreeMap::new() }
+        Self {
+            ledger,
+            registry,
+            contents,
+            own,
+            moment,
+            books: None,
+            records: Writes::new(),
+            created: BTreeMap::new(),
+        }
     }
 
     fn holdings(&self) -> Holdings<'_, Self> {
@@ -114,7 +138,11 @@ impl<'a> Recheck<'a> {
         contents: &'a dyn Contents,
     ) -> Result<CheckOutcome, StateError> {
         let recheck = Self::new(ledger, registry, contents, own, Moment::LATEST);
-        recheck.check_records(transaction, transaction.private_ids().nth(position), &recheck.holdings().isolated())
+        recheck.check_records(
+            transaction,
+            transaction.private_ids().nth(position),
+            &recheck.holdings().isolated(),
+        )
     }
 
     fn check_records<'t>(
@@ -126,11 +154,18 @@ impl<'a> Recheck<'a> {
         let mut rows = Vec::new();
         for (record, private) in records {
             // A content is found by its root, so that needs no check.
-            let Some(content) = self.contents.content(&ContentId { record, root: private.root })? else {
-                return Ok(if self.is_purged(private)? { CheckOutcome::Purged } else { CheckOutcome::Missing });
+            let Some(content) = self.contents.content(&ContentId { record, root: private.root })?
+            else {
+                return Ok(if self.is_purged(private)? {
+                    CheckOutcome::Purged
+                } else {
+                    CheckOutcome::Missing
+                });
             };
             if content.author != transaction.author {
-                return Ok(CheckOutcome::Refused(PrivateRefused::ContentAuthor(content.author).into()));
+                return Ok(CheckOutcome::Refused(
+                    PrivateRefused::ContentAuthor(content.author).into(),
+                ));
             }
             if let Err(refused) = private.check_type(&content, self.registry) {
                 return Ok(CheckOutcome::Refused(refused.into()));
@@ -149,7 +184,9 @@ impl<'a> Recheck<'a> {
         author: &Name,
     ) -> Result<CheckOutcome, StateError> {
         let holdings = self.holdings();
-        let checked = created.iter().try_for_each(|(private, id)| holdings.check_new_key(id, private, author));
+        let checked = created
+            .iter()
+            .try_for_each(|(private, id)| holdings.check_new_key(id, private, author));
         CheckOutcome::of(checked.map(|()| CheckReport::default()))
     }
 
@@ -163,19 +200,37 @@ impl<'a> Recheck<'a> {
     pub fn accept(&mut self, transaction: &Transaction) -> Result<(), StateError> {
         let Self { moment, registry, .. } = *self;
         let Transaction { author, id, created, .. } = transaction;
-        let origin = Origin { author, transaction: *id, created: *created, head: moment, block: moment, registry };
+        let origin = Origin {
+            author,
+            transaction: *id,
+            created: *created,
+            head: moment,
+            block: moment,
+            registry,
+        };
         let rows = transaction.private_rows(&origin, self.ledger, &self.records)?;
         self.records.extend(rows.unwrap_or_default());
         Ok(())
     }
 
     /// The same for the keeper, which has its rows and its new records at hand.
-    pub(super) fn add(&mut self, rows: &[StateRow], created: Vec<(&PrivateRecord, RecordId)>, owner: &Name) {
+    pub(super) fn add(
+        &mut self,
+        rows: &[StateRow],
+        created: Vec<(&PrivateRecord, RecordId)>,
+        owner: &Name,
+    ) {
         self.records.extend(rows.iter().cloned());
         for (private, id) in created {
             let Some(PrivateEdit::Create { tag }) = private.keyed else { continue };
-            let location = Location { owner: owner.clone(), first_holders: private.holders.clone(), tag };
-            self.created.entry(id.record_type).or_default().entry(id.key).or_default().push(location);
+            let location =
+                Location { owner: owner.clone(), first_holders: private.holders.clone(), tag };
+            self.created
+                .entry(id.record_type)
+                .or_default()
+                .entry(id.key)
+                .or_default()
+                .push(location);
         }
     }
 }
@@ -189,7 +244,13 @@ impl StateReader for Recheck<'_> {
     }
 
     /// The entries of revisions are never listed.
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         self.ledger.range(table, from, to, limit)
     }
 }
@@ -205,11 +266,22 @@ impl Contents for Recheck<'_> {
 
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         let mut locations = self.contents.locate(record_type, key)?;
-        locations.extend(self.created.get(record_type).and_then(|keys| keys.get(key)).into_iter().flatten().cloned());
+        locations.extend(
+            self.created
+                .get(record_type)
+                .and_then(|keys| keys.get(key))
+                .into_iter()
+                .flatten()
+                .cloned(),
+        );
         Ok(locations)
     }
 
-    fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {
+    fn has_unknown_key(
+        &self,
+        record_type: &Name,
+        owner: Option<&Name>,
+    ) -> Result<bool, HoldingsError> {
         self.contents.has_unknown_key(record_type, owner)
     }
 
@@ -221,7 +293,11 @@ impl Contents for Recheck<'_> {
         self.contents.awaits_any(record_type)
     }
 
-    fn late_revisions(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+    fn late_revisions(
+        &self,
+        record_type: &Name,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, HoldingsError> {
         self.contents.late_revisions(record_type, limit)
     }
 

@@ -1,4 +1,5 @@
-//! What the records of a decision say, as far as a node has them, and whether an extract agrees with that.
+//! What the records of a decision say, as far as a node has them, and whether an extract agrees
+//! with that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,15 +43,25 @@ impl<'a> Bookkeeping<'a> {
                 Ok(entries) => {
                     // Netting would cover any amount of records that are made of each other.
                     let owned = |(book, asset): (&Name, &String)| (book.clone(), asset.clone());
-                    let issued = entries.iter().flat_map(|entry| entry.moved.issued_records(self.registry));
-                    if issued.map(owned).any(|asset| inputs.contains(&asset)) && rules >= netting::SINCE {
+                    let issued =
+                        entries.iter().flat_map(|entry| entry.moved.issued_records(self.registry));
+                    if issued.map(owned).any(|asset| inputs.contains(&asset))
+                        && rules >= netting::SINCE
+                    {
                         transaction.add_extracts(&mut recount.invalid, self.registry);
                     }
-                    inputs.extend(entries.iter().flat_map(|entry| entry.moved.inputs(self.registry)).map(owned));
+                    inputs.extend(
+                        entries
+                            .iter()
+                            .flat_map(|entry| entry.moved.inputs(self.registry))
+                            .map(owned),
+                    );
                     self.add(&mut recount.drafts, (transaction.id, keeper), rules, entries);
                 }
                 Err(Obstacle::State(error)) => return Err(error),
-                Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
+                Err(Obstacle::Invalid) => {
+                    transaction.add_extracts(&mut recount.invalid, self.registry)
+                }
             }
         }
         Ok(recount)
@@ -83,8 +94,8 @@ pub(super) struct Expectation<'a> {
 }
 
 impl Expectation<'_> {
-    /// Whether an extract is the recomputed one, plus lines that the absent records can have made. Otherwise one absent
-    /// record would hide a whole decision.
+    /// Whether an extract is the recomputed one, plus lines that the absent records can have made.
+    /// Otherwise one absent record would hide a whole decision.
     pub fn admits(&self, stored: &Extract) -> bool {
         let known = stored.lines.iter().filter(|line| !self.is_of_absent(line));
         known.eq(&self.recomputed.lines) && self.admits_assets(stored)
@@ -99,7 +110,8 @@ impl Expectation<'_> {
     /// Whether a line is for an account of the extract's organisation.
     pub fn is_own(&self, line: &ExtractLine) -> bool {
         let id = BalanceId::new(self.book, &line.account, &line.asset);
-        id.organisation(self.keeper) == *self.organisation && BalanceId::of_key(&id.key()) == Some(id)
+        id.organisation(self.keeper) == *self.organisation
+            && BalanceId::of_key(&id.key()) == Some(id)
     }
 
     fn is_of_absent(&self, line: &ExtractLine) -> bool {
@@ -144,7 +156,10 @@ fn effect<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Option<Effect
         let posted = &mut sums.entry((subject, attributes)).or_default().balance;
         *posted = posted.checked_add(movement.amount).ok()?;
         // A reservation has no date.
-        let reserved = &mut sums.entry((subject, Attributes { date: None, ..attributes })).or_default().reserved;
+        let reserved = &mut sums
+            .entry((subject, Attributes { date: None, ..attributes }))
+            .or_default()
+            .reserved;
         *reserved = reserved.checked_add(movement.reserved).ok()?;
     }
     sums.retain(|_, sum| *sum != Balance::default());
@@ -173,7 +188,9 @@ impl Sums {
 
     pub fn creates_nothing(&self) -> bool {
         self.0.values().all(|of_asset| {
-            let total = of_asset.values().try_fold(Decimal::ZERO, |total, sum| total.checked_add((*sum)?).ok());
+            let total = of_asset
+                .values()
+                .try_fold(Decimal::ZERO, |total, sum| total.checked_add((*sum)?).ok());
             total.is_some_and(|total| total <= Decimal::ZERO)
         })
     }

@@ -28,7 +28,8 @@ pub struct RegistryHistory {
 }
 
 impl RegistryHistory {
-    /// `current` is that of this version or a later one. It is returned itself if nothing has changed.
+    /// `current` is that of this version or a later one. It is returned itself if nothing has
+    /// changed.
     pub(super) fn at(
         &mut self,
         ledger: &dyn StateReader,
@@ -69,15 +70,26 @@ impl RegistryHistory {
 }
 
 /// The registry in a version of the state, as far as holders read it.
-pub(super) fn registry_in(ledger: &dyn StateReader, version: u64, mode: ConsensusMode) -> Result<Registry, StateError> {
-    Registry::read(mode, entries(ledger, version)?).map_err(|error| StateError(format!("the registry: {error}")))
+pub(super) fn registry_in(
+    ledger: &dyn StateReader,
+    version: u64,
+    mode: ConsensusMode,
+) -> Result<Registry, StateError> {
+    Registry::read(mode, entries(ledger, version)?)
+        .map_err(|error| StateError(format!("the registry: {error}")))
 }
 
 fn entries(ledger: &dyn StateReader, version: u64) -> Result<Vec<Entry>, StateError> {
     let mut entries = Vec::new();
-    for kind in EntryKey::KINDS.into_iter().chain([TYPE_VERSION_KIND]).filter(|kind| !IGNORED_KINDS.contains(kind)) {
+    for kind in EntryKey::KINDS
+        .into_iter()
+        .chain([TYPE_VERSION_KIND])
+        .filter(|kind| !IGNORED_KINDS.contains(kind))
+    {
         let prefix = format!("{kind}/");
-        state::for_each_with_prefix(ledger, version, prefix.as_bytes(), |key, value| entries.push((key, value)))?;
+        state::for_each_with_prefix(ledger, version, prefix.as_bytes(), |key, value| {
+            entries.push((key, value))
+        })?;
     }
     Ok(entries)
 }

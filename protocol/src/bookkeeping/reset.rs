@@ -1,7 +1,8 @@
-//! Empties the books of one keeper, so that the node follows its decisions again. Those of other keepers stay.
+//! Empties the books of one keeper, so that the node follows its decisions again. Those of other
+//! keepers stay.
 //!
-//! The store can list only balances. So postings stay until they are overwritten, and the row of an asset counts only
-//! if it was written after the last reset.
+//! The store can list only balances. So postings stay until they are overwritten, and the row of an
+//! asset counts only if it was written after the last reset.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +34,9 @@ impl Bookkeeping<'_> {
         let organisations = self.registry.organisations.keys();
         removed.extend(organisations.clone().map(|organisation| charge_key(keeper, organisation)));
         let mut findings = self.findings()?.writes;
-        for (book, _) in self.registry.books.iter().filter(|(_, book)| book.keeper.as_ref() == Some(keeper)) {
+        for (book, _) in
+            self.registry.books.iter().filter(|(_, book)| book.keeper.as_ref() == Some(keeper))
+        {
             self.remove_balances(book, keeper, &mut rows.writes)?;
             rows.put(key("resets", book), &(self.resets(book)? + 1));
             rows.writes.insert(audit_key(book), findings.remove(&audit_key(book)).flatten());
@@ -43,7 +46,9 @@ impl Bookkeeping<'_> {
                 correctable_key(book),
                 misstated_key(book),
             ]);
-            removed.extend(organisations.clone().map(|organisation| AccountsRow::key(book, organisation)));
+            removed.extend(
+                organisations.clone().map(|organisation| AccountsRow::key(book, organisation)),
+            );
         }
         rows.writes.extend(removed.into_iter().map(|key| (key, None)));
         Ok(BookUpdate { writes: rows.writes, ..BookUpdate::default() })
@@ -53,7 +58,12 @@ impl Bookkeeping<'_> {
         Rows::new(self.books).get(&key("resets", book))
     }
 
-    fn remove_balances(&self, book: &Name, keeper: &Name, writes: &mut Writes) -> Result<(), StateError> {
+    fn remove_balances(
+        &self,
+        book: &Name,
+        keeper: &Name,
+        writes: &mut Writes,
+    ) -> Result<(), StateError> {
         let table = BookTable::at(self.books, Moment::LATEST);
         let mut balances = BTreeMap::<Name, Vec<BalanceId>>::new();
         for account in [None, Some(OUTSTANDING)] {

@@ -37,8 +37,8 @@ pub struct RestatedAccounts {
     pub height: Height,
 }
 
-/// The decisions whose roots of an organisation's balances cannot be checked: they depend on an extract that was
-/// restated later.
+/// The decisions whose roots of an organisation's balances cannot be checked: they depend on an
+/// extract that was restated later.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct SkippedRoots {
@@ -57,14 +57,20 @@ pub(super) fn note_skipped_root(
     height: Height,
 ) -> Result<(), StateError> {
     rows.change(key("skipped", book), |all: &mut BTreeMap<Name, SkippedRoots>| {
-        let none = SkippedRoots { organisation: organisation.clone(), decisions: 0, first: height, last: height };
+        let none = SkippedRoots {
+            organisation: organisation.clone(),
+            decisions: 0,
+            first: height,
+            last: height,
+        };
         let skipped = all.entry(organisation.clone()).or_insert(none);
         skipped.decisions += 1;
         skipped.last = height;
     })
 }
 
-/// The row with the first difference of a book that a restatement has caused, and that another can correct.
+/// The row with the first difference of a book that a restatement has caused, and that another can
+/// correct.
 pub(super) fn correctable_key(book: &Name) -> Vec<u8> {
     key("correctable", book)
 }
@@ -90,39 +96,66 @@ pub(super) fn note_restatement(
     DecisionEntry { transaction, height, .. }: DecisionEntry,
 ) -> Result<(), StateError> {
     if let Some(record) = restatement.released() {
-        rows.put(release_key(book, organisation, &record), &Some(private_id(&transaction, Some(0))));
+        rows.put(
+            release_key(book, organisation, &record),
+            &Some(private_id(&transaction, Some(0))),
+        );
     }
-    rows.change(AccountsRow::key(book, organisation), |accounts: &mut AccountsRow| accounts.root = Some(transaction))?;
+    rows.change(AccountsRow::key(book, organisation), |accounts: &mut AccountsRow| {
+        accounts.root = Some(transaction)
+    })?;
     rows.change(key("restatements", book), |all: &mut Vec<RestatedAccounts>| {
-        all.insert(0, RestatedAccounts { organisation: (*organisation).clone(), transaction, height });
+        all.insert(
+            0,
+            RestatedAccounts { organisation: (*organisation).clone(), transaction, height },
+        );
         all.truncate(MAX_LISTED_GAPS);
     })
 }
 
 impl Bookkeeping<'_> {
     /// The latest first.
-    pub fn restatements(&self, book: &Name, view: &BookView) -> Result<Vec<RestatedAccounts>, StateError> {
+    pub fn restatements(
+        &self,
+        book: &Name,
+        view: &BookView,
+    ) -> Result<Vec<RestatedAccounts>, StateError> {
         let all: Vec<RestatedAccounts> = Rows::new(self.books).get(&key("restatements", book))?;
         Ok(all.into_iter().filter(|restated| view.includes(&restated.organisation)).collect())
     }
 
-    pub fn skipped_roots(&self, book: &Name, view: &BookView) -> Result<Vec<SkippedRoots>, StateError> {
+    pub fn skipped_roots(
+        &self,
+        book: &Name,
+        view: &BookView,
+    ) -> Result<Vec<SkippedRoots>, StateError> {
         let all: BTreeMap<Name, SkippedRoots> = Rows::new(self.books).get(&key("skipped", book))?;
         Ok(all.into_values().filter(|skipped| view.includes(&skipped.organisation)).collect())
     }
 
     /// Whether the keeper has committed no root for these accounts since they were restated.
     pub fn awaits_root(&self, book: &Name, organisation: &Name) -> Result<bool, StateError> {
-        let AccountsRow { root, .. } = Rows::new(self.books).get(&AccountsRow::key(book, organisation))?;
-        Ok(self.restatements(book, &BookView::Whole)?.iter().any(|restated| Some(restated.transaction) == root))
+        let AccountsRow { root, .. } =
+            Rows::new(self.books).get(&AccountsRow::key(book, organisation))?;
+        Ok(self
+            .restatements(book, &BookView::Whole)?
+            .iter()
+            .any(|restated| Some(restated.transaction) == root))
     }
 
-    /// Whether the restatement with this number replaces something that this node has posted, or may correct a difference
-    /// that it has found. It must then reset that keeper's books before it goes on.
-    pub fn is_superseded(&self, restatement: &Restatement<'_>, number: u64) -> Result<bool, StateError> {
+    /// Whether the restatement with this number replaces something that this node has posted, or
+    /// may correct a difference that it has found. It must then reset that keeper's books before it
+    /// goes on.
+    pub fn is_superseded(
+        &self,
+        restatement: &Restatement<'_>,
+        number: u64,
+    ) -> Result<bool, StateError> {
         let Restatement { book, organisation, .. } = *restatement;
         let rows = Rows::new(self.books);
-        if restatement.released().is_some() || number <= rows.get::<u64>(&begun_key(self.keeper_of(book)?))?.max(1) {
+        if restatement.released().is_some()
+            || number <= rows.get::<u64>(&begun_key(self.keeper_of(book)?))?.max(1)
+        {
             return Ok(false);
         }
         let is_correctable = rows.get::<Option<Difference>>(&correctable_key(book))?.is_some();
@@ -142,20 +175,27 @@ impl Bookkeeping<'_> {
         Ok(false)
     }
 
-    /// For each organisation, a restatement that this node knows to be false. Its balances are wrong until that is
-    /// corrected.
-    pub fn false_restatements(&self, book: &Name) -> Result<BTreeMap<Name, Difference>, StateError> {
+    /// For each organisation, a restatement that this node knows to be false. Its balances are
+    /// wrong until that is corrected.
+    pub fn false_restatements(
+        &self,
+        book: &Name,
+    ) -> Result<BTreeMap<Name, Difference>, StateError> {
         Rows::new(self.books).get(&misstated_key(book))
     }
 
-    /// What rebuilt books begin with: the differences that were found, because their evidence may be gone. Those of
-    /// restatements are left out, so that a later one can correct them.
+    /// What rebuilt books begin with: the differences that were found, because their evidence may
+    /// be gone. Those of restatements are left out, so that a later one can correct them.
     pub fn findings(&self) -> Result<BookUpdate, StateError> {
         let mut rows = Rows::new(self.books);
         for book in self.registry.books.keys() {
             let Some(difference) = self.audit(book)?.difference else { continue };
-            if rows.get::<Option<Difference>>(&correctable_key(book))?.as_ref() != Some(&difference) {
-                rows.put(audit_key(book), &BookAudit { difference: Some(difference), ..BookAudit::default() });
+            if rows.get::<Option<Difference>>(&correctable_key(book))?.as_ref() != Some(&difference)
+            {
+                rows.put(
+                    audit_key(book),
+                    &BookAudit { difference: Some(difference), ..BookAudit::default() },
+                );
                 rows.put(findings_key(book), &self.findings_in(book, &BookView::Whole)?);
             }
         }
@@ -163,14 +203,19 @@ impl Bookkeeping<'_> {
     }
 
     /// What a committed release must say.
-    pub(super) fn released_by(&self, restatement: &Restatement<'_>) -> Result<StatedExtract, StateError> {
+    pub(super) fn released_by(
+        &self,
+        restatement: &Restatement<'_>,
+    ) -> Result<StatedExtract, StateError> {
         let Restatement { book, organisation, .. } = *restatement;
         let key = Release::key(book, organisation, &restatement.released().unwrap_or(Hash::ZERO));
-        let release = latest(self.ledger, &key)?.ok_or_else(|| StateError("a release has no entry".into()))?;
+        let release = latest(self.ledger, &key)?
+            .ok_or_else(|| StateError("a release has no entry".into()))?;
         self.release(book, organisation, &release)
     }
 
-    /// The extract that releases what a record reserves in an organisation's accounts, and lifts its controls, by their postings.
+    /// The extract that releases what a record reserves in an organisation's accounts, and lifts
+    /// its controls, by their postings.
     pub(super) fn release(
         &self,
         book: &Name,
@@ -189,11 +234,16 @@ impl Bookkeeping<'_> {
         let mut moves = Vec::new();
         let mut after = None;
         loop {
-            let page = table.list(book, Some(organisation.as_str()), after.as_ref(), BALANCES_AT_ONCE)?;
+            let page =
+                table.list(book, Some(organisation.as_str()), after.as_ref(), BALANCES_AT_ONCE)?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
             for (id, entry) in page {
-                moves.extend(self.releasing_moves(&id, entry.map_or(0, |entry| entry.count), &revisions)?);
+                moves.extend(self.releasing_moves(
+                    &id,
+                    entry.map_or(0, |entry| entry.count),
+                    &revisions,
+                )?);
             }
         }
         let record = revisions.last().map(|last| StatedRecord {
@@ -209,19 +259,28 @@ impl Bookkeeping<'_> {
     }
 
     /// `count` is the number of the balance's postings.
-    fn releasing_moves(&self, id: &BalanceId, count: u64, revisions: &[TagEntry]) -> Result<Vec<Transfer>, StateError> {
+    fn releasing_moves(
+        &self,
+        id: &BalanceId,
+        count: u64,
+        revisions: &[TagEntry],
+    ) -> Result<Vec<Transfer>, StateError> {
         let is_control = id.control().is_some();
         let mut sums = BTreeMap::new();
         for revision in revisions {
             let record = revision.content().record.to_string();
-            let first = id.count_while(self.books, count, |posting| posting.height < revision.height)?;
-            for number in first..id.count_while(self.books, count, |posting| posting.height <= revision.height)? {
+            let first =
+                id.count_while(self.books, count, |posting| posting.height < revision.height)?;
+            for number in first
+                ..id.count_while(self.books, count, |posting| posting.height <= revision.height)?
+            {
                 let (_, movements) = id.movements(self.books, number)?;
                 for Movement { counterparty, amount, reserved, .. } in
                     movements.into_iter().filter(|movement| movement.key == record)
                 {
                     let sum = sums.entry(counterparty).or_insert(Decimal::ZERO);
-                    *sum = sum.checked_sub(if is_control { amount } else { reserved }).unwrap_or(*sum);
+                    *sum =
+                        sum.checked_sub(if is_control { amount } else { reserved }).unwrap_or(*sum);
                 }
             }
         }
@@ -231,7 +290,12 @@ impl Bookkeeping<'_> {
             if is_control {
                 return Transfer { to: Some(account), ..Transfer::new(book, asset, change) };
             }
-            Transfer { from: Some(account), to, reserved: change, ..Transfer::new(book, asset, Decimal::ZERO) }
+            Transfer {
+                from: Some(account),
+                to,
+                reserved: change,
+                ..Transfer::new(book, asset, Decimal::ZERO)
+            }
         };
         Ok(sums.into_iter().map(transfer).collect())
     }

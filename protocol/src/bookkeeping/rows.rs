@@ -1,4 +1,5 @@
-//! The rows in which a node notes how far it has come with each decision, and with each organisation's accounts.
+//! The rows in which a node notes how far it has come with each decision, and with each
+//! organisation's accounts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,14 +36,20 @@ impl<'a> Rows<'a> {
     /// The default if there is no such row.
     pub fn get<T: DeserializeOwned + Default>(&self, key: &[u8]) -> Result<T, StateError> {
         match self.writes.get(key) {
-            Some(Some(bytes)) => codec::decode(bytes, bytes.len()).map_err(|error| StateError(error.to_string())),
+            Some(Some(bytes)) => {
+                codec::decode(bytes, bytes.len()).map_err(|error| StateError(error.to_string()))
+            }
             Some(None) => Ok(T::default()),
             None => Ok(latest(self.stored, key)?.unwrap_or_default()),
         }
     }
 
     /// Writes only if the row changes. A row that becomes the default is removed.
-    pub fn change<T, R>(&mut self, key: Vec<u8>, change: impl FnOnce(&mut T) -> R) -> Result<R, StateError>
+    pub fn change<T, R>(
+        &mut self,
+        key: Vec<u8>,
+        change: impl FnOnce(&mut T) -> R,
+    ) -> Result<R, StateError>
     where
         T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
     {
@@ -60,7 +67,8 @@ impl<'a> Rows<'a> {
     }
 }
 
-/// Numbers of decisions, in order. The store cannot list its rows, so one row has the size of each page.
+/// Numbers of decisions, in order. The store cannot list its rows, so one row has the size of each
+/// page.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct NumberSet(String);
 
@@ -110,7 +118,9 @@ impl NumberSet {
     pub fn after(&self, rows: &Rows<'_>, number: u64) -> Result<Option<u64>, StateError> {
         let sizes: PageSizes = rows.get(&key(&self.0, "sizes"))?;
         for (page, _) in sizes.range(number / PAGE_NUMBERS..) {
-            if let Some(next) = rows.get::<BTreeSet<u64>>(&key(&self.0, page))?.range(number + 1..).next() {
+            if let Some(next) =
+                rows.get::<BTreeSet<u64>>(&key(&self.0, page))?.range(number + 1..).next()
+            {
                 return Ok(Some(*next));
             }
         }
@@ -131,7 +141,8 @@ pub(super) fn set_member<T: Ord>(set: &mut BTreeSet<T>, value: T, is_member: boo
 pub(super) struct AccountsRow {
     /// Their root on the ledger, at the node's position. Books of release 0.4.0 lack it.
     pub root: Option<Hash>,
-    /// The latest of the replacements that were posted. The keeper's earlier roots are from the lost extract.
+    /// The latest of the replacements that were posted. The keeper's earlier roots are from the
+    /// lost extract.
     pub replacement: Option<Replacement>,
 }
 
@@ -194,7 +205,8 @@ pub(super) struct ExtractProgress {
     pub book: Name,
     pub organisation: Name,
     pub stage: Stage,
-    /// Whether its root of balances is that of the extract before. If so, it must not move anything.
+    /// Whether its root of balances is that of the extract before. If so, it must not move
+    /// anything.
     #[serde(default)]
     pub repeats_root: bool,
     pub replacement: Option<Replacement>,

@@ -7,7 +7,8 @@ use crate::books::{Control, Transfer};
 
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub(super) struct StatedMove {
-    /// What it puts on the account `to`, or lifts if `amount` is negative. A freeze has an empty `asset`.
+    /// What it puts on the account `to`, or lifts if `amount` is negative. A freeze has an empty
+    /// `asset`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     control: Option<Control>,
     #[serde(flatten)]
@@ -25,16 +26,23 @@ impl StatedMove {
 
     fn into_transfer(self) -> Transfer {
         match self.control {
-            Some(control) => Transfer { asset: control.memo_asset(&self.transfer.asset), ..self.transfer },
+            Some(control) => {
+                Transfer { asset: control.memo_asset(&self.transfer.asset), ..self.transfer }
+            }
             None => self.transfer,
         }
     }
 }
 
-pub(super) fn serialize<S: Serializer>(moves: &[Transfer], serializer: S) -> Result<S::Ok, S::Error> {
+pub(super) fn serialize<S: Serializer>(
+    moves: &[Transfer],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(moves.iter().map(StatedMove::of))
 }
 
-pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Transfer>, D::Error> {
+pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<Transfer>, D::Error> {
     Ok(Vec::deserialize(deserializer)?.into_iter().map(StatedMove::into_transfer).collect())
 }

@@ -57,7 +57,8 @@ pub struct BookAudit {
     pub is_partial: bool,
     /// The decisions that it has checked against their records.
     pub checked: u64,
-    /// Those that it could check only against the keeper's extracts, because records were purged before it came to them.
+    /// Those that it could check only against the keeper's extracts, because records were purged
+    /// before it came to them.
     pub from_extracts: u64,
     /// The first one. Later roots depend on it.
     pub difference: Option<Difference>,
@@ -74,8 +75,9 @@ pub struct Difference {
     pub kind: DifferenceKind,
 }
 
-/// `rules`: the keeper accepted an overdraft, a repeated asset or an invalid move, such as one that lacks a signature.
-/// `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements.
+/// `rules`: the keeper accepted an overdraft, a repeated asset or an invalid move, such as one that
+/// lacks a signature. `movements`: its movements are not those of the records. `balances`: its
+/// balances are not the sum of the movements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
@@ -87,7 +89,12 @@ pub enum DifferenceKind {
 
 impl Difference {
     pub(super) fn new(entry: DecisionEntry, organisation: &Name, kind: DifferenceKind) -> Self {
-        Self { decision: entry.transaction, height: entry.height, organisation: organisation.clone(), kind }
+        Self {
+            decision: entry.transaction,
+            height: entry.height,
+            organisation: organisation.clone(),
+            kind,
+        }
     }
 }
 
@@ -99,7 +106,10 @@ impl std::fmt::Display for Difference {
             DifferenceKind::Movements => "has other movements than its records",
             DifferenceKind::Balances => "has other balances than its movements add up to",
         };
-        write!(f, "for the accounts of {organisation}, decision {decision} in block {height} {what}")
+        write!(
+            f,
+            "for the accounts of {organisation}, decision {decision} in block {height} {what}"
+        )
     }
 }
 
@@ -113,16 +123,22 @@ impl Bookkeeping<'_> {
     }
 
     pub fn view(&self, book: &Name) -> Result<BookView, StateError> {
-        let is_whole = self.keeps(book) || (self.is_reader(self.own, book) && !self.audit(book)?.is_partial);
+        let is_whole =
+            self.keeps(book) || (self.is_reader(self.own, book) && !self.audit(book)?.is_partial);
         Ok(if is_whole { BookView::Whole } else { BookView::Accounts(self.own.clone()) })
     }
 
     /// What the users of an organisation see at this node. A hosted one sees only its own accounts.
     pub fn view_for(&self, organisation: &Name, book: &Name) -> Result<BookView, StateError> {
-        if organisation == self.own { self.view(book) } else { Ok(BookView::Accounts(organisation.clone())) }
+        if organisation == self.own {
+            self.view(book)
+        } else {
+            Ok(BookView::Accounts(organisation.clone()))
+        }
     }
 
-    /// Whether a member has moved here since the node began to follow this keeper. Its earlier movements are missing then.
+    /// Whether a member has moved here since the node began to follow this keeper. Its earlier
+    /// movements are missing then.
     pub fn is_outdated(&self, position: &Position) -> bool {
         position.decisions > 0 && position.arrivals != self.tenants().arrivals()
     }
@@ -131,9 +147,12 @@ impl Bookkeeping<'_> {
         self.registry.tenants(self.own)
     }
 
-    /// Whether it is a host, keeps or reads one of this keeper's books, or has held a record that moves one.
+    /// Whether it is a host, keeps or reads one of this keeper's books, or has held a record that
+    /// moves one.
     pub fn follows(&self, keeper: &Name) -> Result<bool, StateError> {
-        for (name, _) in self.registry.books.iter().filter(|(_, book)| book.keeper.as_ref() == Some(keeper)) {
+        for (name, _) in
+            self.registry.books.iter().filter(|(_, book)| book.keeper.as_ref() == Some(keeper))
+        {
             let root = || latest::<Hash>(self.ledger, balances_key(name, self.own).as_bytes());
             if self.own == keeper || self.is_reader(self.own, name) || root()?.is_some() {
                 return Ok(true);

@@ -18,7 +18,8 @@ pub struct CommittedDecision<'a> {
     pub entry: DecisionEntry,
     pub author: &'a Identity,
     pub decision: &'a Decision,
-    /// Its transactions that took effect, in order. Needed only if it [concerns](super::Bookkeeping::concerns) the node.
+    /// Its transactions that took effect, in order. Needed only if it
+    /// [concerns](super::Bookkeeping::concerns) the node.
     pub accepted: Vec<&'a Transaction>,
 }
 
@@ -41,7 +42,8 @@ pub struct Visit {
     pub lacks_contents: bool,
 }
 
-/// Whether the node has destroyed a record for good. After a restore, its ledger may not show the purge.
+/// Whether the node has destroyed a record for good. After a restore, its ledger may not show the
+/// purge.
 pub type Erased<'a> = &'a dyn Fn(&Hash) -> Result<bool, StateError>;
 
 /// What a node needs besides its books to repeat the holders' checks.
@@ -57,7 +59,8 @@ pub trait AuditStore {
     /// See [`Erased`].
     fn is_erased(&self, record: &Hash) -> Result<bool, StateError>;
 
-    /// Whether the node has checked a transaction as a holder, or made a decision, under this very registry.
+    /// Whether the node has checked a transaction as a holder, or made a decision, under this very
+    /// registry.
     fn has_passed(&self, _transaction: &Hash, _: &Arc<Registry>) -> bool {
         false
     }

@@ -1,5 +1,5 @@
-//! A node's whole answer to a client that compares a sheet with the ledger: the verdict on each row, who must sign it,
-//! and what it would move. It is advice, and no rule of blocks.
+//! A node's whole answer to a client that compares a sheet with the ledger: the verdict on each
+//! row, who must sign it, and what it would move. It is advice, and no rule of blocks.
 
 mod keyed_rows;
 mod new_keys;

@@ -1,5 +1,5 @@
-//! Finds new keys that are probably old ones in another form. This is advice, and no rule of blocks: the ledger compares
-//! keys byte for byte, and records that exist are not looked at.
+//! Finds new keys that are probably old ones in another form. This is advice, and no rule of
+//! blocks: the ledger compares keys byte for byte, and records that exist are not looked at.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,8 @@ impl NewKeys {
         Self { fields: rules.key.len(), seen: BTreeMap::new() }
     }
 
-    /// The name that a record shares with those whose keys look like its own. `None` if that is its name.
+    /// The name that a record shares with those whose keys look like its own. `None` if that is its
+    /// name.
     pub fn plain_name(&self, id: &RecordId) -> Option<String> {
         let key = id.key.splitn(self.fields, '/').map(plain).collect::<Vec<_>>().join("/");
         (key != id.key).then(|| RecordId { key, ..id.clone() }.name())
@@ -60,8 +61,10 @@ impl NewKeys {
             }
         }
         let first = self.seen.entry(plain_parts).or_insert_with(|| id.key.clone());
-        let damaged =
-            parts.into_iter().find_map(damage).map(|what| format!("its key \"{}\" {what}", id.key.escape_default()));
+        let damaged = parts
+            .into_iter()
+            .find_map(damage)
+            .map(|what| format!("its key \"{}\" {what}", id.key.escape_default()));
         Ok(damaged.or_else(|| (*first != id.key).then(|| like(first, "an earlier row"))))
     }
 }
@@ -71,7 +74,8 @@ fn forms(part: &str, plain: &str) -> impl Iterator<Item = String> {
     let widths = (plain.len() + 1..=MAX_PADDED_DIGITS).filter(|_| is_digits(plain));
     let typeset = [(' ', "\u{a0}"), (' ', "  "), ('-', "–"), ('\'', "’")]
         .map(|(usual, odd)| part.contains(usual).then(|| part.replace(usual, odd)));
-    let pasted = [[part, "\u{a0}"], [part, "\u{200b}"], ["\u{feff}", part]].map(|pieces| pieces.concat());
+    let pasted =
+        [[part, "\u{a0}"], [part, "\u{200b}"], ["\u{feff}", part]].map(|pieces| pieces.concat());
     widths
         .map(move |width| format!("{plain:0>width$}"))
         .chain([plain.into()])
@@ -90,7 +94,8 @@ mod tests {
     fn suspicion(stored: &str, new: &[&str]) -> Option<String> {
         let mut keys = NewKeys { fields: stored.split('/').count(), seen: BTreeMap::new() };
         new.iter().fold(None, |_, key| {
-            let id = RecordId { record_type: "lot".parse().unwrap(), key: (*key).into(), owner: None };
+            let id =
+                RecordId { record_type: "lot".parse().unwrap(), key: (*key).into(), owner: None };
             keys.suspicion(&id, |other| Ok::<_, ()>(other.key == stored)).unwrap()
         })
     }
@@ -108,8 +113,15 @@ mod tests {
             ["01/0042", "01/42"],
         ];
         let one_way = [["CA-1", "\u{421}A-1"], ["A1", "Ａ１"], ["17", "17.0"], ["017", "'017"]];
-        for [old, new] in either_way.into_iter().flat_map(|[one, other]| [[one, other], [other, one]]).chain(one_way) {
-            assert!(suspicion(old, &[new]).is_some_and(|said| said.contains("which a record has")), "{new:?}");
+        for [old, new] in either_way
+            .into_iter()
+            .flat_map(|[one, other]| [[one, other], [other, one]])
+            .chain(one_way)
+        {
+            assert!(
+                suspicion(old, &[new]).is_some_and(|said| said.contains("which a record has")),
+                "{new:?}"
+            );
             assert!(suspicion("x/y", &[old, new]).is_some(), "{new:?}");
         }
     }
@@ -117,19 +129,43 @@ mod tests {
     #[test]
     fn keys_that_look_alike_share_a_plain_name() {
         let keys = NewKeys { fields: 2, seen: BTreeMap::new() };
-        let id = |key: &str| RecordId { record_type: "lot".parse().unwrap(), key: key.into(), owner: None };
+        let id = |key: &str| RecordId {
+            record_type: "lot".parse().unwrap(),
+            key: key.into(),
+            owner: None,
+        };
         assert_eq!(keys.plain_name(&id("A/007")), Some(id("A/7").name()));
         assert_eq!(keys.plain_name(&id("A/7")), None);
     }
 
     #[test]
     fn damaged_keys_are_suspicious_and_ordinary_ones_are_not() {
-        for key in ["4.01235E+12", "4,01235E+12", "1e+21", "2-Sep", "#N/A", "#REF!", "#####", "CafÃ©", "Caf\u{fffd}"]
-        {
+        for key in [
+            "4.01235E+12",
+            "4,01235E+12",
+            "1e+21",
+            "2-Sep",
+            "#N/A",
+            "#REF!",
+            "#####",
+            "CafÃ©",
+            "Caf\u{fffd}",
+        ] {
             assert!(suspicion("x", &[key]).is_some(), "{key}");
         }
-        for key in ["92343E102", "4120e7", "Jan-26", "#17", "SÃO", "Café", "cafe", "Москва", "山田　太郎", "007", "a/b"]
-        {
+        for key in [
+            "92343E102",
+            "4120e7",
+            "Jan-26",
+            "#17",
+            "SÃO",
+            "Café",
+            "cafe",
+            "Москва",
+            "山田　太郎",
+            "007",
+            "a/b",
+        ] {
             assert_eq!(suspicion("Cafe", &[key, key]), None);
         }
     }

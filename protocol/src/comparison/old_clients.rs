@@ -1,5 +1,5 @@
-//! Libraries of 0.4.0 show payments by the current version of a type, and none if a move has an option of rules 5.
-//! Their users must not sign other ones unseen.
+//! Libraries of 0.4.0 show payments by the current version of a type, and none if a move has an
+//! option of rules 5. Their users must not sign other ones unseen.
 
 use super::{request::Request, verdicts::objection};
 use crate::{
@@ -22,12 +22,15 @@ pub(super) fn misread_version(request: &Request<'_>, version: &RecordType) -> Op
 /// Why such a client must not sign another's proposal.
 pub fn misread_proposal(proposal: &Operation, registry: &Registry) -> Option<String> {
     let versions = proposal.edits().iter().filter_map(|edit| EditVersions::of(edit, registry).ok());
-    let public = versions.flat_map(|edit| [edit.before, edit.after]).map(|version| (version.name, version.record_type));
+    let public = versions
+        .flat_map(|edit| [edit.before, edit.after])
+        .map(|version| (version.name, version.record_type));
     let private = proposal.private_records().iter().filter_map(|record| {
         let name = record.record_type.as_ref()?;
         Some((name, registry.type_version(name, record.consent.as_ref()?.terms)?))
     });
-    let detail = public.chain(private).find_map(|(name, version)| misreading(name, version, registry))?;
+    let detail =
+        public.chain(private).find_map(|(name, version)| misreading(name, version, registry))?;
     Some(format!("the proposal has a record of {detail}"))
 }
 
@@ -38,8 +41,8 @@ fn misreading(name: &Name, version: &RecordType, registry: &Registry) -> Option<
         return None;
     }
     Some(format!(
-        "version {} of type {name}, whose payments this client would show wrongly; upgrade the library to 0.5.0, or \
-         add knows_versions=true to the request",
+        "version {} of type {name}, whose payments this client would show wrongly; upgrade the \
+         library to 0.5.0, or add knows_versions=true to the request",
         version.terms
     ))
 }

@@ -16,7 +16,8 @@ pub struct Request<'a> {
     pub asked: Rows,
     /// Whether suspicious keys are refused. `None` leaves that to the version of the rules.
     pub check_keys: Option<bool>,
-    /// New records get this version of their type, and existing ones are upgraded to it. Without it, they keep theirs.
+    /// New records get this version of their type, and existing ones are upgraded to it. Without
+    /// it, they keep theirs.
     pub version: Option<u64>,
     /// Whether the client shows payments by the version of each record.
     pub knows_versions: bool,

@@ -8,17 +8,27 @@ use super::{
 };
 use crate::{
     keyed::{Calculator, Demand},
-    registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
+    registry::{
+        Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole,
+        waits_for,
+    },
     rows::{ComparedRow, ComparedRows, NeededSigner, PrivateFields, RowStatus},
     tagged::needs,
     transaction::Content,
     types::{Hash, Identity, Name, Timestamp},
 };
 
-/// Rows without a key are always new, so only their signers are of interest. `holders` include the caller's organisation.
-pub fn compare_unkeyed(request: &Request<'_>, record_type: &RecordType, holders: &[Name]) -> ComparedRows {
+/// Rows without a key are always new, so only their signers are of interest. `holders` include the
+/// caller's organisation.
+pub fn compare_unkeyed(
+    request: &Request<'_>,
+    record_type: &RecordType,
+    holders: &[Name],
+) -> ComparedRows {
     let mut signers = SignerFinder::of(request);
-    let mut judge = |content: &Content| signers.without_key(content, (request.record_type, record_type), holders);
+    let mut judge = |content: &Content| {
+        signers.without_key(content, (request.record_type, record_type), holders)
+    };
     let calculator = request.asked.compute().and_then(|_| Calculator::new(record_type));
     let rows = request.asked.rows.iter().map(|row| {
         let Some(calculator) = &calculator else { return judge(&row.content) };
@@ -38,14 +48,21 @@ pub(super) struct SignerFinder<'a> {
     now: Timestamp,
     /// Whether the client understands holders for each row.
     tells_holders: bool,
-    /// The last policies that were explained, and who is missing for them. Most rows need the same as the one before.
+    /// The last policies that were explained, and who is missing for them. Most rows need the same
+    /// as the one before.
     last: (Vec<Policy>, Signers),
 }
 
 impl<'a> SignerFinder<'a> {
     pub fn of(request: &Request<'a>) -> Self {
         let Request { caller, registry, now, .. } = *request;
-        Self { caller, registry, now, tells_holders: request.asked.private, last: Default::default() }
+        Self {
+            caller,
+            registry,
+            now,
+            tells_holders: request.asked.private,
+            last: Default::default(),
+        }
     }
 
     pub fn public(&mut self, demands: &[Demand]) -> Signing {
@@ -83,23 +100,38 @@ impl<'a> SignerFinder<'a> {
         holders: &[Name],
         until: Timestamp,
     ) -> Signing {
-        let needs = needs(name, policy, holders, &self.caller.organisation).map_err(private_objection)?;
+        let needs =
+            needs(name, policy, holders, &self.caller.organisation).map_err(private_objection)?;
         let fields = PrivateFields { needs, holders: holders.to_vec(), ..PrivateFields::default() };
-        fields.record(name, Hash::ZERO).permit(self.caller, self.registry).map_err(private_objection)?;
+        fields
+            .record(name, Hash::ZERO)
+            .permit(self.caller, self.registry)
+            .map_err(private_objection)?;
         Ok(self.private(name, fields.holding_until(until, self.now), false))
     }
 
-    fn without_key(&mut self, content: &Content, of: (&Name, &RecordType), holders: &[Name]) -> ComparedRow {
+    fn without_key(
+        &mut self,
+        content: &Content,
+        of: (&Name, &RecordType),
+        holders: &[Name],
+    ) -> ComparedRow {
         let (name, record_type) = of;
         let fits = record_type.check_content(None, content, self.now);
-        let fits = fits.map_err(|misfit| objection("record-does-not-fit", &misfit, misfit.details()));
+        let fits =
+            fits.map_err(|misfit| objection("record-does-not-fit", &misfit, misfit.details()));
         let demand = |policy: &Policy| {
             let policy = policy.for_content(&content.to_json().unwrap_or_default());
             Demand { record_type: name.clone(), rule: String::new(), policy }
         };
         let signing = fits.and_then(|until| match holders {
             [] => self.public(record_type.policy.as_ref().map(demand).as_slice()),
-            _ => self.private_without_key(name, record_type.policy_for_private(content), holders, until),
+            _ => self.private_without_key(
+                name,
+                record_type.policy_for_private(content),
+                holders,
+                until,
+            ),
         });
         row_of(RowStatus::New, signing)
     }
@@ -118,9 +150,16 @@ impl<'a> SignerFinder<'a> {
         let explained: Vec<Explanation> = policies.map(|policy| policy.explain(&context)).collect();
         let mut missing = BTreeMap::new();
         explained.iter().for_each(|policy| count_missing(policy, &mut missing));
-        let needed =
-            |((organisation, role), count)| NeededSigner { organisation, role, count: (count > 1).then_some(count) };
-        Signers { needs: missing.into_iter().map(needed).collect(), waits_for: waits_for(&explained), private: None }
+        let needed = |((organisation, role), count)| NeededSigner {
+            organisation,
+            role,
+            count: (count > 1).then_some(count),
+        };
+        Signers {
+            needs: missing.into_iter().map(needed).collect(),
+            waits_for: waits_for(&explained),
+            private: None,
+        }
     }
 }
 

@@ -35,7 +35,9 @@ pub(super) fn shown(
         Verdict::Cancelled => passed(RowStatus::Cancelled),
         Verdict::Refused(error) => refused(objection(error.kind(), &error, error.details())),
     };
-    let plain_name = new_keys.filter(|_| row.status == RowStatus::New).and_then(|keys| keys.plain_name(id.as_ref()?));
+    let plain_name = new_keys
+        .filter(|_| row.status == RowStatus::New)
+        .and_then(|keys| keys.plain_name(id.as_ref()?));
     let name = id.as_ref().map(RecordId::name);
     let [awaits, follows] = [awaits, follows].map(|ids| ids.iter().map(RecordId::name).collect());
     let current = id.zip(current).filter(|_| row.status == RowStatus::Changed);
@@ -52,8 +54,15 @@ pub(super) fn shown(
 }
 
 pub(super) fn with_moves(row: ComparedRow, preview: Preview) -> ComparedRow {
-    let shortfall = preview.shortfall().map(|short| objection(short.kind(), &short, short.details()));
-    ComparedRow { consent: preview.consent, transfers: preview.transfers, funds: preview.funds, shortfall, ..row }
+    let shortfall =
+        preview.shortfall().map(|short| objection(short.kind(), &short, short.details()));
+    ComparedRow {
+        consent: preview.consent,
+        transfers: preview.transfers,
+        funds: preview.funds,
+        shortfall,
+        ..row
+    }
 }
 
 pub(super) fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {

@@ -1,5 +1,5 @@
-//! What a gateway checks of a share or a purge. Without this, anybody who may submit there could have a content sent to
-//! their own organisation.
+//! What a gateway checks of a share or a purge. Without this, anybody who may submit there could
+//! have a content sent to their own organisation.
 
 use super::notes::{Note, VaultNotes};
 use crate::{
@@ -30,7 +30,10 @@ impl ChangeCheck<'_> {
     pub fn run(&self, vault: &impl VaultNotes) -> Result<Result<(), PrivateRefused>, StateError> {
         let Self { change, author, private, .. } = *self;
         let table = TagTable::at(self.state, Moment::LATEST);
-        let current = private.map(|private| table.holders_for(change, private)).transpose()?.unwrap_or_default();
+        let current = private
+            .map(|private| table.holders_for(change, private))
+            .transpose()?
+            .unwrap_or_default();
         if let Err(reason) = change.check_record(private, &current, author) {
             return Ok(refused(reason));
         }
@@ -54,20 +57,30 @@ impl ChangeCheck<'_> {
         }
     }
 
-    fn check_share(&self, share: &Share, vault: &impl VaultNotes) -> Result<Result<(), PrivateRefused>, StateError> {
+    fn check_share(
+        &self,
+        share: &Share,
+        vault: &impl VaultNotes,
+    ) -> Result<Result<(), PrivateRefused>, StateError> {
         let organisation = &self.author.organisation;
-        Ok(if self.private.and_then(|private| private.until).is_some_and(|until| until < self.now) {
-            // Its term is over, also if this node has not destroyed it yet.
-            refused(DESTROYED)
-        } else if self.registry.host_of(organisation) != vault.own() {
-            Err(PrivateRefused::ShareGateway(organisation.clone()))
-        } else if !self.may_read {
-            refused("its author may not read the record")
-        } else if vault.is_noted(&share.record, Note::Shared, &share.with).map_err(unreadable)? {
-            refused("the organisation holds the record already")
-        } else {
-            Ok(())
-        })
+        Ok(
+            if self.private.and_then(|private| private.until).is_some_and(|until| until < self.now)
+            {
+                // Its term is over, also if this node has not destroyed it yet.
+                refused(DESTROYED)
+            } else if self.registry.host_of(organisation) != vault.own() {
+                Err(PrivateRefused::ShareGateway(organisation.clone()))
+            } else if !self.may_read {
+                refused("its author may not read the record")
+            } else if vault
+                .is_noted(&share.record, Note::Shared, &share.with)
+                .map_err(unreadable)?
+            {
+                refused("the organisation holds the record already")
+            } else {
+                Ok(())
+            },
+        )
     }
 }
 

@@ -10,12 +10,13 @@ use crate::{
 pub enum Event {
     /// This node's organisation holds it, to the end of its term if it has one.
     Held { id: ContentId, until: Option<Timestamp> },
-    /// The node has it for this hosted member, or for this organisation by a share or despite a purge.
+    /// The node has it for this hosted member, or for this organisation by a share or despite a
+    /// purge.
     Granted { record: Hash, to: Name },
     /// Another organisation holds it, too.
     Shared { record: Hash, with: Name },
-    /// The same, by a share that no node of its author's organisation has signed, as those of release 0.2.0. The
-    /// organisation is asked for the content, and is not given it.
+    /// The same, by a share that no node of its author's organisation has signed, as those of
+    /// release 0.2.0. The organisation is asked for the content, and is not given it.
     Claimed { record: Hash, by: Name },
     /// Nobody may hold it any more.
     Purged(Hash),

@@ -19,13 +19,15 @@ pub fn wholly_missing(
     let scope = Scope { record_type: record_type.clone(), holders: location.first_holders };
     let table = TagTable::at(state, Moment::LATEST);
     let tag = Some(&location.tag);
-    let Some(last) = table.last(&scope, tag)?.filter(|last| last.standing != Standing::Purged) else {
+    let Some(last) = table.last(&scope, tag)?.filter(|last| last.standing != Standing::Purged)
+    else {
         return Ok(None);
     };
     let mut has_held = scope.holders.contains(organisation);
     for revision in (1..=last.revision).rev().take(MAX_LOOKBACK as usize) {
         let entry = table.get(&scope, tag, revision)?;
-        let Some(entry) = entry.filter(|entry| entry.holders_in(&scope).contains(organisation)) else {
+        let Some(entry) = entry.filter(|entry| entry.holders_in(&scope).contains(organisation))
+        else {
             continue;
         };
         has_held = true;

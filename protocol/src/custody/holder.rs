@@ -40,10 +40,16 @@ pub struct ContentCheck<'a> {
     pub books: &'a Bookkeeping<'a>,
 }
 
-/// The holders whose checks are made for a user of this organisation. A refusal may show what a holder knows, so those
-/// of the host's other members wait until the node endorses.
-pub fn checked_for<'a>(caller: &'a Name, transaction: &Transaction, served: Tenants<'a>) -> Tenants<'a> {
-    if served.contains(caller) && transaction.holders().is_some_and(|holders| holders.contains(caller)) {
+/// The holders whose checks are made for a user of this organisation. A refusal may show what a
+/// holder knows, so those of the host's other members wait until the node endorses.
+pub fn checked_for<'a>(
+    caller: &'a Name,
+    transaction: &Transaction,
+    served: Tenants<'a>,
+) -> Tenants<'a> {
+    if served.contains(caller)
+        && transaction.holders().is_some_and(|holders| holders.contains(caller))
+    {
         caller.into()
     } else {
         served
@@ -51,8 +57,13 @@ pub fn checked_for<'a>(caller: &'a Name, transaction: &Transaction, served: Tena
 }
 
 impl ContentCheck<'_> {
-    /// Checks them against their transaction, their types, the revisions that they replace, and the node's limits.
-    pub fn run(&self, tenants: Tenants<'_>, store: &impl HolderStore) -> Result<Result<(), Refusal>, StateError> {
+    /// Checks them against their transaction, their types, the revisions that they replace, and the
+    /// node's limits.
+    pub fn run(
+        &self,
+        tenants: Tenants<'_>,
+        store: &impl HolderStore,
+    ) -> Result<Result<(), Refusal>, StateError> {
         let Self { transaction, ids, contents, ledger, books } = *self;
         let size = transaction.size() + contents.iter().map(PrivateContent::size).sum::<usize>();
         if size > MAX_PROPOSED_BYTES {
@@ -66,15 +77,25 @@ impl ContentCheck<'_> {
                 return Ok(Err(refused.in_row(transaction.row(at)).into()));
             }
         }
-        let is_behind = transaction.keeper(books.registry) == Some(books.own) && self.is_keeper_behind()?;
-        // Each holder is checked as its own node would, so a host's members cannot tell that they share one.
-        for holder in transaction.holders().unwrap_or_default().iter().filter(|holder| tenants.contains(holder)) {
+        let is_behind =
+            transaction.keeper(books.registry) == Some(books.own) && self.is_keeper_behind()?;
+        // Each holder is checked as its own node would, so a host's members cannot tell that they
+        // share one.
+        for holder in transaction
+            .holders()
+            .unwrap_or_default()
+            .iter()
+            .filter(|holder| tenants.contains(holder))
+        {
             let held = store.contents_of(holder);
-            let holdings =
-                Holdings::new(ledger, &held, holder, books.registry).with_books(books.books).behind(is_behind);
+            let holdings = Holdings::new(ledger, &held, holder, books.registry)
+                .with_books(books.books)
+                .behind(is_behind);
             match transaction.check_held(contents, &holdings) {
                 Ok(Ok(())) => {}
-                Err(_) if store.are_books_damaged() => return Ok(Err(PrivateRefused::NotHere.into())),
+                Err(_) if store.are_books_damaged() => {
+                    return Ok(Err(PrivateRefused::NotHere.into()));
+                }
                 failed => return failed,
             }
         }
@@ -87,7 +108,10 @@ impl ContentCheck<'_> {
     /// Whether this keeper's books lack one of its decisions, or are being rebuilt.
     fn is_keeper_behind(&self) -> Result<bool, StateError> {
         let decisions = KeeperEntry::read(self.books.ledger, self.books.own)?.decisions;
-        Ok(!self.books.position(self.books.own).is_ok_and(|position| position.decisions >= decisions))
+        Ok(!self
+            .books
+            .position(self.books.own)
+            .is_ok_and(|position| position.decisions >= decisions))
     }
 
     fn check_restatement(
@@ -106,9 +130,15 @@ impl ContentCheck<'_> {
         }
     }
 
-    /// Tells an author why this keeper cannot decide now. The extract may only be late, so the refusal is transient.
+    /// Tells an author why this keeper cannot decide now. The extract may only be late, so the
+    /// refusal is transient.
     fn check_decidable(&self) -> Result<(), Refusal> {
-        let contents = &|id: &ContentId| match self.ids.iter().zip(self.contents).find(|(known, _)| *known == id) {
+        let contents = &|id: &ContentId| match self
+            .ids
+            .iter()
+            .zip(self.contents)
+            .find(|(known, _)| *known == id)
+        {
             Some((_, content)) => Ok(Some(content.clone())),
             None => (self.books.contents)(id),
         };
@@ -118,11 +148,11 @@ impl ContentCheck<'_> {
             return Ok(());
         }
         let why = if books.registry.rules < Restatement::SINCE {
-            "the keeper lacks an extract of the book; try again. If this lasts, see minidlt status there; after \
-             minidlt rules adopt 5, only the affected accounts wait"
+            "the keeper lacks an extract of the book; try again. If this lasts, see minidlt status \
+             there; after minidlt rules adopt 5, only the affected accounts wait"
         } else {
-            "the keeper lacks an extract of accounts that it moves; try again. If this lasts, the keeper must restore \
-             or restate it (see minidlt status there)"
+            "the keeper lacks an extract of accounts that it moves; try again. If this lasts, the \
+             keeper must restore or restate it (see minidlt status there)"
         };
         Err(NotSigned(why.into()).into())
     }

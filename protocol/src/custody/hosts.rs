@@ -12,10 +12,13 @@ pub fn hosts_of<E>(
     earlier_entries: impl FnOnce() -> Result<Vec<Organisation>, E>,
 ) -> Result<Vec<Name>, E> {
     let mut hosts = vec![registry.host_of(member).clone()];
-    let Some(latest) = registry.organisations.get(member).and_then(former_host) else { return Ok(hosts) };
+    let Some(latest) = registry.organisations.get(member).and_then(former_host) else {
+        return Ok(hosts);
+    };
     // The entry names only one former host, and its earlier versions name the others.
     let entries = earlier_entries()?;
-    let earlier = entries.iter().flat_map(|entry| entry.host().into_iter().chain(former_host(entry)));
+    let earlier =
+        entries.iter().flat_map(|entry| entry.host().into_iter().chain(former_host(entry)));
     for host in [latest].into_iter().chain(earlier) {
         if !hosts.contains(host) {
             hosts.push(host.clone());

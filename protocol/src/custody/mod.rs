@@ -1,4 +1,5 @@
-//! What a node decides about private contents, apart from how it stores them. Real nodes and the sandbox share it.
+//! What a node decides about private contents, apart from how it stores them. Real nodes and the
+//! sandbox share it.
 //!
 //! ```text
 //! transaction ─ ContentCheck, ChangeCheck ─▶ block ─ Search ─▶ Event ─▶ VaultNotes: who gets, sees and keeps what

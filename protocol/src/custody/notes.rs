@@ -30,7 +30,8 @@ pub trait VaultNotes {
     /// In order.
     fn noted(&self, record: &Hash, note: Note) -> Result<Vec<Name>, Self::Error>;
 
-    fn is_noted(&self, record: &Hash, note: Note, organisation: &Name) -> Result<bool, Self::Error>;
+    fn is_noted(&self, record: &Hash, note: Note, organisation: &Name)
+    -> Result<bool, Self::Error>;
 
     /// Whether all its holders have destroyed a record, or are about to.
     fn is_purged(&self, record: &Hash) -> Result<bool, Self::Error>;
@@ -46,8 +47,9 @@ pub trait VaultNotes {
         Ok(self.is_purged(record)? || !self.noted(record, Note::PurgedBy)?.is_empty())
     }
 
-    /// Whether a committed record that does not name an organisation is here for it, if it is here at all. Earlier releases
-    /// noted no grants, and had records only for the node's own organisation.
+    /// Whether a committed record that does not name an organisation is here for it, if it is here
+    /// at all. Earlier releases noted no grants, and had records only for the node's own
+    /// organisation.
     fn is_granted(&self, record: &Hash, to: &Name) -> Result<bool, Self::Error> {
         let all = self.noted(record, Note::Granted)?;
         Ok(all.contains(to) || (all.is_empty() && to == self.own()))
@@ -59,21 +61,33 @@ pub trait VaultNotes {
     }
 
     /// Whether an organisation gets a committed record, here or not.
-    fn gives(&self, record: &Hash, private: &PrivateRecord, to: &Name) -> Result<bool, Self::Error> {
+    fn gives(
+        &self,
+        record: &Hash,
+        private: &PrivateRecord,
+        to: &Name,
+    ) -> Result<bool, Self::Error> {
         // The vault learns of a new block a moment after its readers.
         Ok(private.recipients().any(|name| name == to)
             || self.is_shared(&ContentId { record: *record, root: private.root }, to)?)
     }
 
     /// Whether the users of an organisation may see it now.
-    fn shows(&self, record: &Hash, private: &PrivateRecord, to: &Name, now: Timestamp) -> Result<bool, Self::Error> {
+    fn shows(
+        &self,
+        record: &Hash,
+        private: &PrivateRecord,
+        to: &Name,
+        now: Timestamp,
+    ) -> Result<bool, Self::Error> {
         Ok(!private.is_secret()
             && private.until.is_none_or(|until| until >= now)
             && self.gives(record, private, to)?
             && !self.is_purged_for(record, to)?)
     }
 
-    /// All who got a committed record and have not purged it: its holders, those with whom it was shared, and its readers.
+    /// All who got a committed record and have not purged it: its holders, those with whom it was
+    /// shared, and its readers.
     fn recipients(&self, record: &Hash, private: &PrivateRecord) -> Result<Vec<Name>, Self::Error> {
         let mut all = private.holders.clone();
         for other in by_shares(self, record)?.into_iter().chain(private.readers.iter().cloned()) {
@@ -86,13 +100,24 @@ pub trait VaultNotes {
         Ok(all)
     }
 
-    /// Whether a lacking record with these recipients is still to be fetched. Its member may have moved away.
-    fn is_wanted(&self, record: &Hash, recipients: &[Name], served: Tenants<'_>) -> Result<bool, Self::Error> {
+    /// Whether a lacking record with these recipients is still to be fetched. Its member may have
+    /// moved away.
+    fn is_wanted(
+        &self,
+        record: &Hash,
+        recipients: &[Name],
+        served: Tenants<'_>,
+    ) -> Result<bool, Self::Error> {
         Ok(served.contains_any(recipients) || self.is_granted(record, self.own())?)
     }
 
     /// Whether another node, which serves these organisations, may have a committed record.
-    fn may_send(&self, record: &Hash, private: &PrivateRecord, to: Tenants<'_>) -> Result<bool, Self::Error> {
+    fn may_send(
+        &self,
+        record: &Hash,
+        private: &PrivateRecord,
+        to: Tenants<'_>,
+    ) -> Result<bool, Self::Error> {
         // Nodes of this organisation may have what it holds, however it came to hold it.
         if to.host == self.own() {
             return Ok(true);
@@ -106,7 +131,8 @@ pub trait VaultNotes {
         Ok(false)
     }
 
-    /// The records of each [`Event::PurgedBy`] that nobody here keeps. The events are not noted yet.
+    /// The records of each [`Event::PurgedBy`] that nobody here keeps. The events are not noted
+    /// yet.
     fn abandoned(&self, events: &[Event]) -> Result<BTreeSet<Hash>, Self::Error> {
         let mut purged = BTreeMap::new();
         for event in events {
@@ -125,7 +151,9 @@ pub trait VaultNotes {
         for (record, signers) in purged {
             let mut grantees = self.noted(&record, Note::Granted)?;
             // Earlier releases noted no grant for a share.
-            grantees.extend(by_shares(self, &record)?.into_iter().filter(|recipient| recipient == self.own()));
+            grantees.extend(
+                by_shares(self, &record)?.into_iter().filter(|recipient| recipient == self.own()),
+            );
             if grantees.iter().all(|grantee| signers.contains(grantee)) {
                 abandoned.insert(record);
             }

@@ -22,7 +22,8 @@ pub trait LedgerHistory {
     fn hosts_of(&self, member: &Name) -> Result<Vec<Name>, StateError>;
 }
 
-/// The registry, the state and the time are those of the last block, also while earlier ones are searched.
+/// The registry, the state and the time are those of the last block, also while earlier ones are
+/// searched.
 pub struct Search<'a> {
     pub own: &'a Name,
     pub registry: &'a Registry,
@@ -31,17 +32,24 @@ pub struct Search<'a> {
     /// Whether the vault has a content, committed or not.
     pub is_here: &'a dyn Fn(&ContentId) -> Result<bool, StateError>,
     pub now: Timestamp,
-    /// The last transaction that this node was found to have endorsed, so that a batch is decoded once.
+    /// The last transaction that this node was found to have endorsed, so that a batch is decoded
+    /// once.
     pub last_endorsed: Cell<Option<Hash>>,
 }
 
 impl Search<'_> {
-    pub fn events(&self, transaction: &Hash, change: &InventoryChange<'_>) -> Result<Vec<Event>, StateError> {
+    pub fn events(
+        &self,
+        transaction: &Hash,
+        change: &InventoryChange<'_>,
+    ) -> Result<Vec<Event>, StateError> {
         Ok(match change {
             InventoryChange::Store(new) if change.recipients().any(|name| self.serves(name)) => {
                 self.held(new.id, &new.record)?
             }
-            InventoryChange::Discard(failed) if failed.record.recipients().any(|name| self.serves(name)) => {
+            InventoryChange::Discard(failed)
+                if failed.record.recipients().any(|name| self.serves(name)) =>
+            {
                 vec![Event::Purged(failed.id)]
             }
             InventoryChange::Store(new) => self.left_behind(transaction, new)?,
@@ -60,8 +68,11 @@ impl Search<'_> {
             return Ok(vec![]);
         }
         let hosted = private.recipients().filter(|name| *name != self.own && self.serves(name));
-        let held = Event::Held { id: ContentId { record, root: private.root }, until: private.until };
-        let mut events = Vec::from_iter(hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]));
+        let held =
+            Event::Held { id: ContentId { record, root: private.root }, until: private.until };
+        let mut events = Vec::from_iter(
+            hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]),
+        );
         // When old blocks are searched, nothing that was purged since may come back meanwhile.
         let purges = TagTable::at(self.state, Moment::LATEST).partial_purges_of(private);
         if let Some(purges) = purges? {
@@ -70,8 +81,13 @@ impl Search<'_> {
         Ok(events)
     }
 
-    /// A member may move away before its host has seen the commit of what it endorsed. That can be the only copy.
-    fn left_behind(&self, transaction: &Hash, new: &Commitment<'_>) -> Result<Vec<Event>, StateError> {
+    /// A member may move away before its host has seen the commit of what it endorsed. That can be
+    /// the only copy.
+    fn left_behind(
+        &self,
+        transaction: &Hash,
+        new: &Commitment<'_>,
+    ) -> Result<Vec<Event>, StateError> {
         let mut events = Vec::new();
         for holder in &new.record.holders {
             if self.registry.organisations.get(holder).and_then(former_host).is_some()
@@ -107,13 +123,22 @@ impl Search<'_> {
     }
 
     /// What follows for one revision of a purged record.
-    fn erased(&self, record: Hash, holders: &[Name], readers: &[Name], purges: &Purges) -> Vec<Event> {
+    fn erased(
+        &self,
+        record: Hash,
+        holders: &[Name],
+        readers: &[Name],
+        purges: &Purges,
+    ) -> Vec<Event> {
         if purges.erases_everywhere(holders) {
             return vec![Event::Purged(record)];
         }
-        let keeping = holders.iter().chain(readers).filter(|name| self.serves(name) && !purges.binds(name));
+        let keeping =
+            holders.iter().chain(readers).filter(|name| self.serves(name) && !purges.binds(name));
         let grants = keeping.map(|to| Event::Granted { record, to: to.clone() });
-        grants.chain([Event::PurgedBy { record, signers: purges.signers().cloned().collect() }]).collect()
+        grants
+            .chain([Event::PurgedBy { record, signers: purges.signers().cloned().collect() }])
+            .collect()
     }
 
     fn shared(&self, transaction: &Hash, share: &Share) -> Result<Vec<Event>, StateError> {
@@ -132,18 +157,26 @@ impl Search<'_> {
         Ok(events)
     }
 
-    /// Whether a node of its author's organisation has signed a share. Only that says that the author may share.
+    /// Whether a node of its author's organisation has signed a share. Only that says that the
+    /// author may share.
     fn is_countersigned(&self, id: &Hash) -> Result<bool, StateError> {
         self.is_endorsed(id, |author| self.history.hosts_of(author))
     }
 
-    /// Whether a node of certain organisations has signed a transaction. They may depend on its author's.
-    fn is_endorsed(&self, id: &Hash, by: impl Fn(&Name) -> Result<Vec<Name>, StateError>) -> Result<bool, StateError> {
+    /// Whether a node of certain organisations has signed a transaction. They may depend on its
+    /// author's.
+    fn is_endorsed(
+        &self,
+        id: &Hash,
+        by: impl Fn(&Name) -> Result<Vec<Name>, StateError>,
+    ) -> Result<bool, StateError> {
         let Some(committed) = self.state.committed(id)? else { return Ok(false) };
-        let (signed, body) =
-            open(committed.transaction.as_slice()).map_err(|error| StateError(format!("transaction {id}: {error}")))?;
+        let (signed, body) = open(committed.transaction.as_slice())
+            .map_err(|error| StateError(format!("transaction {id}: {error}")))?;
         let mut endorsers = signed.endorsements.iter().map(|endorsement| &endorsement.endorser);
         let organisations = by(&body.author.organisation)?;
-        Ok(endorsers.any(|node| organisations.contains(&node.organisation) && self.registry.nodes.contains_key(node)))
+        Ok(endorsers.any(|node| {
+            organisations.contains(&node.organisation) && self.registry.nodes.contains_key(node)
+        }))
     }
 }

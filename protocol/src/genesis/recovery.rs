@@ -30,19 +30,23 @@ pub struct ChainEnd {
     pub voter_changes: Vec<ValidatorSetChange>,
 }
 
-/// Makes a recovery genesis that suspends the nodes in `without`. It has no signatures yet; all else is checked.
+/// Makes a recovery genesis that suspends the nodes in `without`. It has no signatures yet; all
+/// else is checked.
 pub fn make_recovery_genesis(
     genesis: &Genesis,
     ChainEnd { head, registry, last, voter_changes }: ChainEnd,
     without: BTreeSet<Identity>,
     created: Timestamp,
 ) -> Result<Genesis, RecoveryGenesisError> {
-    let (last, voter_changes) = match genesis.continued().filter(|earlier| earlier.last.hash == last.hash) {
-        Some(earlier) => (earlier.last.clone(), vec![]),
-        None => (last, voter_changes),
+    let (last, voter_changes) =
+        match genesis.continued().filter(|earlier| earlier.last.hash == last.hash) {
+            Some(earlier) => (earlier.last.clone(), vec![]),
+            None => (last, voter_changes),
+        };
+    let predecessor = Predecessor {
+        roots: Some(roots(&head)),
+        ..Predecessor::new(genesis.clone(), voter_changes, last, without)
     };
-    let predecessor =
-        Predecessor { roots: Some(roots(&head)), ..Predecessor::new(genesis.clone(), voter_changes, last, without) };
     let mut registry = Arc::unwrap_or_clone(registry);
     suspend(&predecessor, &mut registry)?;
     successor(predecessor, registry, created)
@@ -52,8 +56,8 @@ fn roots(head: &Head) -> Roots {
     Roots { results_root: head.results_root, state_root: head.state_root }
 }
 
-/// The registry with which the chain goes on after `head`. `registry` is the one that the blocks led to, and stays unless
-/// the network was recovered there.
+/// The registry with which the chain goes on after `head`. `registry` is the one that the blocks
+/// led to, and stays unless the network was recovered there.
 pub fn carry_on(
     genesis: &Genesis,
     head: &Head,
@@ -67,9 +71,13 @@ pub fn carry_on(
     Ok(registry)
 }
 
-/// The registry with which a recovery genesis goes on from the last block of the network before. Checks what the file
-/// cannot prove by itself: that the chain led to its roots and its members.
-pub fn succeed(successor: &Genesis, head: &Head, registry: &Registry) -> Result<Registry, RecoveryGenesisError> {
+/// The registry with which a recovery genesis goes on from the last block of the network before.
+/// Checks what the file cannot prove by itself: that the chain led to its roots and its members.
+pub fn succeed(
+    successor: &Genesis,
+    head: &Head,
+    registry: &Registry,
+) -> Result<Registry, RecoveryGenesisError> {
     let predecessor = successor.continued().ok_or(RecoveryGenesisError::Form)?;
     if predecessor.last.hash != head.hash {
         return Err(RecoveryGenesisError::OtherBlock { height: head.height, found: head.hash });
@@ -87,8 +95,8 @@ pub fn succeed(successor: &Genesis, head: &Head, registry: &Registry) -> Result<
     Ok(registry)
 }
 
-/// Makes all checks of a recovery genesis, except whether its signatures meet the policies. Returns the registry
-/// after the last block, by which the signatures count.
+/// Makes all checks of a recovery genesis, except whether its signatures meet the policies. Returns
+/// the registry after the last block, by which the signatures count.
 pub(super) fn check_predecessor(
     genesis: &Genesis,
     predecessor: &Predecessor,
@@ -111,8 +119,14 @@ pub(super) fn check_predecessor(
 }
 
 /// Returns the registry after the last block, as the lists of the genesis say that it was.
-fn check_continuation(genesis: &Genesis, predecessor: &Predecessor) -> Result<Registry, RecoveryGenesisError> {
-    if !(predecessor.state.is_empty() && predecessor.changes.is_empty() && predecessor.transactions.is_empty()) {
+fn check_continuation(
+    genesis: &Genesis,
+    predecessor: &Predecessor,
+) -> Result<Registry, RecoveryGenesisError> {
+    if !(predecessor.state.is_empty()
+        && predecessor.changes.is_empty()
+        && predecessor.transactions.is_empty())
+    {
         return Err(RecoveryGenesisError::Form);
     }
     match predecessor.genesis.continued() {
@@ -165,17 +179,22 @@ fn check_signatures(
         if !seen.insert(user) {
             return Err(RecoveryGenesisError::Twice(user.clone()));
         }
-        let known = registry.active_user(user).ok_or_else(|| RecoveryGenesisError::Signer(user.clone()))?;
+        let known =
+            registry.active_user(user).ok_or_else(|| RecoveryGenesisError::Signer(user.clone()))?;
         let held = known.public_key.verify(&statement, signature);
         held.map_err(|reason| RecoveryGenesisError::Signature { user: user.clone(), reason })?;
     }
     Ok(())
 }
 
-/// Checks that the signatures meet the policies. They must be verified already. `registry` is the one after the last
-/// block.
-pub(super) fn check_endorsements(predecessor: &Predecessor, registry: &Registry) -> Result<(), RecoveryGenesisError> {
-    let signers: Vec<Identity> = predecessor.signatures.iter().map(|consent| consent.user.clone()).collect();
+/// Checks that the signatures meet the policies. They must be verified already. `registry` is the
+/// one after the last block.
+pub(super) fn check_endorsements(
+    predecessor: &Predecessor,
+    registry: &Registry,
+) -> Result<(), RecoveryGenesisError> {
+    let signers: Vec<Identity> =
+        predecessor.signatures.iter().map(|consent| consent.user.clone()).collect();
     let case = PolicyContext { registry, signers: &signers, contents: &[] };
     for name in predecessor.policies() {
         let explanation = registry.policy(name).map(|policy| policy.explain(&case));

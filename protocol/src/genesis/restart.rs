@@ -1,12 +1,13 @@
-//! The recovery genesis of releases 0.1.0 and 0.2.0. It begins a new chain at height 0, and holds the whole state.
+//! The recovery genesis of releases 0.1.0 and 0.2.0. It begins a new chain at height 0, and holds
+//! the whole state.
 //!
 //! ```text
 //! old genesis ─changes─▶ validators of H ─certify─▶ header(H).state_root ◀─ state before H ─┐
 //!                                           header(H).transactions_root ◀─ block H ─────────┴▶ state after H
 //! ```
 //!
-//! No header certifies the state after the last block H. So the file has the state before it and its transactions, and
-//! everybody who checks the file executes them.
+//! No header certifies the state after the last block H. So the file has the state before it and
+//! its transactions, and everybody who checks the file executes them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -56,7 +57,11 @@ pub fn make_restart_genesis(
 ) -> Result<Genesis, RecoveryGenesisError> {
     let state = snapshot.state.into_iter().map(|(key, value)| Ok((text(key)?, Base64(value))));
     let mut predecessor = Predecessor {
-        transactions: snapshot.transactions.iter().map(|bytes| Base64(bytes.as_slice().to_vec())).collect(),
+        transactions: snapshot
+            .transactions
+            .iter()
+            .map(|bytes| Base64(bytes.as_slice().to_vec()))
+            .collect(),
         state: state.collect::<Result<_, RecoveryGenesisError>>()?,
         ..Predecessor::new(genesis.clone(), snapshot.voter_changes, snapshot.last, without)
     };
@@ -65,8 +70,12 @@ pub fn make_restart_genesis(
     successor(predecessor, registry, created)
 }
 
-/// Checks that the genesis has the state that the old chain led to. Returns the registry after the last block.
-pub(super) fn check(genesis: &Genesis, predecessor: &Predecessor) -> Result<Registry, RecoveryGenesisError> {
+/// Checks that the genesis has the state that the old chain led to. Returns the registry after the
+/// last block.
+pub(super) fn check(
+    genesis: &Genesis,
+    predecessor: &Predecessor,
+) -> Result<Registry, RecoveryGenesisError> {
     if genesis.rules >= keyed::SINCE || predecessor.genesis.continued().is_some() {
         return Err(RecoveryGenesisError::Form);
     }
@@ -79,8 +88,8 @@ pub(super) fn check(genesis: &Genesis, predecessor: &Predecessor) -> Result<Regi
     Ok(after)
 }
 
-/// Checks the end of the old chain and executes its last block. Returns the changes of the state, suspensions
-/// included, and the registry after the last block, without the suspensions.
+/// Checks the end of the old chain and executes its last block. Returns the changes of the state,
+/// suspensions included, and the registry after the last block, without the suspensions.
 fn executed(predecessor: &Predecessor) -> Result<(Changes, Registry), RecoveryGenesisError> {
     let (_, Execution { registry, mut writes, .. }) = execute_last(predecessor)?;
     let after = Registry::clone(&registry);
@@ -93,26 +102,41 @@ fn text(key: Vec<u8>) -> Result<String, RecoveryGenesisError> {
     String::from_utf8(key).map_err(|error| RecoveryGenesisError::Key { key: error.into_bytes() })
 }
 
-/// The execution results of the last block's transactions, with their ids. A contract call that reads a record may
-/// have had another result on the old network.
-pub fn outcomes(predecessor: &Predecessor) -> Result<Vec<(Hash, ExecutionResult)>, RecoveryGenesisError> {
+/// The execution results of the last block's transactions, with their ids. A contract call that
+/// reads a record may have had another result on the old network.
+pub fn outcomes(
+    predecessor: &Predecessor,
+) -> Result<Vec<(Hash, ExecutionResult)>, RecoveryGenesisError> {
     let (transactions, execution) = execute_last(predecessor)?;
     Ok(transactions.into_iter().map(|transaction| transaction.id).zip(execution.outcomes).collect())
 }
 
-fn execute_last(predecessor: &Predecessor) -> Result<(Vec<Transaction>, Execution), RecoveryGenesisError> {
-    let (network, mode, header) = (predecessor.genesis.id(), predecessor.genesis.consensus, &predecessor.last.header);
+fn execute_last(
+    predecessor: &Predecessor,
+) -> Result<(Vec<Transaction>, Execution), RecoveryGenesisError> {
+    let (network, mode, header) =
+        (predecessor.genesis.id(), predecessor.genesis.consensus, &predecessor.last.header);
     let before = header.height.previous().ok_or(RecoveryGenesisError::NoBlock)?;
     check_last(predecessor)?;
 
-    let entries = || predecessor.state.iter().map(|(key, Base64(value))| (key.clone().into_bytes(), value.clone()));
+    let entries = || {
+        predecessor
+            .state
+            .iter()
+            .map(|(key, Base64(value))| (key.clone().into_bytes(), value.clone()))
+    };
     let writes: Writes = entries().map(|(key, value)| (key, Some(value))).collect();
     let update = minidlt_state::update(&Empty, 0, &writes)?;
     if update.root != header.state_root {
-        return Err(RecoveryGenesisError::StateRoot { computed: update.root, certified: header.state_root });
+        return Err(RecoveryGenesisError::StateRoot {
+            computed: update.root,
+            certified: header.state_root,
+        });
     }
-    let registry = Arc::new(Registry::read(mode, entries()).map_err(RecoveryGenesisError::Registry)?);
-    let transactions = predecessor.transactions.iter().map(|Base64(bytes)| bytes.clone().into()).collect();
+    let registry =
+        Arc::new(Registry::read(mode, entries()).map_err(RecoveryGenesisError::Registry)?);
+    let transactions =
+        predecessor.transactions.iter().map(|Base64(bytes)| bytes.clone().into()).collect();
     let transactions = Block { header: header.clone(), transactions }.parse(&network)?;
     header.check_transactions(transactions.iter(), &registry)?;
     let head = Head {

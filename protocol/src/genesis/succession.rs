@@ -41,11 +41,15 @@ pub(super) fn successor(
 }
 
 /// Suspends the nodes that are gone. Returns their entries.
-pub(super) fn suspend(predecessor: &Predecessor, registry: &mut Registry) -> Result<Writes, RecoveryGenesisError> {
+pub(super) fn suspend(
+    predecessor: &Predecessor,
+    registry: &mut Registry,
+) -> Result<Writes, RecoveryGenesisError> {
     let mut writes = Writes::new();
     for node in &predecessor.without {
         let orderer = registry.nodes.get(node).filter(|node| node.votes());
-        let revision = orderer.ok_or_else(|| RecoveryGenesisError::NotAnOrderer(node.clone()))?.revision;
+        let revision =
+            orderer.ok_or_else(|| RecoveryGenesisError::NotAnOrderer(node.clone()))?.revision;
         let change = Change::ChangeNode(ChangeNode {
             node: node.clone(),
             revision,
@@ -57,14 +61,21 @@ pub(super) fn suspend(predecessor: &Predecessor, registry: &mut Registry) -> Res
         });
         let suspended = governance::apply(&change, registry, predecessor.last.header.created);
         match suspended {
-            // Members can give the type another policy on the new chain. On the old one, nobody can.
+            // Members can give the type another policy on the new chain. On the old one, nobody
+            // can.
             Err(ChangeRefused::BadTypePolicy { .. }) if !registry.rules.is_first() => {
-                let lost =
-                    Node { standing: MemberStatus::Suspended, revision: revision + 1, ..registry.nodes[node].clone() };
+                let lost = Node {
+                    standing: MemberStatus::Suspended,
+                    revision: revision + 1,
+                    ..registry.nodes[node].clone()
+                };
                 registry.put(Entry::Node(lost));
             }
             suspended => {
-                suspended.map_err(|reason| RecoveryGenesisError::Without { node: node.clone(), reason })?;
+                suspended.map_err(|reason| RecoveryGenesisError::Without {
+                    node: node.clone(),
+                    reason,
+                })?;
             }
         }
         let key = EntryKey::Node(node.clone());
@@ -81,8 +92,12 @@ pub(super) fn check_last(predecessor: &Predecessor) -> Result<(), RecoveryGenesi
     Ok(last.verify("last", &genesis.id(), genesis.follow(voter_changes, height)?.at(height))?)
 }
 
-/// Checks that the version of the rules and the lists of members and policies are those of the registry.
-pub(super) fn check_lists(genesis: &Genesis, registry: &Registry) -> Result<(), RecoveryGenesisError> {
+/// Checks that the version of the rules and the lists of members and policies are those of the
+/// registry.
+pub(super) fn check_lists(
+    genesis: &Genesis,
+    registry: &Registry,
+) -> Result<(), RecoveryGenesisError> {
     let policies = registry.policies.iter().map(|(name, entry)| (name, &entry.policy));
     let lists = [
         ("rules", genesis.rules == registry.rules),

@@ -12,10 +12,11 @@ use crate::{
     types::Timestamp,
 };
 
-/// Limit: days for which a proposal can be read after it has ended. If its author's room is needed, it goes sooner.
+/// Limit: days for which a proposal can be read after it has ended. If its author's room is needed,
+/// it goes sooner.
 pub const ENDED_DAYS: u64 = 30;
-/// Limit: days for which the content of a private proposal that was declined waits for a correction, so that both can be
-/// compared. Then it is destroyed.
+/// Limit: days for which the content of a private proposal that was declined waits for a
+/// correction, so that both can be compared. Then it is destroyed.
 pub const CORRECTION_DAYS: u64 = 7;
 const DAY_MILLIS: u64 = 24 * 3_600_000;
 
@@ -55,28 +56,38 @@ impl Ending {
     }
 }
 
-/// Whether no later block can mend what the ledger says against a transaction. A record that it names may still come, and
-/// so may a revision that this node lacks yet.
+/// Whether no later block can mend what the ledger says against a transaction. A record that it
+/// names may still come, and so may a revision that this node lacks yet.
 pub fn is_final(refusal: &Refusal) -> bool {
     match refusal {
-        Refusal::Private(PrivateRefused::Row { reason, .. }) => is_final(&Refusal::Private((**reason).clone())),
-        Refusal::Edit(EditRefused::Edit { reason, .. }) | Refusal::Private(PrivateRefused::Edit(reason)) => {
-            match **reason {
-                EditRefusal::Stale { named, found } => found > named,
-                EditRefusal::CancelledTarget { .. } | EditRefusal::RecentTarget { .. } => true,
-                _ => matches!(reason.kind(), "record-cancelled" | "record-exists" | "stale-revision"),
-            }
+        Refusal::Private(PrivateRefused::Row { reason, .. }) => {
+            is_final(&Refusal::Private((**reason).clone()))
         }
-        _ => matches!(refusal.kind(), "already-there" | "not-proposed" | "revoked" | "stale-revision"),
+        Refusal::Edit(EditRefused::Edit { reason, .. })
+        | Refusal::Private(PrivateRefused::Edit(reason)) => match **reason {
+            EditRefusal::Stale { named, found } => found > named,
+            EditRefusal::CancelledTarget { .. } | EditRefusal::RecentTarget { .. } => true,
+            _ => matches!(reason.kind(), "record-cancelled" | "record-exists" | "stale-revision"),
+        },
+        _ => matches!(
+            refusal.kind(),
+            "already-there" | "not-proposed" | "revoked" | "stale-revision"
+        ),
     }
 }
 
-/// Whether a transaction cannot be verified only because of what members can undo, such as a suspension.
+/// Whether a transaction cannot be verified only because of what members can undo, such as a
+/// suspension.
 pub(super) fn is_passing(refusal: &Refusal) -> bool {
     match refusal {
-        Refusal::Record(TypeRefused::Inactive { standing, .. }) => *standing != MemberStatus::Revoked,
+        Refusal::Record(TypeRefused::Inactive { standing, .. }) => {
+            *standing != MemberStatus::Revoked
+        }
         Refusal::Private(refusal) => {
-            matches!(refusal.cause(), PrivateRefused::Holder(..) | PrivateRefused::TypeHolders { .. })
+            matches!(
+                refusal.cause(),
+                PrivateRefused::Holder(..) | PrivateRefused::TypeHolders { .. }
+            )
         }
         _ => matches!(refusal, Refusal::UnknownAuthor(_) | Refusal::NotPermitted { .. }),
     }

@@ -8,14 +8,17 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{CORRECTION_DAYS, ENDED_DAYS, NotKept, NoteRefused, Outcome, Proposal, ProposalDigest, quotas::QuotaUsage};
+use super::{
+    CORRECTION_DAYS, ENDED_DAYS, NotKept, NoteRefused, Outcome, Proposal, ProposalDigest,
+    quotas::QuotaUsage,
+};
 use crate::{
     registry::Tenants,
     types::{Hash, Identity, Timestamp},
 };
 
-/// What release 0.2.0 kept of a proposal that was withdrawn, until it expired. So no node that has not heard of it brings
-/// it back.
+/// What release 0.2.0 kept of a proposal that was withdrawn, until it expired. So no node that has
+/// not heard of it brings it back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Withdrawal {
@@ -73,25 +76,33 @@ impl Proposals {
         self.by_change.range(change.saturating_add(1)..).filter_map(|(_, id)| self.get(id))
     }
 
-    /// The proposal that this one corrects. Nobody can claim to be corrected by the proposal of another.
+    /// The proposal that this one corrects. Nobody can claim to be corrected by the proposal of
+    /// another.
     pub fn replaced_by(&self, new: &Proposal) -> Option<Hash> {
-        let named = self.replaced.range((new.id(), Hash::ZERO)..).take_while(|(id, _)| *id == new.id());
-        let is_own = |old: &Hash| self.get(old).is_some_and(|old| old.transaction().author == new.transaction().author);
+        let named =
+            self.replaced.range((new.id(), Hash::ZERO)..).take_while(|(id, _)| *id == new.id());
+        let is_own = |old: &Hash| {
+            self.get(old).is_some_and(|old| old.transaction().author == new.transaction().author)
+        };
         named.map(|(_, old)| *old).find(is_own)
     }
 
-    /// Refuses a second replacement while the first waits or has taken effect: both could be committed.
+    /// Refuses a second replacement while the first waits or has taken effect: both could be
+    /// committed.
     pub fn check_replacement(&self, old: &Proposal, new: &Hash) -> Result<(), NoteRefused> {
         let earlier = old.replacements().filter(|id| id != new).filter_map(|id| self.get(&id));
-        let mut standing =
-            earlier.filter(|one| matches!(one.outcome(), None | Some(Outcome::Committed | Outcome::Replaced)));
+        let mut standing = earlier.filter(|one| {
+            matches!(one.outcome(), None | Some(Outcome::Committed | Outcome::Replaced))
+        });
         standing.next().map_or(Ok(()), |one| Err(NoteRefused::Replaced(one.id())))
     }
 
-    /// Refuses a public proposal in the place of a private one. Its author has most likely forgotten the holders.
+    /// Refuses a public proposal in the place of a private one. Its author has most likely
+    /// forgotten the holders.
     pub fn check_privacy(&self, new: &Proposal) -> Result<(), NotKept> {
         let is_private = |old: &Hash| self.get(old).is_some_and(|old| old.holders().is_some());
-        let private = self.replaced_by(new).filter(|old| new.holders().is_none() && is_private(old));
+        let private =
+            self.replaced_by(new).filter(|old| new.holders().is_none() && is_private(old));
         private.map_or(Ok(()), |old| Err(NotKept::Disclosure(old)))
     }
 
@@ -102,14 +113,23 @@ impl Proposals {
         match ending.outcome {
             Outcome::Committed => true,
             Outcome::Failed | Outcome::Withdrawn | Outcome::Expired => false,
-            Outcome::Replaced if replacements.peek().is_some() => replacements.any(|new| new.ending().is_none()),
+            Outcome::Replaced if replacements.peek().is_some() => {
+                replacements.any(|new| new.ending().is_none())
+            }
             Outcome::Declined | Outcome::Replaced => !ending.is_older(CORRECTION_DAYS, now),
         }
     }
 
     /// Which proposals of a node of this organisation may bring something new.
-    pub fn lacking<'a>(&self, tenants: impl Into<Tenants<'a>> + Copy, theirs: &[ProposalDigest]) -> Vec<Hash> {
-        let is_new = |one: &&ProposalDigest| match self.get(&one.id).map(|own| own.digest_for(tenants).endorsers) {
+    pub fn lacking<'a>(
+        &self,
+        tenants: impl Into<Tenants<'a>> + Copy,
+        theirs: &[ProposalDigest],
+    ) -> Vec<Hash> {
+        let is_new = |one: &&ProposalDigest| match self
+            .get(&one.id)
+            .map(|own| own.digest_for(tenants).endorsers)
+        {
             _ if one.endorsers.is_none() || self.withdrawals.contains_key(&one.id) => false,
             None => true,
             Some(own) => own.is_some() && own != one.endorsers,
@@ -118,10 +138,17 @@ impl Proposals {
     }
 
     /// What a node of this organisation says was withdrawn, and may say so.
-    pub fn withdrawn_by<'a>(&self, tenants: impl Into<Tenants<'a>> + Copy, theirs: &[ProposalDigest]) -> Vec<Hash> {
-        let named = theirs.iter().filter(|one| one.endorsers.is_none()).filter_map(|one| self.get(&one.id));
-        let own = named
-            .filter(|one| tenants.into().contains(&one.transaction().author.organisation) && one.can_be_withdrawn());
+    pub fn withdrawn_by<'a>(
+        &self,
+        tenants: impl Into<Tenants<'a>> + Copy,
+        theirs: &[ProposalDigest],
+    ) -> Vec<Hash> {
+        let named =
+            theirs.iter().filter(|one| one.endorsers.is_none()).filter_map(|one| self.get(&one.id));
+        let own = named.filter(|one| {
+            tenants.into().contains(&one.transaction().author.organisation)
+                && one.can_be_withdrawn()
+        });
         own.map(|one| one.id()).collect()
     }
 
@@ -134,12 +161,15 @@ impl Proposals {
         self.withdrawals.insert(id, withdrawal);
     }
 
-    /// Checks that a proposal can be put. Returns one that must be forgotten first; then it is to be checked again.
+    /// Checks that a proposal can be put. Returns one that must be forgotten first; then it is to
+    /// be checked again.
     pub fn check_room(&self, new: &Proposal, now: Timestamp) -> Result<Option<Hash>, NotKept> {
         if self.withdrawals.contains_key(&new.id()) {
             return Err(NotKept::Ended("it was withdrawn".into()));
         }
-        let Some(share) = self.room.overfilled(self.get(&new.id()).map(|old| &**old), new) else { return Ok(None) };
+        let Some(share) = self.room.overfilled(self.get(&new.id()).map(|old| &**old), new) else {
+            return Ok(None);
+        };
         let may_go = |one: &&Arc<Proposal>| {
             one.is_closed(now) && share.includes(&one.transaction().author) && one.id() != new.id()
         };
@@ -161,9 +191,13 @@ impl Proposals {
 
     /// Those that were readable for long enough.
     pub fn overdue(&self, now: Timestamp) -> Vec<Hash> {
-        let is_old = |one: &Proposal| one.ending().is_some_and(|ending| ending.is_older(ENDED_DAYS, now));
-        let ended = self.after(None).filter(|one| one.is_closed(now) && is_old(one)).map(|one| one.id());
-        ended.chain(self.withdrawals.iter().filter(|(_, one)| one.expires < now).map(|(id, _)| *id)).collect()
+        let is_old =
+            |one: &Proposal| one.ending().is_some_and(|ending| ending.is_older(ENDED_DAYS, now));
+        let ended =
+            self.after(None).filter(|one| one.is_closed(now) && is_old(one)).map(|one| one.id());
+        ended
+            .chain(self.withdrawals.iter().filter(|(_, one)| one.expires < now).map(|(id, _)| *id))
+            .collect()
     }
 
     pub fn forget(&mut self, id: &Hash) {

@@ -1,9 +1,11 @@
-//! Proposals: signed transactions that wait for the endorsements of people. Proposed blocks are something else.
+//! Proposals: signed transactions that wait for the endorsements of people. Proposed blocks are
+//! something else.
 //!
-//! An author gives a transaction to one node, and the nodes pass it on; a private one only among its holders. So everybody
-//! who is asked finds it at a node of the own organisation. Endorsements and notes are merged in any order, until all nodes
-//! have the same ones. Each node finds out by itself that a proposal has ended, from its notes and from the ledger. When
-//! nobody is missing, the author's gateways submit the transaction.
+//! An author gives a transaction to one node, and the nodes pass it on; a private one only among
+//! its holders. So everybody who is asked finds it at a node of the own organisation. Endorsements
+//! and notes are merged in any order, until all nodes have the same ones. Each node finds out by
+//! itself that a proposal has ended, from its notes and from the ledger. When nobody is missing,
+//! the author's gateways submit the transaction.
 //!
 //! ```text
 //! a change here ── Have ──▶ other nodes ── Get, what they lack ──▶ here ── Copies ──▶ merged there: a change there
@@ -21,7 +23,10 @@ use thiserror::Error;
 pub use self::{
     ending::{CORRECTION_DAYS, ENDED_DAYS, Ending, Outcome, is_final},
     list::{Changes, Proposals, Withdrawal},
-    note::{MAX_NOTE_CHARS, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, Note, NoteKind, NoteRefused, SignedNote},
+    note::{
+        MAX_NOTE_CHARS, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, Note, NoteKind, NoteRefused,
+        SignedNote,
+    },
     proposal::{Proposal, StoredProposal, divide},
     quotas::{MAX_PROPOSALS, MAX_PROPOSALS_BYTES, Quota},
 };
@@ -31,13 +36,14 @@ use crate::{
     types::{Hash, Identity, RulesVersion},
 };
 
-/// The first version of the rules with notes and private proposals. Programs that know only earlier ones could not pass
-/// them on.
+/// The first version of the rules with notes and private proposals. Programs that know only earlier
+/// ones could not pass them on.
 pub const SINCE: RulesVersion = RulesVersion::THIRD;
 
 /// Limit: most proposals that one message tells of. More go with the next.
 pub const MAX_DIGESTS: usize = 1_024;
-/// Limit: most bytes of proposals in a message, which is room for the largest with its content and all notes.
+/// Limit: most bytes of proposals in a message, which is room for the largest with its content and
+/// all notes.
 pub const MAX_COPIES_BYTES: usize = 6 << 20;
 
 /// Messages between nodes about proposals.
@@ -48,7 +54,8 @@ pub enum ProposalMessage {
     Have(Vec<ProposalDigest>),
     /// Requests these.
     Get(Vec<Hash>),
-    /// The answer to a program that knows only version 2 of the rules, with as many as fit into a message.
+    /// The answer to a program that knows only version 2 of the rules, with as many as fit into a
+    /// message.
     Got(Vec<TransactionBytes>),
     /// The answer to others.
     Copies(Vec<ProposalCopy>),
@@ -59,8 +66,8 @@ pub enum ProposalMessage {
 #[serde(deny_unknown_fields)]
 pub struct ProposalDigest {
     pub id: Hash,
-    /// A hash of who has endorsed it, and of the notes that the receiver may have. `None` if it was withdrawn; only nodes
-    /// of its author's organisation can say so.
+    /// A hash of who has endorsed it, and of the notes that the receiver may have. `None` if it was
+    /// withdrawn; only nodes of its author's organisation can say so.
     pub endorsers: Option<Hash>,
 }
 
@@ -83,7 +90,9 @@ impl ProposalCopy {
     /// About its size, in bytes.
     pub fn size(&self) -> usize {
         let notes: usize = self.notes.iter().map(|one| one.note.size()).sum();
-        self.transaction.as_slice().len() + notes + self.content.as_ref().map_or(0, PrivateContents::size)
+        self.transaction.as_slice().len()
+            + notes
+            + self.content.as_ref().map_or(0, PrivateContents::size)
     }
 }
 
@@ -101,20 +110,20 @@ pub enum NotKept {
     #[error("no proposal {0} is here; /v1/transactions/{0} tells whether it is committed")]
     Unknown(Hash),
     #[error(
-        "a private record can wait for people from version 3 of the rules on; the members can agree on them (minidlt rules \
-         adopt 3), or pass it round as a file (--out)"
+        "a private record can wait for people from version 3 of the rules on; the members can \
+         agree on them (minidlt rules adopt 3), or pass it round as a file (--out)"
     )]
     Private,
     #[error("a private record that is proposed must come with its content, in CBOR")]
     NoContent,
     #[error(
-        "{0} may not read private records at this node; use a node of its organisation, and see the setting \
-         `private.readers` there"
+        "{0} may not read private records at this node; use a node of its organisation, and see \
+         the setting `private.readers` there"
     )]
     NoReader(Identity),
     #[error(
-        "it would show to all members what corrects the private proposal {0}; make it private, too (--private-to), or \
-         propose it without replacing that"
+        "it would show to all members what corrects the private proposal {0}; make it private, too \
+         (--private-to), or propose it without replacing that"
     )]
     Disclosure(Hash),
     #[error("no person has to sign it: submit it")]
@@ -122,8 +131,8 @@ pub enum NotKept {
     #[error("everybody has signed it, and it is being submitted: it is too late for this")]
     Complete,
     #[error(
-        "there is no room for more proposals and notes {0}; those that were withdrawn, declined or replaced take theirs \
-         until they expire"
+        "there is no room for more proposals and notes {0}; those that were withdrawn, declined or \
+         replaced take theirs until they expire"
     )]
     Full(Quota),
     #[error("it cannot be kept: {0}")]

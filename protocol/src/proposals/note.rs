@@ -12,12 +12,15 @@ use crate::{
 
 /// Limit: most characters of a remark, or of the reason why a proposal is declined. Beyond it: 422.
 pub const MAX_NOTE_CHARS: usize = 1_000;
-/// Limit: most remarks of one organisation on a proposal, and as many declines and replacements. Beyond it: 422.
+/// Limit: most remarks of one organisation on a proposal, and as many declines and replacements.
+/// Beyond it: 422.
 pub const MAX_NOTES_OF_ORGANISATION: usize = 32;
 /// Limit: most notes of all kinds on a proposal.
 pub const MAX_NOTES: usize = 512;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum NoteKind {
     /// Who is asked will not sign. Everybody who sees the proposal sees this.
@@ -66,29 +69,43 @@ pub struct SignedNote {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum NoteRefused {
     #[error(
-        "declines, remarks and replacements are possible from version 3 of the rules on, and version {0} is in force; the \
-         members can agree on newer ones (minidlt rules adopt 3)"
+        "declines, remarks and replacements are possible from version 3 of the rules on, and \
+         version {0} is in force; the members can agree on newer ones (minidlt rules adopt 3)"
     )]
     Rules(RulesVersion),
     #[error("its text has {0} characters, and may have {MAX_NOTE_CHARS}")]
     TooLong(usize),
     #[error("it has no text; say why, or what you mean")]
     Empty,
-    #[error("a note of kind `replace`, and no other, names a `replacement`, which is another proposal")]
+    #[error(
+        "a note of kind `replace`, and no other, names a `replacement`, which is another proposal"
+    )]
     Replacement,
     #[error("it is dated before the proposal, or in the future; check the clock")]
     Time,
-    #[error("{0} is no user in good standing, or has not signed it with the key that is on the ledger")]
+    #[error(
+        "{0} is no user in good standing, or has not signed it with the key that is on the ledger"
+    )]
     Signature(Identity),
-    #[error("{0} is not asked to sign this proposal, or has signed or declined it already, and so cannot decline it")]
+    #[error(
+        "{0} is not asked to sign this proposal, or has signed or declined it already, and so \
+         cannot decline it"
+    )]
     NotAsked(Identity),
-    #[error("{0} is no party to this proposal; remarks are made and read by the parties, at their own nodes")]
+    #[error(
+        "{0} is no party to this proposal; remarks are made and read by the parties, at their own \
+         nodes"
+    )]
     NoParty(Name),
     #[error("only its author, {0}, can replace a proposal")]
     NotAuthor(Identity),
-    #[error("it is replaced already, by proposal {0}; look at that, and replace that if it is wrong")]
+    #[error(
+        "it is replaced already, by proposal {0}; look at that, and replace that if it is wrong"
+    )]
     Replaced(Hash),
-    #[error("the proposal has as many of these notes of {0} as it may; say the rest in another way")]
+    #[error(
+        "the proposal has as many of these notes of {0} as it may; say the rest in another way"
+    )]
     TooMany(Name),
 }
 
@@ -119,9 +136,17 @@ impl Note {
         }
     }
 
-    pub(super) fn check_time(&self, proposed: Timestamp, now: Timestamp) -> Result<(), NoteRefused> {
+    pub(super) fn check_time(
+        &self,
+        proposed: Timestamp,
+        now: Timestamp,
+    ) -> Result<(), NoteRefused> {
         let is_early = self.created.plus_millis(2 * CLOCK_WINDOW_MILLIS) < proposed;
-        if is_early || self.created > now.plus_millis(CLOCK_WINDOW_MILLIS) { Err(NoteRefused::Time) } else { Ok(()) }
+        if is_early || self.created > now.plus_millis(CLOCK_WINDOW_MILLIS) {
+            Err(NoteRefused::Time)
+        } else {
+            Ok(())
+        }
     }
 
     /// About what it takes in memory and on disk, in bytes.

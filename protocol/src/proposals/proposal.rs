@@ -1,12 +1,13 @@
-//! One proposal: its endorsements, its notes, and whether it still waits. Each change makes a new value.
+//! One proposal: its endorsements, its notes, and whether it still waits. Each change makes a new
+//! value.
 
 use std::{slice, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Ending, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, NotKept, NoteKind, NoteRefused, Outcome, ProposalDigest, SINCE,
-    SignedNote, ending::is_passing, is_final,
+    Ending, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, NotKept, NoteKind, NoteRefused, Outcome,
+    ProposalDigest, SINCE, SignedNote, ending::is_passing, is_final,
 };
 use crate::{
     block::SharedTransaction,
@@ -31,14 +32,16 @@ pub struct Proposal {
     notes: Vec<SignedNote>,
     /// Whom the policies ask for besides the author, whether they have signed or not.
     asked: People,
-    /// The room that it took when it came or was loaded. It stays the same, so that no later change lacks room.
+    /// The room that it took when it came or was loaded. It stays the same, so that no later change
+    /// lacks room.
     bytes: usize,
 }
 
 #[derive(Debug, Clone)]
 enum State {
     Waiting(Waiting),
-    /// It does not hold by this ledger, and may again: its author may be suspended, or the ledger an old copy.
+    /// It does not hold by this ledger, and may again: its author may be suspended, or the ledger
+    /// an old copy.
     Dormant(Arc<Transaction>),
     /// Its signatures held when it came, and may hold no more.
     Ended(Arc<Transaction>, Ending),
@@ -72,17 +75,24 @@ impl Proposal {
             return Err(NotKept::Private);
         }
         if transaction.restatement().is_some() {
-            let what = "a proposal would not show the extracts of a restatement; pass its file to the signers";
+            let what = "a proposal would not show the extracts of a restatement; pass its file to \
+                        the signers";
             return Err(Refusal::Malformed(what.into()).into());
         }
-        // A share never waits for people, not even where the new holder has no peer now. Nobody may see a secret.
+        // A share never waits for people, not even where the new holder has no peer now. Nobody may
+        // see a secret.
         let is_for_nodes = transaction.is_share() || private.is_some_and(PrivateRecord::is_secret);
         if is_for_nodes || lacks_only_peers(&transaction, registry) {
             return Err(NotKept::NotNeeded);
         }
-        if let Some(holders) = transaction.holders().filter(|_| transaction.effect.edits().is_some()) {
-            let outsiders: Vec<_> =
-                registry.users.keys().filter(|user| !holders.contains(&user.organisation)).collect();
+        if let Some(holders) =
+            transaction.holders().filter(|_| transaction.effect.edits().is_some())
+        {
+            let outsiders: Vec<_> = registry
+                .users
+                .keys()
+                .filter(|user| !holders.contains(&user.organisation))
+                .collect();
             if !is_meetable_without(&transaction, &outsiders, registry) {
                 return Err(Refusal::from(PrivateRefused::Outsiders).into());
             }
@@ -90,8 +100,8 @@ impl Proposal {
         Ok(Self::merged(&transaction, Vec::new(), Vec::new(), registry))
     }
 
-    /// With those of these endorsements that a policy asks for and whose signatures hold now. `bare` has none itself. The
-    /// result does not depend on the order in which endorsements come.
+    /// With those of these endorsements that a policy asks for and whose signatures hold now.
+    /// `bare` has none itself. The result does not depend on the order in which endorsements come.
     fn merged(
         bare: &SharedTransaction,
         mut endorsements: Vec<Endorsement>,
@@ -103,8 +113,11 @@ impl Proposal {
         let (mut transaction, mut missing) = (bare.clone(), asked.clone());
         for endorsement in endorsements {
             // What nobody asks for would only take the room of others.
-            if is_among(&endorsement.endorser, &missing, registry) && !has_signed(&endorsement.endorser, &transaction) {
-                let all = [transaction.endorsements.as_slice(), slice::from_ref(&endorsement)].concat();
+            if is_among(&endorsement.endorser, &missing, registry)
+                && !has_signed(&endorsement.endorser, &transaction)
+            {
+                let all =
+                    [transaction.endorsements.as_slice(), slice::from_ref(&endorsement)].concat();
                 // The signer may have got another key since.
                 if let Ok(endorsed) = Transaction::endorsed(&transaction, &all, registry) {
                     transaction = endorsed.into();
@@ -113,11 +126,17 @@ impl Proposal {
             }
         }
         let is_complete = lacks_only_peers(&transaction, registry);
-        let state = State::Waiting(Waiting { transaction, missing, is_complete, registry: registry.clone() });
+        let state = State::Waiting(Waiting {
+            transaction,
+            missing,
+            is_complete,
+            registry: registry.clone(),
+        });
         Self { state, notes, asked, bytes: bare.proposal_size(registry) }
     }
 
-    /// Reads what was stored. One that waited is verified again. It does not end here, for the ledger may not have caught up.
+    /// Reads what was stored. One that waited is verified again. It does not end here, for the
+    /// ledger may not have caught up.
     pub fn load(
         stored: StoredProposal,
         network: &Hash,
@@ -128,7 +147,12 @@ impl Proposal {
         // It may be from before a recovery.
         let made_for = open(transaction.as_slice())?.1.network;
         let transaction = Transaction::parse(transaction, &made_for)?.with_schema_taken(registry);
-        let dormant = Self { bytes: transaction.size(), state: State::Dormant(transaction.into()), notes, asked };
+        let dormant = Self {
+            bytes: transaction.size(),
+            state: State::Dormant(transaction.into()),
+            notes,
+            asked,
+        };
         if let Some(ending) = ending {
             return Ok(dormant.ended(ending));
         }
@@ -138,11 +162,13 @@ impl Proposal {
     }
 
     pub fn stored(&self) -> StoredProposal {
-        let (notes, asked, ending) = (self.notes.clone(), self.asked.clone(), self.ending().cloned());
+        let (notes, asked, ending) =
+            (self.notes.clone(), self.asked.clone(), self.ending().cloned());
         StoredProposal { transaction: self.transaction().bytes.clone(), notes, asked, ending }
     }
 
-    /// Judges it by another registry. Endorsements that hold no more are dropped, so their signers are asked again.
+    /// Judges it by another registry. Endorsements that hold no more are dropped, so their signers
+    /// are asked again.
     pub fn verified_again(&self, network: &Hash, registry: &Arc<Registry>, now: Timestamp) -> Self {
         let author = &self.transaction().author;
         let verified = divide(&self.transaction().bytes).and_then(|(bare, endorsements)| {
@@ -151,15 +177,22 @@ impl Proposal {
                 .with_schema_taken(registry);
             bare.authorise(registry, None)?;
             let bare = bare.verify(registry)?;
-            bare.check_change(registry, now).err().filter(is_final).map_or(Ok((bare, endorsements)), Err)
+            bare.check_change(registry, now)
+                .err()
+                .filter(is_final)
+                .map_or(Ok((bare, endorsements)), Err)
         });
         let reason = match (verified, registry.users.get(author)) {
             (Ok((bare, endorsements)), _) => {
                 let merged = Self::merged(&bare.into(), endorsements, self.notes.clone(), registry);
                 return Self { bytes: self.bytes, ..merged }.settled(registry, now);
             }
-            (Err(Refusal::WrongNetwork { .. }), _) => "the network was recovered meanwhile; propose it anew".into(),
-            (Err(_), Some(user)) if user.standing == MemberStatus::Revoked => format!("its author {author} is revoked"),
+            (Err(Refusal::WrongNetwork { .. }), _) => {
+                "the network was recovered meanwhile; propose it anew".into()
+            }
+            (Err(_), Some(user)) if user.standing == MemberStatus::Revoked => {
+                format!("its author {author} is revoked")
+            }
             (Err(Refusal::BadSignature(_)), _) => Refusal::KeyReplaced(author.clone()).to_string(),
             (Err(refusal), _) if is_passing(&refusal) => {
                 return Self { state: State::Dormant(self.unverified()), ..self.clone() };
@@ -170,8 +203,14 @@ impl Proposal {
     }
 
     /// With further endorsements, as far as they count. One that has ended takes none.
-    pub fn endorsed(&self, endorsements: &[Endorsement], registry: &Arc<Registry>) -> Result<Self, Refusal> {
-        let is_news = |known: &&SharedTransaction| endorsements.iter().any(|one| !known.endorsements.contains(one));
+    pub fn endorsed(
+        &self,
+        endorsements: &[Endorsement],
+        registry: &Arc<Registry>,
+    ) -> Result<Self, Refusal> {
+        let is_news = |known: &&SharedTransaction| {
+            endorsements.iter().any(|one| !known.endorsements.contains(one))
+        };
         let Some(known) = self.waiting().filter(is_news) else { return Ok(self.clone()) };
         self.with_endorsements(known, [&known.endorsements, endorsements].concat(), registry)
     }
@@ -191,8 +230,8 @@ impl Proposal {
         Ok(Self { bytes: self.bytes, ..merged })
     }
 
-    /// Refuses a note that a person may not make now. One that another node passes on was made earlier, when other
-    /// signatures may have been missing.
+    /// Refuses a note that a person may not make now. One that another node passes on was made
+    /// earlier, when other signatures may have been missing.
     pub fn check_new_note(&self, signed: &SignedNote, registry: &Registry) -> Result<(), NotKept> {
         let SignedNote { note, .. } = signed;
         match (note.kind, self.ending()) {
@@ -229,12 +268,16 @@ impl Proposal {
         note.check_time(transaction.created, now)?;
         let (by, organisation) = (&note.by, &note.by.organisation);
         match note.kind {
-            NoteKind::Decline if !is_among(by, &self.asked, registry) || self.declined_by().any(|one| one == by) => {
+            NoteKind::Decline
+                if !is_among(by, &self.asked, registry)
+                    || self.declined_by().any(|one| one == by) =>
+            {
                 return Err(NoteRefused::NotAsked(by.clone()));
             }
             NoteKind::Remark
-                if let Some(other) =
-                    [organisation.into(), registry.tenants(own)].into_iter().find(|it| !self.is_party(*it)) =>
+                if let Some(other) = [organisation.into(), registry.tenants(own)]
+                    .into_iter()
+                    .find(|it| !self.is_party(*it)) =>
             {
                 return Err(NoteRefused::NoParty(other.host.clone()));
             }
@@ -243,12 +286,14 @@ impl Proposal {
             }
             _ => {}
         }
-        let alike = self.notes_of(note.kind).filter(|one| one.note.by.organisation == *organisation);
+        let alike =
+            self.notes_of(note.kind).filter(|one| one.note.by.organisation == *organisation);
         if alike.count() >= MAX_NOTES_OF_ORGANISATION || self.notes.len() >= MAX_NOTES {
             return Err(NoteRefused::TooMany(organisation.clone()));
         }
         let user = registry.active_user(by);
-        if !user.is_some_and(|user| signed.is_signed_by(&user.public_key, network, &transaction.id)) {
+        if !user.is_some_and(|user| signed.is_signed_by(&user.public_key, network, &transaction.id))
+        {
             return Err(NoteRefused::Signature(by.clone()));
         }
         let mut noted = self.clone();
@@ -261,11 +306,16 @@ impl Proposal {
         if let Some(replacement) = self.replacements().next().filter(|_| self.can_be_withdrawn()) {
             let reason = format!("replaced by proposal {replacement}");
             let is_known = self.ending().is_some_and(|ending| ending.reason == reason);
-            return if is_known { self.clone() } else { self.ended(Ending::new(Outcome::Replaced, now, reason)) };
+            return if is_known {
+                self.clone()
+            } else {
+                self.ended(Ending::new(Outcome::Replaced, now, reason))
+            };
         }
         let Some(transaction) = self.waiting() else { return self };
         // A decline takes back no signature.
-        let declined: Vec<&Identity> = self.declined_by().filter(|one| !has_signed(one, transaction)).collect();
+        let declined: Vec<&Identity> =
+            self.declined_by().filter(|one| !has_signed(one, transaction)).collect();
         if declined.is_empty() || is_meetable_without(transaction, &declined, registry) {
             return self;
         }
@@ -273,8 +323,9 @@ impl Proposal {
         self.ended(Ending::new(Outcome::Declined, now, format!("declined by {names}")))
     }
 
-    /// Whether it waits, and the word of this organisation's node that it was declined is to be believed. Its notes may hold
-    /// no more, since keys and roles change. The author's organisation, and one that must sign, could stop it anyway.
+    /// Whether it waits, and the word of this organisation's node that it was declined is to be
+    /// believed. Its notes may hold no more, since keys and roles change. The author's
+    /// organisation, and one that must sign, could stop it anyway.
     pub fn can_be_stopped_by(&self, organisation: &Name, registry: &Registry) -> bool {
         let tenants = registry.tenants(organisation);
         let people: Vec<&Identity> =
@@ -298,11 +349,18 @@ impl Proposal {
     }
 
     /// Ends it as the ledger has it. `None` if it has ended so already.
-    pub fn committed(&self, height: Height, result: &ExecutionResult, now: Timestamp) -> Option<Self> {
+    pub fn committed(
+        &self,
+        height: Height,
+        result: &ExecutionResult,
+        now: Timestamp,
+    ) -> Option<Self> {
         let ending = match result.clone().readable() {
-            ExecutionResult::Failed { reason } => {
-                Ending::new(Outcome::Failed, now, format!("block {height} has it as failed: {reason}"))
-            }
+            ExecutionResult::Failed { reason } => Ending::new(
+                Outcome::Failed,
+                now,
+                format!("block {height} has it as failed: {reason}"),
+            ),
             _ => Ending::new(Outcome::Committed, now, format!("committed in block {height}")),
         };
         self.ending().is_none_or(|known| known.reason != ending.reason).then(|| self.ended(ending))
@@ -311,11 +369,13 @@ impl Proposal {
     /// Ends it if it has waited beyond its time.
     pub fn expired(&self, now: Timestamp) -> Option<Self> {
         let expires = self.transaction().expires;
-        (self.ending().is_none() && expires < now)
-            .then(|| self.ended(Ending::new(Outcome::Expired, expires, "it was not signed in time")))
+        (self.ending().is_none() && expires < now).then(|| {
+            self.ended(Ending::new(Outcome::Expired, expires, "it was not signed in time"))
+        })
     }
 
-    /// One that was declined or replaced, too: that destroys a content which waited for its correction.
+    /// One that was declined or replaced, too: that destroys a content which waited for its
+    /// correction.
     pub fn can_be_withdrawn(&self) -> bool {
         matches!(self.outcome(), None | Some(Outcome::Declined | Outcome::Replaced))
     }
@@ -331,8 +391,8 @@ impl Proposal {
         }
     }
 
-    /// Ends it if the ledger has its author's signature as withdrawn, and drops withdrawn endorsements. `None` if it stays
-    /// as it is.
+    /// Ends it if the ledger has its author's signature as withdrawn, and drops withdrawn
+    /// endorsements. `None` if it stays as it is.
     pub fn after_withdrawals(
         &self,
         reader: &(impl StateReader + ?Sized),
@@ -343,17 +403,31 @@ impl Proposal {
             return Ok(None);
         }
         let transaction = self.transaction();
-        Ok(match (transaction.withdrawal_mark(&transaction.author, reader, registry)?, self.waiting()) {
-            // The note that names the replacement may come later.
-            (Some(Mark::Replaced), _) => (self.outcome() != Some(Outcome::Replaced))
-                .then(|| self.ended(Ending::new(Outcome::Replaced, now, "replaced by its author or a colleague"))),
-            (Some(_), _) => self.withdrawn(now).ok(),
-            (None, Some(known)) => match known.not_withdrawn(&known.endorsements, reader, registry)? {
-                left if left == known.endorsements => None,
-                left => self.with_endorsements(known, left, registry).ok(),
+        Ok(
+            match (
+                transaction.withdrawal_mark(&transaction.author, reader, registry)?,
+                self.waiting(),
+            ) {
+                // The note that names the replacement may come later.
+                (Some(Mark::Replaced), _) => {
+                    (self.outcome() != Some(Outcome::Replaced)).then(|| {
+                        self.ended(Ending::new(
+                            Outcome::Replaced,
+                            now,
+                            "replaced by its author or a colleague",
+                        ))
+                    })
+                }
+                (Some(_), _) => self.withdrawn(now).ok(),
+                (None, Some(known)) => {
+                    match known.not_withdrawn(&known.endorsements, reader, registry)? {
+                        left if left == known.endorsements => None,
+                        left => self.with_endorsements(known, left, registry).ok(),
+                    }
+                }
+                (None, None) => None,
             },
-            (None, None) => None,
-        })
+        )
     }
 
     /// With the endorsements that it has.
@@ -437,7 +511,8 @@ impl Proposal {
         self.notes_of(NoteKind::Decline).map(|one| &one.note.by)
     }
 
-    /// The proposals that its author has named in its place. There are several if the first could not be proposed.
+    /// The proposals that its author has named in its place. There are several if the first could
+    /// not be proposed.
     pub fn replacements(&self) -> impl Iterator<Item = Hash> {
         self.notes.iter().rev().filter_map(|one| one.note.replacement)
     }
@@ -458,7 +533,10 @@ impl Proposal {
     }
 
     /// The notes that this organisation may have.
-    pub fn notes_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> impl Iterator<Item = &SignedNote> {
+    pub fn notes_for<'a>(
+        &self,
+        tenants: impl Into<Tenants<'a>>,
+    ) -> impl Iterator<Item = &SignedNote> {
         let is_party = self.is_party(tenants.into());
         self.notes.iter().filter(move |one| is_party || one.note.kind != NoteKind::Remark)
     }
@@ -472,11 +550,13 @@ impl Proposal {
             Some(endorsers) if notes.is_empty() => codec::encode(&endorsers),
             endorsers => codec::encode(&(endorsers, notes)),
         };
-        let endorsers = (self.outcome() != Some(Outcome::Withdrawn)).then(|| merkle::leaf_hash(&encoded));
+        let endorsers =
+            (self.outcome() != Some(Outcome::Withdrawn)).then(|| merkle::leaf_hash(&encoded));
         ProposalDigest { id: self.id(), endorsers }
     }
 
-    /// Whether nodes of this organisation are told of it. What the ledger has ended, each node finds out by itself.
+    /// Whether nodes of this organisation are told of it. What the ledger has ended, each node
+    /// finds out by itself.
     pub fn is_told_to<'a>(&self, tenants: impl Into<Tenants<'a>> + Copy) -> bool {
         let is_open = matches!(self.outcome(), None | Some(Outcome::Withdrawn));
         self.is_for(tenants) && (is_open || self.notes_for(tenants).next().is_some())
@@ -501,13 +581,17 @@ impl Proposal {
         match self.outcome() {
             None => false,
             Some(Outcome::Committed | Outcome::Failed | Outcome::Expired) => true,
-            Some(Outcome::Declined | Outcome::Replaced | Outcome::Withdrawn) => self.transaction().expires < now,
+            Some(Outcome::Declined | Outcome::Replaced | Outcome::Withdrawn) => {
+                self.transaction().expires < now
+            }
         }
     }
 }
 
 /// Divides a proposal, so that a bad endorsement does not spoil the rest.
-pub fn divide(proposal: &TransactionBytes) -> Result<(TransactionBytes, Vec<Endorsement>), Refusal> {
+pub fn divide(
+    proposal: &TransactionBytes,
+) -> Result<(TransactionBytes, Vec<Endorsement>), Refusal> {
     let (mut signed, _) = open(proposal.as_slice())?;
     let endorsements = std::mem::take(&mut signed.endorsements);
     Ok(((&signed).into(), endorsements))
@@ -519,7 +603,9 @@ fn missing_people(transaction: &Transaction, registry: &Registry) -> People {
 }
 
 fn is_among(member: &Identity, people: &[(Name, SignerRole)], registry: &Registry) -> bool {
-    people.iter().any(|(organisation, role)| *organisation == member.organisation && registry.has_role(member, *role))
+    people.iter().any(|(organisation, role)| {
+        *organisation == member.organisation && registry.has_role(member, *role)
+    })
 }
 
 fn has_signed(member: &Identity, transaction: &Transaction) -> bool {

@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, fmt};
 use super::Proposal;
 use crate::types::{Identity, Name};
 
-/// Limit: most proposals of a node, with those that have ended. One organisation may have a quarter of them, one user an
-/// eighth. Beyond it, the user's oldest ended ones go; then 429, and those of another node are asked for again later.
+/// Limit: most proposals of a node, with those that have ended. One organisation may have a quarter
+/// of them, one user an eighth. Beyond it, the user's oldest ended ones go; then 429, and those of
+/// another node are asked for again later.
 pub const MAX_PROPOSALS: usize = 131_072;
 /// Limit: most bytes of them, shared in the same way. A note counts for who made it.
 pub const MAX_PROPOSALS_BYTES: usize = 128 << 20;
@@ -88,7 +89,9 @@ impl QuotaUsage {
         let before = Self::of(old);
         let overfills = |(share, (places, bytes)): &(Quota, (usize, usize))| {
             let ((had_places, had_bytes), taken) = (before.taken(share), self.taken(share));
-            let exceeds = |more: usize, taken: usize, most: usize| more > 0 && taken + more > most / share.fraction();
+            let exceeds = |more: usize, taken: usize, most: usize| {
+                more > 0 && taken + more > most / share.fraction()
+            };
             exceeds(places.saturating_sub(had_places), taken.0, MAX_PROPOSALS)
                 || exceeds(bytes.saturating_sub(had_bytes), taken.1, MAX_PROPOSALS_BYTES)
         };

@@ -9,7 +9,9 @@ use minidlt_core::{
 };
 use minidlt_engine::{Call, CallResult, Context, Overlay, RecordReader, caller};
 use minidlt_rules::{
-    contract::{self, Contract, ContractChange, ContractRefused, Invocation, Module, migrate, module_key},
+    contract::{
+        self, Contract, ContractChange, ContractRefused, Invocation, Module, migrate, module_key,
+    },
     keyed::Moment,
     registry::{Entry, EntryKey, Registry},
     transaction::Transaction,
@@ -23,7 +25,8 @@ struct Target<'a> {
 }
 
 impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
-    /// Applies a change of a contract, if it is still allowed after the earlier transactions of this block.
+    /// Applies a change of a contract, if it is still allowed after the earlier transactions of
+    /// this block.
     pub(super) fn contract(
         &mut self,
         change: &ContractChange,
@@ -35,7 +38,8 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         };
         let applied = transaction.module().and_then(|module| {
             let hash = module.as_ref().map(|module| module.hash);
-            contract::apply(change, module, transaction.id, &signers, &self.registry).map(|applied| (applied, hash))
+            contract::apply(change, module, transaction.id, &signers, &self.registry)
+                .map(|applied| (applied, hash))
         });
         let (applied, hash) = match applied {
             Ok(applied) => applied,
@@ -83,7 +87,11 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     /// Removes a module from the state if no contract uses or proposes it any more.
     fn forget_unused(&mut self, hash: &Hash) {
         let uses = |registry: &Registry| {
-            registry.contracts.values().flat_map(Contract::modules).any(|module| module.hash == *hash)
+            registry
+                .contracts
+                .values()
+                .flat_map(Contract::modules)
+                .any(|module| module.hash == *hash)
         };
         if uses(&self.registry) {
             return;
@@ -94,8 +102,9 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         }
     }
 
-    /// Calls a contract. A rule of blocks has checked its policies against the state before the block. They are checked
-    /// again, because earlier transactions of the block may have changed something.
+    /// Calls a contract. A rule of blocks has checked its policies against the state before the
+    /// block. They are checked again, because earlier transactions of the block may have changed
+    /// something.
     pub(super) fn invoke(
         &mut self,
         invoke: &Invocation,
@@ -148,8 +157,14 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         (self.writes, self.books) = (block, books);
         Ok(match outcome {
             Ok(returned) => {
-                let (keys, has_events) = (own.keys().cloned().collect(), !returned.events.is_empty());
-                self.called.push(ContractCall { position, contract: name.clone(), keys, has_events });
+                let (keys, has_events) =
+                    (own.keys().cloned().collect(), !returned.events.is_empty());
+                self.called.push(ContractCall {
+                    position,
+                    contract: name.clone(),
+                    keys,
+                    has_events,
+                });
                 self.writes.extend(own);
                 ExecutionResult::Returned(returned)
             }

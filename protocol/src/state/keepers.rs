@@ -21,7 +21,9 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             return Ok(());
         }
         for keeper in keepers {
-            if header.rules != self.before.rules || self.changed.iter().any(|(key, _)| self.concerns(key, keeper)) {
+            if header.rules != self.before.rules
+                || self.changed.iter().any(|(key, _)| self.concerns(key, keeper))
+            {
                 let entry = self.keeper(keeper)?;
                 let entry = KeeperEntry { last: digest(entry.last.as_bytes()), ..entry };
                 self.writes.insert(KeeperEntry::key(keeper), Some(codec::encode(&entry)));
@@ -33,14 +35,18 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         Ok(())
     }
 
-    /// Whether a changed entry can change a keeper's verdicts. Nothing counts that one member can repeat at will.
+    /// Whether a changed entry can change a keeper's verdicts. Nothing counts that one member can
+    /// repeat at will.
     fn concerns(&self, key: &EntryKey, keeper: &Name) -> bool {
         let registry = &self.registry;
         match key {
-            EntryKey::Book(name) => registry.books.get(name).is_some_and(|book| book.keeper.as_ref() == Some(keeper)),
+            EntryKey::Book(name) => {
+                registry.books.get(name).is_some_and(|book| book.keeper.as_ref() == Some(keeper))
+            }
             EntryKey::RecordType(name) => registry.keeper_of(name) == Some(keeper),
             EntryKey::Organisation(name) => {
-                !self.before.organisations.contains_key(name) || self.before.is_active(name) != registry.is_active(name)
+                !self.before.organisations.contains_key(name)
+                    || self.before.is_active(name) != registry.is_active(name)
             }
             _ => false,
         }

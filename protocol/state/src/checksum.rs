@@ -1,5 +1,6 @@
-//! The checksum of a stored entry, over its key and value. It detects damaged entries, and entries under the wrong key.
-//! It does not stop somebody who can write to the disk; the certified roots do.
+//! The checksum of a stored entry, over its key and value. It detects damaged entries, and entries
+//! under the wrong key. It does not stop somebody who can write to the disk; the certified roots
+//! do.
 
 use super::StateError;
 

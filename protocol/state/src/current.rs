@@ -1,5 +1,6 @@
-//! The state as a table in the order of its keys. For each key that ever had a value, it holds the latest value, or
-//! that the key was removed, and the version that wrote this. So reading the latest version takes one look-up.
+//! The state as a table in the order of its keys. For each key that ever had a value, it holds the
+//! latest value, or that the key was removed, and the version that wrote this. So reading the
+//! latest version takes one look-up.
 
 use std::ops::ControlFlow;
 
@@ -11,7 +12,8 @@ pub(crate) const ROWS: usize = 1_000;
 /// A key and its value, or `None` if it has none.
 pub type StateRow = (Vec<u8>, Option<Vec<u8>>);
 
-/// The value that a stored row had in `version`. If a later version wrote the row, the tree is read instead.
+/// The value that a stored row had in `version`. If a later version wrote the row, the tree is read
+/// instead.
 fn read(
     reader: &(impl StateReader + ?Sized),
     version: u64,
@@ -25,15 +27,19 @@ fn read(
 }
 
 /// Reads a value of the state. This is fastest for the latest version.
-pub fn value(reader: &(impl StateReader + ?Sized), version: u64, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+pub fn value(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+    key: &[u8],
+) -> Result<Option<Vec<u8>>, StateError> {
     match reader.get(Table::Current, key)? {
         Some(stored) => read(reader, version, key, &stored),
         None => Ok(None),
     }
 }
 
-/// The first keys from `from` (included) to `to` (excluded) that ever had a value, at most `limit`, each with its value
-/// in `version`.
+/// The first keys from `from` (included) to `to` (excluded) that ever had a value, at most `limit`,
+/// each with its value in `version`.
 pub fn range(
     reader: &(impl StateReader + ?Sized),
     version: u64,
@@ -42,7 +48,9 @@ pub fn range(
     limit: usize,
 ) -> Result<Vec<StateRow>, StateError> {
     let rows = reader.range(Table::Current, from, to, limit)?;
-    let row = |(key, stored): (Vec<u8>, Vec<u8>)| read(reader, version, &key, &stored).map(|value| (key, value));
+    let row = |(key, stored): (Vec<u8>, Vec<u8>)| {
+        read(reader, version, &key, &stored).map(|value| (key, value))
+    };
     rows.into_iter().map(row).collect()
 }
 
@@ -59,10 +67,14 @@ pub fn for_each_with_prefix(
     while let ControlFlow::Continue(start) = from {
         let rows = range(reader, version, &start, &end, ROWS)?;
         from = match rows.last() {
-            Some((last, _)) if rows.len() == ROWS => ControlFlow::Continue([last.as_slice(), &[0]].concat()),
+            Some((last, _)) if rows.len() == ROWS => {
+                ControlFlow::Continue([last.as_slice(), &[0]].concat())
+            }
             _ => ControlFlow::Break(()),
         };
-        rows.into_iter().filter_map(|(key, value)| Some((key, value?))).for_each(|(key, value)| take(key, value));
+        rows.into_iter()
+            .filter_map(|(key, value)| Some((key, value?)))
+            .for_each(|(key, value)| take(key, value));
     }
     Ok(())
 }

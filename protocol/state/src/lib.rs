@@ -1,9 +1,10 @@
-//! The state of the ledger: keys and values in a Jellyfish Merkle tree, whose root each header certifies.
+//! The state of the ledger: keys and values in a Jellyfish Merkle tree, whose root each header
+//! certifies.
 //!
-//! Keys are visible ASCII. Any ICS-23 verifier can check proofs of the state. Reading and writing go through a
-//! [`StateReader`], so that the same code runs over a node's database and over memory. What the entries mean is decided
-//! in the crates above. Records with a key lie in a second tree, and keep their earlier revisions by themselves: of them,
-//! only the latest version can be read.
+//! Keys are visible ASCII. Any ICS-23 verifier can check proofs of the state. Reading and writing
+//! go through a [`StateReader`], so that the same code runs over a node's database and over memory.
+//! What the entries mean is decided in the crates above. Records with a key lie in a second tree,
+//! and keep their earlier revisions by themselves: of them, only the latest version can be read.
 
 #![forbid(unsafe_code)]
 
@@ -28,8 +29,9 @@ pub use self::{
     prefetch::Prefetch,
     row::{encode as encode_row, version_of},
     tree::{
-        NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, Stale, StateUpdate, is_of_records, leaf_version,
-        proof_from, prove, siblings, specification, stale, stale_with, update, update_replacing, written,
+        NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, Stale, StateUpdate, is_of_records,
+        leaf_version, proof_from, prove, siblings, specification, stale, stale_with, update,
+        update_replacing, written,
     },
 };
 
@@ -53,10 +55,18 @@ pub type Entry = (Vec<u8>, Vec<u8>);
 /// Reads the state from a snapshot of a store.
 pub trait StateReader {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError>;
-    /// The first entries from `from` (included) to `to` (excluded), ordered by key, at most `limit`.
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError>;
+    /// The first entries from `from` (included) to `to` (excluded), ordered by key, at most
+    /// `limit`.
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError>;
 
-    /// See [`leaf_version`]. A store that drops [`Stale`] pages answers without them, so that all values stay readable.
+    /// See [`leaf_version`]. A store that drops [`Stale`] pages answers without them, so that all
+    /// values stay readable.
     fn leaf_version(&self, version: u64, key: &Hash) -> Result<Option<u64>, StateError> {
         leaf_version(self, version, key)
     }
@@ -67,7 +77,13 @@ impl<R: StateReader + ?Sized> StateReader for Arc<R> {
         (**self).get(table, key)
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         (**self).range(table, from, to, limit)
     }
 
@@ -95,7 +111,10 @@ impl StateReader for Empty {
 pub struct StateError(pub String);
 
 /// All entries of this version of the main tree. A restart carries them over.
-pub fn entries(reader: &impl StateReader, version: u64) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
+pub fn entries(
+    reader: &impl StateReader,
+    version: u64,
+) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
     let mut entries = BTreeMap::new();
     for_each_with_prefix(reader, version, &[], |key, value| drop(entries.insert(key, value)))?;
     entries.retain(|key, _| !is_of_records(key));

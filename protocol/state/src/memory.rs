@@ -18,7 +18,13 @@ impl StateReader for Memory {
         Ok(self.0.get(&(table, key.to_vec())).cloned())
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         let range = self.0.range((table, from.to_vec())..(table, to.to_vec()));
         Ok(range.take(limit).map(|((_, key), value)| (key.clone(), value.clone())).collect())
     }

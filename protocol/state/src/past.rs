@@ -1,4 +1,5 @@
-//! Earlier versions of the main tree. All of this needs only their values, so it also works on a pruned store.
+//! Earlier versions of the main tree. All of this needs only their values, so it also works on a
+//! pruned store.
 
 use super::{
     Memory, RECORDS, REVISIONS, StateError, StateReader, Table,
@@ -8,7 +9,8 @@ use super::{
 };
 use minidlt_core::sha256::sha256;
 
-/// The versions that wrote a key which was never removed, in order. With `known`, only the later ones.
+/// The versions that wrote a key which was never removed, in order. With `known`, only the later
+/// ones.
 pub fn versions_of(
     reader: &(impl StateReader + ?Sized),
     key: &[u8],
@@ -18,20 +20,27 @@ pub fn versions_of(
     let mut next = reader.get(Table::Current, key)?.map(|row| version_of(key, &row)).transpose()?;
     while let Some(version) = next.filter(|version| Some(*version) > known) {
         versions.push(version);
-        next = version.checked_sub(1).map_or(Ok(None), |before| reader.leaf_version(before, &sha256(&[key])))?;
+        next = version
+            .checked_sub(1)
+            .map_or(Ok(None), |before| reader.leaf_version(before, &sha256(&[key])))?;
     }
     versions.reverse();
     Ok(versions)
 }
 
-/// Builds a version of the main tree again, as version 0 of a new store. `None` if it has more than `max_bytes`.
+/// Builds a version of the main tree again, as version 0 of a new store. `None` if it has more than
+/// `max_bytes`.
 pub fn rebuild(
     reader: &(impl StateReader + ?Sized),
     version: u64,
     max_bytes: usize,
 ) -> Result<Option<Memory>, StateError> {
     let after = |prefix: &str| [prefix.as_bytes(), &[u8::MAX]].concat();
-    let around_records = [(vec![], RECORDS.into()), (after(RECORDS), REVISIONS.into()), (after(REVISIONS), after(""))];
+    let around_records = [
+        (vec![], RECORDS.into()),
+        (after(RECORDS), REVISIONS.into()),
+        (after(REVISIONS), after("")),
+    ];
     let mut entries = Vec::new();
     let mut bytes = 0;
     for (mut from, to) in around_records {

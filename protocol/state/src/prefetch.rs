@@ -1,5 +1,5 @@
-//! Reads neighbouring rows of [`Table::Current`] at once. The keys of a sheet mostly follow each other, so
-//! one seek replaces a lookup for each.
+//! Reads neighbouring rows of [`Table::Current`] at once. The keys of a sheet mostly follow each
+//! other, so one seek replaces a lookup for each.
 
 use std::ops::Range;
 
@@ -12,7 +12,8 @@ const LOOKUPS_PER_SEEK: usize = 8;
 /// At most one row is read for this many lookups. That is what scattered keys waste.
 const LOOKUPS_PER_ROW: usize = 4;
 
-/// A reader with the rows of one range of keys in memory. The `range` of the inner reader must list every row.
+/// A reader with the rows of one range of keys in memory. The `range` of the inner reader must list
+/// every row.
 pub struct Prefetch<'a, R: ?Sized> {
     reader: &'a R,
     /// `rows` has all rows with these keys.
@@ -22,7 +23,11 @@ pub struct Prefetch<'a, R: ?Sized> {
 
 impl<'a, R: StateReader + ?Sized> Prefetch<'a, R> {
     /// Prepares for this many lookups of keys in a range.
-    pub fn new(reader: &'a R, mut known: Range<Vec<u8>>, lookups: usize) -> Result<Self, StateError> {
+    pub fn new(
+        reader: &'a R,
+        mut known: Range<Vec<u8>>,
+        lookups: usize,
+    ) -> Result<Self, StateError> {
         if lookups < LOOKUPS_PER_SEEK {
             return Ok(Self { reader, known: Range::default(), rows: Vec::new() });
         }
@@ -43,7 +48,8 @@ impl<'a, R: StateReader + ?Sized> Prefetch<'a, R> {
         // If most rows so far are wanted, the keys are those of neighbouring records.
         let wanted = keys.iter().filter(|key| prefetch.row(key).is_some()).count();
         if prefetch.known.end < range.end && 2 * wanted > prefetch.rows.len() {
-            let rest = Self::new(reader, prefetch.known.end..range.end, keys.len() * LOOKUPS_PER_ROW)?;
+            let rest =
+                Self::new(reader, prefetch.known.end..range.end, keys.len() * LOOKUPS_PER_ROW)?;
             // The rest begins with this row.
             prefetch.rows.pop();
             prefetch.rows.extend(rest.rows);
@@ -61,13 +67,22 @@ impl<'a, R: StateReader + ?Sized> Prefetch<'a, R> {
 impl<R: StateReader + ?Sized> StateReader for Prefetch<'_, R> {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
         let Range { start, end } = &self.known;
-        if table != Table::Current || end.is_empty() || !(start.as_slice()..end.as_slice()).contains(&key) {
+        if table != Table::Current
+            || end.is_empty()
+            || !(start.as_slice()..end.as_slice()).contains(&key)
+        {
             return self.reader.get(table, key);
         }
         Ok(self.row(key).cloned())
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         self.reader.range(table, from, to, limit)
     }
 
@@ -100,7 +115,8 @@ mod tests {
     #[test]
     fn existing_neighbours_are_read_together() {
         let keys = Vec::from_iter((0..20).map(|key| vec![key]));
-        let reader = Memory::of(keys.iter().map(|key| (Table::Current, key.clone(), key.clone())).collect());
+        let reader =
+            Memory::of(keys.iter().map(|key| (Table::Current, key.clone(), key.clone())).collect());
         let Prefetch { known, rows, .. } = Prefetch::of(&reader, &keys).unwrap();
         let prefetch = Prefetch { reader: &Empty, known, rows };
         for key in keys {
@@ -110,9 +126,14 @@ mod tests {
 
     #[test]
     fn neighbours_need_no_further_lookup() {
-        let (reader, keys) =
-            (Memory::of(vec![(Table::Current, vec![19], vec![1])]), Vec::from_iter((0..20).map(|key| vec![key])));
+        let (reader, keys) = (
+            Memory::of(vec![(Table::Current, vec![19], vec![1])]),
+            Vec::from_iter((0..20).map(|key| vec![key])),
+        );
         let Prefetch { known, rows, .. } = Prefetch::of(&reader, &keys).unwrap();
-        assert_eq!(Prefetch { reader: &Empty, known, rows }.get(Table::Current, &[19]), Ok(Some(vec![1])));
+        assert_eq!(
+            Prefetch { reader: &Empty, known, rows }.get(Table::Current, &[19]),
+            Ok(Some(vec![1]))
+        );
     }
 }

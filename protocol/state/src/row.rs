@@ -7,7 +7,8 @@ use super::{
 
 const VERSION_BYTES: usize = 8;
 
-/// Encodes a row: the version (8 bytes, big-endian); 1 and the value, or 0 if the key was removed; a checksum.
+/// Encodes a row: the version (8 bytes, big-endian); 1 and the value, or 0 if the key was removed;
+/// a checksum.
 pub fn encode(key: &[u8], version: u64, value: Option<&[u8]>) -> Vec<u8> {
     let mut row = Vec::with_capacity(VERSION_BYTES + 1 + value.map_or(0, <[u8]>::len) + SEAL_BYTES);
     row.extend(version.to_be_bytes());

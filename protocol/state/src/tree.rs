@@ -1,8 +1,8 @@
-//! The tree over the state: a Jellyfish Merkle tree with SHA-256. Its roots and proofs are the same as those of the
-//! crate `jmt`, so the same verifiers can check them.
+//! The tree over the state: a Jellyfish Merkle tree with SHA-256. Its roots and proofs are the same
+//! as those of the crate `jmt`, so the same verifiers can check them.
 //!
-//! This implementation is faster: a changed key takes a third of the hashes, and the store never has to sort the
-//! written entries.
+//! This implementation is faster: a changed key takes a third of the hashes, and the store never
+//! has to sort the written entries.
 
 mod encoding;
 mod page;
@@ -30,23 +30,33 @@ pub struct StateUpdate {
     pub entries: Vec<(Table, Vec<u8>, Vec<u8>)>,
 }
 
-/// Computes `version` of the state, which follows the last one, by applying `writes`. Keys and values must not be
-/// empty, because ICS-23 cannot prove such entries.
-pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Result<StateUpdate, StateError> {
+/// Computes `version` of the state, which follows the last one, by applying `writes`. Keys and
+/// values must not be empty, because ICS-23 cannot prove such entries.
+pub fn update(
+    reader: &impl StateReader,
+    version: u64,
+    writes: &Writes,
+) -> Result<StateUpdate, StateError> {
     update_replacing(reader, version, writes).map(|(update, _)| update)
 }
 
-/// The same, with the keys of the pages that it replaces in the tree of records, below the top one. See [`stale_with`].
+/// The same, with the keys of the pages that it replaces in the tree of records, below the top one.
+/// See [`stale_with`].
 pub fn update_replacing(
     reader: &impl StateReader,
     version: u64,
     writes: &Writes,
 ) -> Result<(StateUpdate, Vec<Vec<u8>>), StateError> {
-    if writes.iter().any(|(key, value)| key.is_empty() || value.as_ref().is_some_and(Vec::is_empty)) {
+    if writes.iter().any(|(key, value)| key.is_empty() || value.as_ref().is_some_and(Vec::is_empty))
+    {
         return Err(StateError(format!("version {version}: an empty key or value is written")));
     }
-    let mut growing =
-        VersionBuilder { reader, version, entries: Vec::with_capacity(2 * writes.len()), replaced: Vec::new() };
+    let mut growing = VersionBuilder {
+        reader,
+        version,
+        entries: Vec::with_capacity(2 * writes.len()),
+        replaced: Vec::new(),
+    };
     let (mut changes, mut records, mut paths) = (Vec::new(), Vec::new(), records::Paths::default());
     // The root of the records is computed, never taken.
     for (key, value) in writes.iter().filter(|(key, _)| *key != RECORDS_ROOT.as_bytes()) {
@@ -54,53 +64,80 @@ pub fn update_replacing(
             changes.push(growing.put(key, value.as_deref()));
             continue;
         }
-        growing.entries.push((Table::Current, key.clone(), row::encode(key, version, value.as_deref())));
+        growing.entries.push((
+            Table::Current,
+            key.clone(),
+            row::encode(key, version, value.as_deref()),
+        ));
         if key.starts_with(RECORDS.as_bytes()) {
             let key = paths.of(key);
-            let leaf = value.as_ref().map(|value| Child { hash: page::hash(value), version, key: Some(key) });
+            let leaf = value.as_ref().map(|value| Child {
+                hash: page::hash(value),
+                version,
+                key: Some(key),
+            });
             records.push(Change { key, leaf });
         }
     }
     let before = version.checked_sub(1);
     if !records.is_empty() {
-        let top = before.map_or(Ok(Page::new(Tree::Records)), |before| records::root_page(reader, before))?;
+        let top = before
+            .map_or(Ok(Page::new(Tree::Records)), |before| records::root_page(reader, before))?;
         let root = growing.root(top, records)?;
         changes.push(growing.put(RECORDS_ROOT.as_bytes(), Some(root.as_bytes())));
     }
-    let top =
-        before.map_or(Ok(Page::new(Tree::Main)), |before| read_page(reader, Tree::Main, before, 0, &Hash::ZERO))?;
-    Ok((StateUpdate { root: growing.root(top, changes)?, entries: growing.entries }, growing.replaced))
+    let top = before.map_or(Ok(Page::new(Tree::Main)), |before| {
+        read_page(reader, Tree::Main, before, 0, &Hash::ZERO)
+    })?;
+    Ok((
+        StateUpdate { root: growing.root(top, changes)?, entries: growing.entries },
+        growing.replaced,
+    ))
 }
 
-/// Version 0 of a main tree with these entries. Unlike [`update`], it takes the root of the records as given.
+/// Version 0 of a main tree with these entries. Unlike [`update`], it takes the root of the records
+/// as given.
 pub(crate) fn main_tree(entries: Vec<Entry>) -> Result<StateUpdate, StateError> {
-    let mut growing = VersionBuilder { reader: &Empty, version: 0, entries: Vec::new(), replaced: Vec::new() };
+    let mut growing =
+        VersionBuilder { reader: &Empty, version: 0, entries: Vec::new(), replaced: Vec::new() };
     let changes = entries.into_iter().map(|(key, value)| growing.put(&key, Some(&value))).collect();
-    Ok(StateUpdate { root: growing.root(Page::new(Tree::Main), changes)?, entries: growing.entries })
+    Ok(StateUpdate {
+        root: growing.root(Page::new(Tree::Main), changes)?,
+        entries: growing.entries,
+    })
 }
 
 /// Reads a value from any version of the main tree.
-pub fn value(reader: &(impl StateReader + ?Sized), version: u64, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+pub fn value(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+    key: &[u8],
+) -> Result<Option<Vec<u8>>, StateError> {
     let hash = page::hash(key);
     let read = |written| read_leaf(reader, written, &hash).map(|(_, value)| value);
     reader.leaf_version(version, &hash)?.map(read).transpose()
 }
 
-/// The version that wrote the leaf which a key, given by its hash, has in a version of the main tree.
-pub fn leaf_version(reader: &(impl StateReader + ?Sized), version: u64, key: &Hash) -> Result<Option<u64>, StateError> {
+/// The version that wrote the leaf which a key, given by its hash, has in a version of the main
+/// tree.
+pub fn leaf_version(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+    key: &Hash,
+) -> Result<Option<u64>, StateError> {
     let leaf = descend(reader, read_page(reader, Tree::Main, version, 0, key)?, key, |_, _| ())?;
     Ok(leaf.filter(|leaf| leaf.key == Some(*key)).map(|leaf| leaf.version))
 }
 
-/// The row of [`Table::Current`] that `version` wrote for this key, made from its leaf. The version must have written or
-/// removed the key.
+/// The row of [`Table::Current`] that `version` wrote for this key, made from its leaf. The version
+/// must have written or removed the key.
 pub fn written(reader: &impl StateReader, version: u64, key: &[u8]) -> Result<Vec<u8>, StateError> {
     let leaf = find_leaf(reader, version, &page::hash(key))?;
     Ok(row::encode(key, version, leaf.as_ref().map(|(_, value)| value.as_slice())))
 }
 
-/// Follows the path from the root to a key, given by its hash. Calls `passing` with each page and the position of the
-/// child taken. Returns the leaf at the end, which may belong to another key.
+/// Follows the path from the root to a key, given by its hash. Calls `passing` with each page and
+/// the position of the child taken. Returns the leaf at the end, which may belong to another key.
 fn descend(
     reader: &(impl StateReader + ?Sized),
     root: Page,
@@ -112,7 +149,9 @@ fn descend(
         let at = branch(key, depth);
         passing(&page, at);
         match page.child(at) {
-            Some(Child { key: None, version, .. }) => page = read_page(reader, page.tree, version, depth + 1, key)?,
+            Some(Child { key: None, version, .. }) => {
+                page = read_page(reader, page.tree, version, depth + 1, key)?
+            }
             leaf => return Ok(leaf),
         }
     }
@@ -155,9 +194,17 @@ impl<R: StateReader> VersionBuilder<'_, R> {
         Ok(top.hash())
     }
 
-    /// Applies changes to a page at this depth. The changes must be below this page, in the order of their keys.
-    fn change(&mut self, mut page: Page, depth: usize, changes: &[Change]) -> Result<Page, StateError> {
-        for below in changes.chunk_by(|one, next| branch(&one.key, depth) == branch(&next.key, depth)) {
+    /// Applies changes to a page at this depth. The changes must be below this page, in the order
+    /// of their keys.
+    fn change(
+        &mut self,
+        mut page: Page,
+        depth: usize,
+        changes: &[Change],
+    ) -> Result<Page, StateError> {
+        for below in
+            changes.chunk_by(|one, next| branch(&one.key, depth) == branch(&next.key, depth))
+        {
             let at = branch(&below[0].key, depth);
             let child = match page.child(at) {
                 None => self.grow(page.tree, depth + 1, below)?,
@@ -169,7 +216,8 @@ impl<R: StateReader> VersionBuilder<'_, R> {
                     self.grow(page.tree, depth + 1, &below)?
                 }
                 Some(Child { version, .. }) => {
-                    let page = read_page(self.reader, page.tree, version, depth + 1, &below[0].key)?;
+                    let page =
+                        read_page(self.reader, page.tree, version, depth + 1, &below[0].key)?;
                     if page.tree == Tree::Records {
                         self.replaced.push(page_key(page.tree, version, depth + 1, &below[0].key));
                     }
@@ -181,8 +229,14 @@ impl<R: StateReader> VersionBuilder<'_, R> {
         Ok(page)
     }
 
-    /// Builds a subtree from these changes alone. It needs a page only if it has at least two leaves.
-    fn grow(&mut self, tree: Tree, depth: usize, changes: &[Change]) -> Result<Option<Child>, StateError> {
+    /// Builds a subtree from these changes alone. It needs a page only if it has at least two
+    /// leaves.
+    fn grow(
+        &mut self,
+        tree: Tree,
+        depth: usize,
+        changes: &[Change],
+    ) -> Result<Option<Child>, StateError> {
         let mut leaves = changes.iter().filter_map(|change| change.leaf);
         match (leaves.next(), leaves.next()) {
             (_, Some(_)) => self.store(Page::new(tree), depth, changes),
@@ -191,7 +245,12 @@ impl<R: StateReader> VersionBuilder<'_, R> {
     }
 
     /// Applies changes to a page and stores it, unless at most one leaf is left.
-    fn store(&mut self, page: Page, depth: usize, changes: &[Change]) -> Result<Option<Child>, StateError> {
+    fn store(
+        &mut self,
+        page: Page,
+        depth: usize,
+        changes: &[Change],
+    ) -> Result<Option<Child>, StateError> {
         let mut page = self.change(page, depth, changes)?;
         if let Some(lone) = page.lone() {
             return Ok(lone);
@@ -214,7 +273,10 @@ mod tests {
     fn versions() -> impl Strategy<Value = Vec<Writes>> {
         let writes = collection::btree_map(0_u8..60, option::weighted(0.6, 1_u8..=9), 1..40);
         let writes = writes.prop_map(|writes| {
-            writes.into_iter().map(|(key, value)| (vec![b'k', key], value.map(|value| vec![value]))).collect()
+            writes
+                .into_iter()
+                .map(|(key, value)| (vec![b'k', key], value.map(|value| vec![value])))
+                .collect()
         });
         collection::vec(writes, 1..6)
     }

@@ -1,4 +1,5 @@
-//! Aims for speed, memory and disk usage. These depend on the machine and its load, so a miss fails no test.
+//! Aims for speed, memory and disk usage. These depend on the machine and its load, so a miss fails
+//! no test.
 
 // Each test program uses only a part.
 #![allow(dead_code)]

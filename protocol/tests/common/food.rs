@@ -1,5 +1,5 @@
-//! A food chain on the test network: lots, which each organisation numbers by itself; shipments, which hold lots and
-//! are received; and assets, whose keys are common.
+//! A food chain on the test network: lots, which each organisation numbers by itself; shipments,
+//! which hold lots and are received; and assets, whose keys are common.
 
 use minidlt_protocol::{
     block::{CertifiedBlock, SharedTransaction},
@@ -21,15 +21,23 @@ pub type Signer = (&'static str, u8);
 
 pub fn food_genesis() -> Genesis {
     let of = |field: &str| json!({"organisation_in": field, "role": "submitter"});
-    let received = json!({"from": "packed", "to": "received", "policy": of("/to"), "fields": ["on"]});
+    let received =
+        json!({"from": "packed", "to": "received", "policy": of("/to"), "fields": ["on"]});
     let types = json!({
-        "lot": {"schema": {"properties": {"kg": {"type": "number"}}}, "keyed": {"key": ["number"]}, "indexes": ["kg"]},
+        "lot": {
+            "schema": {"properties": {"kg": {"type": "number"}}},
+            "keyed": {"key": ["number"]},
+            "indexes": ["kg"],
+        },
         "shipment": {"schema": true, "policy": of("/from"), "keyed": {
             "key": ["year", "number"], "fixed": ["from"], "references": {"lines.lot": "lot"},
             "states": {"field": "status", "first": ["packed"], "steps": [received]},
         }},
         "asset": {"schema": true, "keyed": {
-            "key": ["id"], "common": true, "amend": of("/holder"), "cancel": {"organisation": "Org01", "role": "admin"},
+            "key": ["id"], "common": true, "amend": of("/holder"), "cancel": {
+                "organisation": "Org01",
+                "role": "admin",
+            },
         }},
         "note": {"schema": true},
     });
@@ -43,7 +51,8 @@ pub fn create(record_type: &str, content: Value) -> Edit {
 
 /// The record of a type, such as `L-1@Org01`.
 pub fn id(record_type: &str, named: &str) -> RecordId {
-    let (key, owner) = named.rsplit_once('@').map_or((named, None), |(key, owner)| (key, Some(name(owner))));
+    let (key, owner) =
+        named.rsplit_once('@').map_or((named, None), |(key, owner)| (key, Some(name(owner))));
     RecordId { record_type: name(record_type), key: key.into(), owner }
 }
 
@@ -82,7 +91,8 @@ impl Food {
 
     /// Commits a block. Returns why each transaction failed, or `ok`.
     pub fn block(&mut self, transactions: Vec<(&[Signer], Vec<Edit>)>) -> Vec<String> {
-        let sign = |(signers, edits)| self.network.shared(&self.sign(signers, Operation::Revise(edits)));
+        let sign =
+            |(signers, edits)| self.network.shared(&self.sign(signers, Operation::Revise(edits)));
         let transactions: Vec<_> = transactions.into_iter().map(sign).collect();
         self.block_of(&transactions)
     }
@@ -90,9 +100,16 @@ impl Food {
     /// The same for transactions that are signed already.
     pub fn block_of(&mut self, transactions: &[SharedTransaction]) -> Vec<String> {
         self.chain.push(self.network.certified(&self.ledger.head, transactions, &[0, 1, 2, 3]));
-        let outcomes = self.ledger.take(&self.network, self.chain.last().unwrap()).outcomes.into_iter();
+        let outcomes =
+            self.ledger.take(&self.network, self.chain.last().unwrap()).outcomes.into_iter();
         outcomes
-            .map(|one| if let ExecutionResult::Failed { reason } = one.readable() { reason } else { "ok".into() })
+            .map(|one| {
+                if let ExecutionResult::Failed { reason } = one.readable() {
+                    reason
+                } else {
+                    "ok".into()
+                }
+            })
             .collect()
     }
 
@@ -128,8 +145,12 @@ impl Food {
     pub fn prove(&mut self, ids: &[RecordId]) -> RecordProof {
         let state = (self.ledger.head.state_version, self.now());
         self.block(vec![]);
-        let (CertifiedBlock { block, certificate }, network) = (self.chain.last().unwrap().clone(), &self.network);
-        let header = CertifiedHeader::new(&network.id, block.header, certificate, &network.validators);
-        RecordProof::make(&*self.ledger.state, state, network.id, (header, vec![]), ids).unwrap().unwrap()
+        let (CertifiedBlock { block, certificate }, network) =
+            (self.chain.last().unwrap().clone(), &self.network);
+        let header =
+            CertifiedHeader::new(&network.id, block.header, certificate, &network.validators);
+        RecordProof::make(&*self.ledger.state, state, network.id, (header, vec![]), ids)
+            .unwrap()
+            .unwrap()
     }
 }

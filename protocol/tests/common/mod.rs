@@ -1,5 +1,5 @@
-//! A test network of four organisations with fixed keys and times, so that every run gives the same bytes. It has four
-//! validators, users of each kind, signed transactions, and a certified chain.
+//! A test network of four organisations with fixed keys and times, so that every run gives the same
+//! bytes. It has four validators, users of each kind, signed transactions, and a certified chain.
 
 // Each test binary uses only a part of this module.
 #![allow(dead_code)]
@@ -20,14 +20,19 @@ use minidlt_protocol::{
     private::PrivateRecord,
     receipt::{CertifiedHeader, InclusionProof, RECEIPT_VERSION, Receipt},
     registry::{EntryKey, Node, NodeRole, Organisation, Policy, Registry, Role, User},
-    state::{self, CommittedTransaction, Entry, Execution, RecordReader, StateError, StateReader, StateUpdate, Table},
+    state::{
+        self, CommittedTransaction, Entry, Execution, RecordReader, StateError, StateReader,
+        StateUpdate, Table,
+    },
     state_proof::{Base64, ProvenEntry, STATE_PROOF_VERSION, StateProof},
     transaction::{
-        Body, Content, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes, statement_of,
+        Body, Content, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes,
+        statement_of,
     },
     types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
     vote::{
-        Certificate, CommitSignature, ConsensusMode, Phase, Proposal, SignedProposal, SignedVote, ValidatorSet, Vote,
+        Certificate, CommitSignature, ConsensusMode, Phase, Proposal, SignedProposal, SignedVote,
+        ValidatorSet, Vote,
     },
 };
 
@@ -64,22 +69,33 @@ pub const AUDITOR: (&str, u8) = ("auditor@Org03", 13);
 /// An admin who is also a submitter.
 pub const ADMIN: (&str, u8) = ("admin@Org01", 14);
 /// The admins of all organisations.
-pub const ADMINS: [(&str, u8); 4] = [ADMIN, ("admin@Org02", 15), ("admin@Org03", 16), ("admin@Org04", 17)];
+pub const ADMINS: [(&str, u8); 4] =
+    [ADMIN, ("admin@Org02", 15), ("admin@Org03", 16), ("admin@Org04", 17)];
 /// A user who is not enrolled.
 pub const STRANGER: (&str, u8) = ("stranger@Org01", 99);
 
 fn user((who, seed): (&str, u8), roles: &[Role], gateways: &[u8]) -> User {
-    let (roles, gateways) = (roles.iter().copied().collect(), gateways.iter().map(|at| node(*at)).collect());
+    let (roles, gateways) =
+        (roles.iter().copied().collect(), gateways.iter().map(|at| node(*at)).collect());
     User::new(identity(who), key(seed).public_key(), roles, gateways)
 }
 
 pub fn genesis(consensus: ConsensusMode) -> Genesis {
-    let organisation = |n| Organisation::new(name(&format!("Org0{n}")), format!("certificate of Org0{n}\n"));
+    let organisation =
+        |n| Organisation::new(name(&format!("Org0{n}")), format!("certificate of Org0{n}\n"));
     let member = |at: u8| {
         let roles = BTreeSet::from([NodeRole::Peer, NodeRole::Orderer]);
-        Node::new(node(at), node_key(at).public_key(), roles, format!("127.0.0.1:{}", 3402 + 10 * u16::from(at)))
+        Node::new(
+            node(at),
+            node_key(at).public_key(),
+            roles,
+            format!("127.0.0.1:{}", 3402 + 10 * u16::from(at)),
+        )
     };
-    let admins = (1..=4).map(|n| Policy::Leaf { organisation: name(&format!("Org0{n}")), role: Role::Admin.into() });
+    let admins = (1..=4).map(|n| Policy::Leaf {
+        organisation: name(&format!("Org0{n}")),
+        role: Role::Admin.into(),
+    });
     Genesis {
         network: name("test"),
         created: NOW,
@@ -98,7 +114,10 @@ pub fn genesis(consensus: ConsensusMode) -> Genesis {
             user(ADMINS[2], &[Role::Admin], &[2]),
             user(ADMINS[3], &[Role::Admin], &[3]),
         ],
-        policies: BTreeMap::from([(name("orderers"), Policy::AtLeast { at_least: 3, of: admins.collect() })]),
+        policies: BTreeMap::from([(
+            name("orderers"),
+            Policy::AtLeast { at_least: 3, of: admins.collect() },
+        )]),
         predecessor: None,
         record_types: Default::default(),
         books: Default::default(),
@@ -137,7 +156,11 @@ impl Network {
 
     /// A body with one small record. It was created now, and expires after a minute.
     pub fn body(&self, author: &str, nonce: u64) -> Body {
-        self.body_of(author, nonce, &[serde_json::json!({"ISIN": "CH0012005267", "quantity": nonce})])
+        self.body_of(
+            author,
+            nonce,
+            &[serde_json::json!({"ISIN": "CH0012005267", "quantity": nonce})],
+        )
     }
 
     pub fn body_of(&self, author: &str, nonce: u64, records: &[serde_json::Value]) -> Body {
@@ -181,19 +204,41 @@ impl Network {
     }
 
     /// A certificate with the precommits of these nodes, in this order.
-    pub fn certificate(&self, height: Height, round: Round, block: Hash, nodes: &[u8]) -> Certificate {
-        let digest = Vote { phase: Phase::Precommit, height, round, block: Some(block) }.statement(&self.id);
-        let sign = |at: &u8| CommitSignature { voter: node(*at), signature: node_key(*at).sign(&digest) };
+    pub fn certificate(
+        &self,
+        height: Height,
+        round: Round,
+        block: Hash,
+        nodes: &[u8],
+    ) -> Certificate {
+        let digest =
+            Vote { phase: Phase::Precommit, height, round, block: Some(block) }.statement(&self.id);
+        let sign =
+            |at: &u8| CommitSignature { voter: node(*at), signature: node_key(*at).sign(&digest) };
         Certificate { height, round, block, signatures: nodes.iter().map(sign).collect() }
     }
 
     /// The certified block after `head`, signed by these nodes.
-    pub fn certified(&self, head: &Head, transactions: &[SharedTransaction], nodes: &[u8]) -> CertifiedBlock {
-        let proposer = self.validators.proposer(head.height.next(), Round::ZERO).expect("voters").identity.clone();
+    pub fn certified(
+        &self,
+        head: &Head,
+        transactions: &[SharedTransaction],
+        nodes: &[u8],
+    ) -> CertifiedBlock {
+        let proposer = self
+            .validators
+            .proposer(head.height.next(), Round::ZERO)
+            .expect("voters")
+            .identity
+            .clone();
         let created = head.created.plus_millis(1_000);
-        let header = block::build(head, self.genesis.rules, Round::ZERO, proposer, created, transactions).header;
-        let certificate = self.certificate(header.height, Round::ZERO, header.hash(&self.id), nodes);
-        let transactions = transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
+        let header =
+            block::build(head, self.genesis.rules, Round::ZERO, proposer, created, transactions)
+                .header;
+        let certificate =
+            self.certificate(header.height, Round::ZERO, header.hash(&self.id), nodes);
+        let transactions =
+            transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
         CertifiedBlock { block: Block { header, transactions }, certificate }
     }
 
@@ -202,7 +247,12 @@ impl Network {
         let (head, update) = state::genesis_head(&self.genesis).expect("genesis executes");
         let mut state = MemoryState::default();
         state.apply(update);
-        Ledger { head, state: Arc::new(state), registry: self.registry.clone(), engine: ENGINE.clone() }
+        Ledger {
+            head,
+            state: Arc::new(state),
+            registry: self.registry.clone(),
+            engine: ENGINE.clone(),
+        }
     }
 
     /// A chain from genesis, with one certified block for each list of transactions.
@@ -221,14 +271,22 @@ impl Network {
     pub fn vote(&self, at: u8, phase: Phase, height: u64, block: Option<u8>) -> SignedVote {
         let block = block.map(|byte| Hash::from_bytes([byte; 32]));
         let vote = Vote { phase, height: Height::new(height), round: Round::ZERO, block };
-        SignedVote { voter: node(at), signature: node_key(at).sign(&vote.statement(&self.id)), vote }
+        SignedVote {
+            voter: node(at),
+            signature: node_key(at).sign(&vote.statement(&self.id)),
+            vote,
+        }
     }
 
     /// A proposal of this node in round 0.
     pub fn proposal(&self, at: u8, height: u64, block: u8) -> SignedProposal {
         let (height, block) = (Height::new(height), Hash::from_bytes([block; 32]));
         let proposal = Proposal { height, round: Round::ZERO, polka_round: None, block };
-        SignedProposal { proposer: node(at), signature: node_key(at).sign(&proposal.statement(&self.id)), proposal }
+        SignedProposal {
+            proposer: node(at),
+            signature: node_key(at).sign(&proposal.statement(&self.id)),
+            proposal,
+        }
     }
 
     /// Evidence of equivocation: two prevotes of this node, for nil and for a block.
@@ -238,8 +296,14 @@ impl Network {
     }
 
     /// A transaction in which this author submits evidence.
-    pub fn accusing(&self, author: (&str, u8), nonce: u64, evidence: Evidence) -> SignedTransaction {
-        let body = Body { operation: Operation::Evidence(evidence.into()), ..self.body(author.0, nonce) };
+    pub fn accusing(
+        &self,
+        author: (&str, u8),
+        nonce: u64,
+        evidence: Evidence,
+    ) -> SignedTransaction {
+        let body =
+            Body { operation: Operation::Evidence(evidence.into()), ..self.body(author.0, nonce) };
         SignedTransaction::sign(&body, &key(author.1))
     }
 
@@ -256,7 +320,9 @@ impl Network {
             .iter()
             .zip(execution.outcomes.iter().cloned())
             .zip(0..)
-            .map(|((t, outcome), position)| state::ResultLeaf { transaction: t.id, position, count, outcome }.hash())
+            .map(|((t, outcome), position)| {
+                state::ResultLeaf { transaction: t.id, position, count, outcome }.hash()
+            })
             .collect();
         let certify = |header: &block::Header, certificate: &Certificate| {
             CertifiedHeader::new(&self.id, header.clone(), certificate.clone(), &self.validators)
@@ -292,17 +358,24 @@ impl Network {
             network: self.id,
             voter_changes: vec![],
             proven,
-            header: CertifiedHeader::new(&self.id, block.header.clone(), certificate.clone(), &self.validators),
+            header: CertifiedHeader::new(
+                &self.id,
+                block.header.clone(),
+                certificate.clone(),
+                &self.validators,
+            ),
         }
     }
 }
 
 impl Network {
-    /// What a recovery genesis carries over from a node with these blocks. The blocks must not change the validators.
+    /// What a recovery genesis carries over from a node with these blocks. The blocks must not
+    /// change the validators.
     pub fn snapshot(&self, chain: &[CertifiedBlock]) -> ChainSnapshot {
         let mut ledger = self.ledger();
         chain.iter().for_each(|certified| drop(ledger.take(self, certified)));
-        let state = state::entries(&ledger.state, ledger.head.certified_version).expect("it can be read");
+        let state =
+            state::entries(&ledger.state, ledger.head.certified_version).expect("it can be read");
         let CertifiedBlock { block, certificate } = chain.last().expect("a block").clone();
         let last = CertifiedHeader::new(&self.id, block.header, certificate, &self.validators);
         ChainSnapshot { voter_changes: vec![], last, transactions: block.transactions, state }
@@ -324,8 +397,8 @@ pub struct Ledger {
 impl Ledger {
     /// The value of a key of the state, and its proof.
     pub fn prove(&self, key: &str) -> ProvenEntry {
-        let (value, proof) =
-            state::prove(&self.state, self.head.state_version, key.as_bytes()).expect("it can be read");
+        let (value, proof) = state::prove(&self.state, self.head.state_version, key.as_bytes())
+            .expect("it can be read");
         ProvenEntry { key: key.to_owned(), value: value.map(Base64), proof: Base64(proof) }
     }
 
@@ -335,21 +408,25 @@ impl Ledger {
 
     /// Checks and executes the block after the head.
     pub fn take(&mut self, network: &Network, certified: &CertifiedBlock) -> Execution {
-        let decided = DecidedBlock::certified(certified.clone(), &network.id, &self.head, &self.registry);
+        let decided =
+            DecidedBlock::certified(certified.clone(), &network.id, &self.head, &self.registry);
         self.execute(&decided.expect("an honest block"))
     }
 
     pub fn execute(&mut self, decided: &DecidedBlock) -> Execution {
         let transactions = decided.transactions.iter().map(|shared| &***shared);
         let (header, registry) = (&decided.header, &self.registry);
-        let execution = state::execute(&self.state, registry, &self.head, header, transactions, &self.engine);
+        let execution =
+            state::execute(&self.state, registry, &self.head, header, transactions, &self.engine);
         let execution = execution.expect("it can be read");
         self.registry = execution.registry.clone();
         self.head.certified_version = self.head.state_version;
         if !execution.writes.is_empty() {
             let version = self.head.state_version + 1;
-            let update = state::update(&self.state, version, &execution.writes).expect("it can be written");
-            (self.head.state_version, self.head.state_root) = (version, Arc::make_mut(&mut self.state).apply(update));
+            let update =
+                state::update(&self.state, version, &execution.writes).expect("it can be written");
+            (self.head.state_version, self.head.state_root) =
+                (version, Arc::make_mut(&mut self.state).apply(update));
         }
         Arc::make_mut(&mut self.state).commit(decided, &execution);
         self.head = Head {
@@ -409,7 +486,10 @@ pub fn high_s(signature: &Signature) -> Signature {
 
 /// The state and the committed transactions, in memory.
 #[derive(Default, Clone)]
-pub struct MemoryState(pub BTreeMap<(Table, Vec<u8>), Vec<u8>>, pub BTreeMap<Hash, CommittedTransaction>);
+pub struct MemoryState(
+    pub BTreeMap<(Table, Vec<u8>), Vec<u8>>,
+    pub BTreeMap<Hash, CommittedTransaction>,
+);
 
 impl MemoryState {
     pub fn apply(&mut self, update: StateUpdate) -> Hash {
@@ -422,7 +502,13 @@ impl MemoryState {
             let (height, created) = (decided.header.height, decided.header.created);
             let transaction = (transaction.id, transaction.bytes.clone());
             let is_ok = execution.outcomes[position as usize].is_ok();
-            let committed = CommittedTransaction { height, position, created, transaction: transaction.1, is_ok };
+            let committed = CommittedTransaction {
+                height,
+                position,
+                created,
+                transaction: transaction.1,
+                is_ok,
+            };
             self.1.insert(transaction.0, committed);
         }
     }
@@ -433,7 +519,13 @@ impl StateReader for MemoryState {
         Ok(self.0.get(&(table, key.to_vec())).cloned())
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         let range = self.0.range((table, from.to_vec())..(table, to.to_vec()));
         Ok(range.take(limit).map(|((_, key), value)| (key.clone(), value.clone())).collect())
     }

@@ -26,7 +26,11 @@ fn change_of_custody_fails_unless_it_fits_a_record_that_is_on_the_ledger() {
     let private = TransactionBytes::from(&sign(TRADER, Operation::Private(private.into())));
     let id = |n| Hash::from_bytes([n; 32]);
     // The third one is in a later block, which a node has when it checks its whole ledger.
-    let found = [(1, 0, private.clone()), (2, 0, network.transaction(TRADER, 1).bytes.clone()), (3, 1, private)];
+    let found = [
+        (1, 0, private.clone()),
+        (2, 0, network.transaction(TRADER, 1).bytes.clone()),
+        (3, 1, private),
+    ];
     for (n, height, transaction) in found {
         let committed = CommittedTransaction {
             height: Height::new(height),
@@ -41,17 +45,29 @@ fn change_of_custody_fails_unless_it_fits_a_record_that_is_on_the_ledger() {
         let transaction = network.shared(&sign(author, Operation::Custody(change.into())));
         let header = header_after(&ledger.head, ledger.head.created);
         let given = [&**transaction].into_iter();
-        let done = state::execute(&ledger.state, &ledger.registry, &ledger.head, &header, given, &Engine::default());
+        let done = state::execute(
+            &ledger.state,
+            &ledger.registry,
+            &ledger.head,
+            &header,
+            given,
+            &Engine::default(),
+        );
         match done.expect("it executes").outcomes.remove(0) {
             ExecutionResult::Ok => String::new(),
             ExecutionResult::Failed { reason } => reason,
             other @ ExecutionResult::Returned(_) => panic!("{other:?}"),
         }
     };
-    let share = |record, root| CustodyChange::Share(Share { record: id(record), root, with: name("Org02") });
+    let share = |record, root| {
+        CustodyChange::Share(Share { record: id(record), root, with: name("Org02") })
+    };
     assert_eq!(outcome(TRADER, share(1, ROOT)), "");
     assert_eq!(outcome(TRADER, share(1, Hash::ZERO)), "the record has another root");
-    assert_eq!(outcome(BROKER, share(1, ROOT)), "only organisations that the record names as holders can do this");
+    assert_eq!(
+        outcome(BROKER, share(1, ROOT)),
+        "only organisations that the record names as holders can do this"
+    );
     for none in [2, 3, 4] {
         assert_eq!(outcome(TRADER, share(none, ROOT)), "there is no such private record", "{none}");
     }

@@ -10,7 +10,11 @@ use minidlt_protocol::{
 use crate::common::{NOW, Network, TRADER, identity, key, name, node, node_key};
 
 fn naming(name: Option<&str>, later: u64) -> Naming {
-    Naming { user: identity(TRADER.0), name: name.map(|name| name.parse().unwrap()), changed: NOW.plus_millis(later) }
+    Naming {
+        user: identity(TRADER.0),
+        name: name.map(|name| name.parse().unwrap()),
+        changed: NOW.plus_millis(later),
+    }
 }
 
 /// Signed by the node of the trader's organisation.
@@ -33,7 +37,17 @@ fn display_name_has_any_script_and_nothing_that_deceives() {
         assert!(!format!("{name:?}").contains(good), "it stays out of logs");
     }
     let too_long = format!("{longest}x");
-    for bad in ["", " a", "a\nb", "\u{1b}[2J", "a\u{202e}b", "a\u{2066}b", "a\u{2028}b", "a (admin@Org01)", &too_long] {
+    for bad in [
+        "",
+        " a",
+        "a\nb",
+        "\u{1b}[2J",
+        "a\u{202e}b",
+        "a\u{2066}b",
+        "a\u{2028}b",
+        "a (admin@Org01)",
+        &too_long,
+    ] {
         assert!(serde_json::from_value::<DisplayName>(bad.into()).is_err(), "{bad:?}");
     }
 }
@@ -61,12 +75,18 @@ fn display_name_stays_erased_and_goes_with_its_organisation() {
     let named = signed(naming(Some("Jörg"), CLOCK_WINDOW_MILLIS));
     assert!(offer(&mut namings, &named, &registry));
     let (before, erased) = (namings.digests(), signed(namings.next(identity(TRADER.0), None, NOW)));
-    assert!(offer(&mut namings, &erased, &registry), "though the clock is behind the one that set it");
+    assert!(
+        offer(&mut namings, &erased, &registry),
+        "though the clock is behind the one that set it"
+    );
     assert!(!offer(&mut namings, &named, &registry));
     assert_ne!(namings.digests(), before);
     namings.forget_removed(&registry);
     assert!(namings.all().eq([&erased]));
-    let removed = Organisation { standing: MemberStatus::Revoked, ..registry.organisations[&name("Org01")].clone() };
+    let removed = Organisation {
+        standing: MemberStatus::Revoked,
+        ..registry.organisations[&name("Org01")].clone()
+    };
     registry.put(Entry::Organisation(removed));
     namings.forget_removed(&registry);
     assert_eq!(namings, Namings::default());

@@ -1,4 +1,5 @@
-//! The rules of documents: their form, who must hold them, and how they stay with a record that has a key.
+//! The rules of documents: their form, who must hold them, and how they stay with a record that has
+//! a key.
 
 use minidlt_protocol::{
     codec,
@@ -26,7 +27,11 @@ fn file(name: &str) -> Attachment {
 }
 
 fn record(documents: Vec<Attachment>) -> Operation {
-    Operation::Record { record_type: None, contents: vec![Content::from_json(&json!(1))], documents }
+    Operation::Record {
+        record_type: None,
+        contents: vec![Content::from_json(&json!(1))],
+        documents,
+    }
 }
 
 fn kind(food: &Food, signers: &[Signer], operation: Operation) -> &'static str {
@@ -48,14 +53,18 @@ fn documents_need_peers_of_more_than_a_third() {
         registry.put(Entry::Node(orderer));
     }
     food.ledger.registry = registry.into();
-    assert_eq!([by(&food, &[TRADER, NODES[0]]), by(&food, &[TRADER, NODES[1]])], ["ok", "policy-not-met"]);
+    assert_eq!(
+        [by(&food, &[TRADER, NODES[0]]), by(&food, &[TRADER, NODES[1]])],
+        ["ok", "policy-not-met"]
+    );
 }
 
 #[test]
 fn documents_stand_for_one_content_at_every_organisation() {
     let food = Food::new();
     let transaction: Transaction = food.check(HELD, record(vec![file("a.pdf")])).unwrap();
-    let (content, id) = (transaction.documents().unwrap(), transaction.contents_for(&name("Org04"))[0]);
+    let (content, id) =
+        (transaction.documents().unwrap(), transaction.contents_for(&name("Org04"))[0]);
     assert!(content.is_public(&transaction.id) && content.attachments == [file("a.pdf")]);
     assert_eq!(transaction.check_contents(&[id], &[content], &food.ledger.registry), Ok(()));
     let plain = food.check(&[TRADER], record(vec![])).unwrap();
@@ -64,11 +73,20 @@ fn documents_stand_for_one_content_at_every_organisation() {
 
 #[test]
 fn documents_are_refused_in_any_form_that_earlier_programs_refuse() {
-    let old = Food::of(Genesis { rules: RulesVersion::SECOND, record_types: Default::default(), ..food_genesis() });
+    let old = Food::of(Genesis {
+        rules: RulesVersion::SECOND,
+        record_types: Default::default(),
+        ..food_genesis()
+    });
     assert_eq!(kind(&old, HELD, record(vec![file("a.pdf")])), "rules-too-old");
-    let decoded = |record| codec::decode::<Operation>(&codec::encode(&json!({ "record": record })), 100).is_ok();
+    let decoded = |record| {
+        codec::decode::<Operation>(&codec::encode(&json!({ "record": record })), 100).is_ok()
+    };
     assert!(decoded(json!({"contents": []})));
-    assert!(!decoded(json!({"contents": [], "documents": []})) && !decoded(json!({"contents": [], "documents": null})));
+    assert!(
+        !decoded(json!({"contents": [], "documents": []}))
+            && !decoded(json!({"contents": [], "documents": null}))
+    );
 }
 
 #[test]
@@ -79,23 +97,40 @@ fn documents_with_bad_names_or_sizes_are_malformed() {
     for bad in [vec![file("../a")], vec![file("a"), file("a")], many, vec![large]] {
         assert_eq!(kind(&food, HELD, record(bad)), "malformed-transaction");
     }
-    let lot = |number: &str| Edit { documents: vec![file("a")], ..create("lot", json!({ "number": number })) };
-    assert_eq!(kind(&food, HELD, Operation::Revise(vec![lot("1"), lot("2")])), "malformed-transaction");
+    let lot = |number: &str| Edit {
+        documents: vec![file("a")],
+        ..create("lot", json!({ "number": number }))
+    };
+    assert_eq!(
+        kind(&food, HELD, Operation::Revise(vec![lot("1"), lot("2")])),
+        "malformed-transaction"
+    );
 }
 
 #[test]
 fn documents_stay_with_their_record_and_need_consent_to_amend() {
     let mut food = Food::new();
     let with = |edit, documents| vec![Edit { documents, ..edit }];
-    let names = |food: &Food| Vec::from_iter(food.get("lot", "L@Org01").documents.into_iter().map(|one| one.name));
-    assert_eq!(food.commit(HELD, with(create("lot", json!({"number": "L"})), vec![file("first")])), "ok");
+    let names = |food: &Food| {
+        Vec::from_iter(food.get("lot", "L@Org01").documents.into_iter().map(|one| one.name))
+    };
+    assert_eq!(
+        food.commit(HELD, with(create("lot", json!({"number": "L"})), vec![file("first")])),
+        "ok"
+    );
     assert_eq!(food.commit(&[TRADER], vec![food.set("lot", "L@Org01", json!({"kg": 1}))]), "ok");
     assert_eq!(names(&food), ["first"]);
 
     let more = (1..MAX_ATTACHMENTS).map(|at| file(&at.to_string())).chain([file("last")]).collect();
     let only_files = with(food.set("lot", "L@Org01", json!({})), more);
-    assert_eq!(kind(&food, &[BROKER, NODES[0], NODES[1]], Operation::Revise(only_files.clone())), "policy-not-met");
+    assert_eq!(
+        kind(&food, &[BROKER, NODES[0], NODES[1]], Operation::Revise(only_files.clone())),
+        "policy-not-met"
+    );
     assert_eq!(food.commit(HELD, only_files), "ok");
     let kept = names(&food);
-    assert_eq!((kept.len(), &*kept[0], &*kept[MAX_ATTACHMENTS - 1]), (MAX_ATTACHMENTS, "1", "last"));
+    assert_eq!(
+        (kept.len(), &*kept[0], &*kept[MAX_ATTACHMENTS - 1]),
+        (MAX_ATTACHMENTS, "1", "last")
+    );
 }

@@ -1,16 +1,20 @@
-//! Collecting endorsements: which peers are asked, when the endorsements are complete, when they cannot be any more,
-//! and the limits of these messages.
+//! Collecting endorsements: which peers are asked, when the endorsements are complete, when they
+//! cannot be any more, and the limits of these messages.
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
 use minidlt_protocol::{
     block::SharedTransaction,
     crypto::{SecretKey, Signature},
-    endorsement::{Answer, BadEndorsement, Collection, EndorsementContent, EndorsementError, Next, Reason, Verdict},
+    endorsement::{
+        Answer, BadEndorsement, Collection, EndorsementContent, EndorsementError, Next, Reason,
+        Verdict,
+    },
     governance::{Change, SetPolicy},
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES, MAX_REFUSAL_BYTES},
     registry::{
-        Entry, FormerKey, MemberStatus, Node, NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, User, policies,
+        Entry, FormerKey, MemberStatus, Node, NodeRole, Policy, PolicyEntry, Registry, Role,
+        SignerRole, User, policies,
     },
     transaction::{Body, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes},
     types::{Hash, Identity},
@@ -28,12 +32,14 @@ fn peer(organisation: &str) -> Policy {
     leaf(organisation, NodeRole::Peer)
 }
 
-/// A registry with this policy `policies`. The admin of Org01 may set policies, and Org02 has a second peer, `node9`.
+/// A registry with this policy `policies`. The admin of Org01 may set policies, and Org02 has a
+/// second peer, `node9`.
 fn registry(policy: Policy) -> Registry {
     let mut genesis = NETWORK.genesis.clone();
     let admin = genesis.users.iter_mut().find(|user| user.identity() == identity(ADMIN.0)).unwrap();
     admin.roles.insert(Role::PolicyInvoker);
-    let second = Node::new(second(), key(50).public_key(), [NodeRole::Peer].into(), "127.0.0.1:9".into());
+    let second =
+        Node::new(second(), key(50).public_key(), [NodeRole::Peer].into(), "127.0.0.1:9".into());
     genesis.nodes.push(second);
     let mut registry = genesis.registry();
     registry.put(Entry::Policy(name(policies::POLICIES), PolicyEntry { policy, revision: 0 }));
@@ -44,14 +50,16 @@ fn second() -> Identity {
     identity("node9@Org02")
 }
 
-/// A change that needs the policy `policies`, endorsed by the admins of this many further organisations.
+/// A change that needs the policy `policies`, endorsed by the admins of this many further
+/// organisations.
 fn change(registry: &Registry, admins: usize) -> SharedTransaction {
     endorsed_by(registry, &ADMINS[1..=admins])
 }
 
 /// The same change with these endorsers.
 fn endorsed_by(registry: &Registry, endorsers: &[(&str, u8)]) -> SharedTransaction {
-    let change = Change::SetPolicy(SetPolicy { name: name("other"), revision: None, policy: peer("Org01") });
+    let change =
+        Change::SetPolicy(SetPolicy { name: name("other"), revision: None, policy: peer("Org01") });
     let body = Body { operation: Operation::Change(change.into()), ..NETWORK.body(ADMIN.0, 1) };
     let mut signed = SignedTransaction::sign(&body, &key(ADMIN.1));
     endorsers.iter().for_each(|(endorser, seed)| NETWORK.endorse(&mut signed, endorser, *seed));
@@ -84,9 +92,13 @@ impl Case {
     }
 
     fn endorses(&mut self, peer: &Identity) {
-        let seed = if *peer == second() { 50 } else { peer.name.as_str()[4..].parse::<u8>().unwrap() + 1 };
+        let seed =
+            if *peer == second() { 50 } else { peer.name.as_str()[4..].parse::<u8>().unwrap() + 1 };
         let signature = key(seed).sign(&self.transaction.statement());
-        assert_eq!(self.collection.answered(peer, Verdict::Endorsed(signature), &self.registry), Ok(()));
+        assert_eq!(
+            self.collection.answered(peer, Verdict::Endorsed(signature), &self.registry),
+            Ok(())
+        );
     }
 
     fn refuses(&mut self, peer: &Identity) {
@@ -119,7 +131,10 @@ impl Case {
     }
 
     fn said(&self) -> Vec<(String, String)> {
-        let said = self.collection.said(&self.registry, |peer| self.connected.contains(peer), false).into_iter();
+        let said = self
+            .collection
+            .said(&self.registry, |peer| self.connected.contains(peer), false)
+            .into_iter();
         said.map(|one| (one.peer.to_string(), one.reason.kind)).collect()
     }
 
@@ -149,14 +164,19 @@ fn one_peer_of_each_organisation_is_asked_at_the_same_time() {
 #[test]
 fn only_active_peers_are_asked_and_a_quorum_suffices() {
     let mut case = Case::new(Policy::Majority { majority: NodeRole::Peer.into() }, 0);
-    let suspended = Node { standing: MemberStatus::Suspended, ..case.registry.nodes[&node(1)].clone() };
+    let suspended =
+        Node { standing: MemberStatus::Suspended, ..case.registry.nodes[&node(1)].clone() };
     case.registry.put(Entry::Node(suspended));
     case.asks(&[node(0), second(), node(2), node(3)]);
     for one in [node(0), second(), node(3)] {
         case.endorses(&one);
     }
     assert_eq!(case.complete(), [node(0), second(), node(3)]);
-    assert_eq!(case.collection.expected().collect::<Vec<_>>(), [&node(2)], "its answer may still come");
+    assert_eq!(
+        case.collection.expected().collect::<Vec<_>>(),
+        [&node(2)],
+        "its answer may still come"
+    );
 }
 
 #[test]
@@ -177,7 +197,8 @@ fn next_peer_of_an_organisation_is_asked_if_one_fails() {
         let [first, other] = case.of_org02();
         fails(&mut case, &first);
         case.asks(std::slice::from_ref(&other));
-        // The answer of a slow peer still counts. After a lost connection or a bad signature, none does.
+        // The answer of a slow peer still counts. After a lost connection or a bad signature, none
+        // does.
         assert_eq!(case.collection.expects(&first), kind == "no-answer", "{kind}");
         case.refuses(&other);
         if kind == "no-answer" {
@@ -187,8 +208,12 @@ fn next_peer_of_an_organisation_is_asked_if_one_fails() {
             continue;
         }
         let why = case.hopeless();
-        assert!(why.contains("policy 'policies' is not met; missing: peer of Org02."), "{kind}: {why}");
-        let mut expected = [(first.to_string(), kind.to_owned()), (other.to_string(), "operator".to_owned())];
+        assert!(
+            why.contains("policy 'policies' is not met; missing: peer of Org02."),
+            "{kind}: {why}"
+        );
+        let mut expected =
+            [(first.to_string(), kind.to_owned()), (other.to_string(), "operator".to_owned())];
         expected.sort();
         assert_eq!(case.said(), expected);
     }
@@ -291,13 +316,17 @@ fn resubmission_adds_as_many_people_as_a_policy_counts() {
     let mut case = Case::new(Policy::Any { any: vec![two, peer("Org03")] }, 0);
     let (second, third) = (("second@Org03", 60), ("third@Org03", 61));
     for (who, seed) in [second, third] {
-        let user = User::new(identity(who), key(seed).public_key(), [Role::Auditor].into(), [].into());
+        let user =
+            User::new(identity(who), key(seed).public_key(), [Role::Auditor].into(), [].into());
         case.registry.put(Entry::User(user));
     }
     let one = endorsed_by(&case.registry, &[AUDITOR]);
     assert!(case.collection.merge(&one, &case.registry));
     assert!(!case.collection.merge(&one, &case.registry), "the same person again");
-    assert!(case.collection.merge(&endorsed_by(&case.registry, &[AUDITOR, second, third]), &case.registry));
+    assert!(
+        case.collection
+            .merge(&endorsed_by(&case.registry, &[AUDITOR, second, third]), &case.registry)
+    );
     assert_eq!(case.complete(), [identity(AUDITOR.0), identity(second.0)]);
 }
 
@@ -308,12 +337,17 @@ fn control_characters_in_reasons_of_peers_are_escaped() {
     let verdict = Verdict::Refused(Reason { kind: "\u{1b}[2Jx".into(), reason: "no\nyes".into() });
     assert_eq!(case.collection.answered(&node(2), verdict, &case.registry), Ok(()));
     let said = case.collection.said(&case.registry, |_| true, false);
-    assert_eq!((said[0].reason.kind.as_str(), said[0].reason.reason.as_str()), ("\\u{1b}[2Jx", "no\\nyes"));
+    assert_eq!(
+        (said[0].reason.kind.as_str(), said[0].reason.reason.as_str()),
+        ("\\u{1b}[2Jx", "no\\nyes")
+    );
 }
 
 #[test]
 fn policy_that_peers_cannot_meet_fails_early_and_says_why() {
-    let both = || Policy::All { all: vec![Policy::Majority { majority: Role::Admin.into() }, peer("Org02")] };
+    let both = || Policy::All {
+        all: vec![Policy::Majority { majority: Role::Admin.into() }, peer("Org02")],
+    };
     let why = Case::new(both(), 1).hopeless();
     assert!(why.contains("missing: admin of 3 of the 4 organisations (2 signed)."), "{why}");
     let mut case = Case::new(both(), 2);
@@ -321,8 +355,8 @@ fn policy_that_peers_cannot_meet_fails_early_and_says_why() {
     case.endorses(&first);
     assert_eq!(case.complete().last(), Some(&first));
 
-    // One refusal is enough to fail, whatever the other peer answers. A peer that did not answer yet is not blamed
-    // before the timeout.
+    // One refusal is enough to fail, whatever the other peer answers. A peer that did not answer
+    // yet is not blamed before the timeout.
     let mut case = Case::new(Policy::All { all: vec![peer("Org03"), peer("Org04")] }, 0);
     case.asks(&[node(2), node(3)]);
     case.refuses(&node(2));
@@ -348,7 +382,8 @@ fn endorsement_of_a_peer_that_was_revoked_does_not_count() {
     let mut case = Case::new(Policy::All { all: vec![peer("Org02"), peer("Org03")] }, 0);
     let Next::Ask(asked) = case.next() else { panic!("it is to be asked for") };
     case.endorses(&asked[0]);
-    let revoked = Node { standing: MemberStatus::Revoked, ..case.registry.nodes[&asked[0]].clone() };
+    let revoked =
+        Node { standing: MemberStatus::Revoked, ..case.registry.nodes[&asked[0]].clone() };
     case.registry.put(Entry::Node(revoked));
     let other = if asked[0] == node(1) { second() } else { node(1) };
     case.asks(std::slice::from_ref(&other));
@@ -361,29 +396,42 @@ fn endorsement_of_a_peer_that_was_revoked_does_not_count() {
 fn missing_signers_are_named_by_organisation_and_role() {
     let registry = registry(Policy::All {
         all: vec![
-            Policy::AtLeast { at_least: 2, of: vec![peer("Org01"), leaf("Org01", Role::Admin), peer("Org03")] },
+            Policy::AtLeast {
+                at_least: 2,
+                of: vec![peer("Org01"), leaf("Org01", Role::Admin), peer("Org03")],
+            },
             Policy::Majority { majority: Role::Admin.into() },
         ],
     });
     let transaction = change(&registry, 1);
     let [(name, explanation)] = &transaction.explain(&registry)[..] else { panic!("one policy") };
     assert_eq!(name, policies::POLICIES);
-    let peers = ["Org01", "Org03"].map(|organisation| (crate::common::name(organisation), NodeRole::Peer.into()));
-    let admins = ["Org03", "Org04"].map(|organisation| (crate::common::name(organisation), Role::Admin.into()));
+    let peers = ["Org01", "Org03"]
+        .map(|organisation| (crate::common::name(organisation), NodeRole::Peer.into()));
+    let admins = ["Org03", "Org04"]
+        .map(|organisation| (crate::common::name(organisation), Role::Admin.into()));
     assert_eq!(explanation.missing_signers(), peers.into_iter().chain(admins).collect());
     let mut endorsed = Transaction::clone(&transaction);
     let forged = |endorser| Endorsement { endorser, signature: Signature::from_bytes([0; 64]) };
     endorsed.endorsements.extend([forged(node(2)), forged(identity(ADMINS[2].0))]);
-    assert_eq!(endorsed.explain(&registry)[0].1.missing_signers(), BTreeSet::new(), "of what is met nothing is");
+    assert_eq!(
+        endorsed.explain(&registry)[0].1.missing_signers(),
+        BTreeSet::new(),
+        "of what is met nothing is"
+    );
 }
 
 #[test]
 fn message_beyond_its_limits_is_refused() {
     let bytes = |size: usize| TransactionBytes::from(vec![0; size]);
-    let propose = |list: Vec<TransactionBytes>| EndorsementContent::Propose(list).check().map(|_| ());
+    let propose =
+        |list: Vec<TransactionBytes>| EndorsementContent::Propose(list).check().map(|_| ());
     assert_eq!(propose(vec![]), Err(EndorsementError::Count(0)));
     assert_eq!(propose(vec![bytes(1); MAX_PROPOSED]), Ok(()));
-    assert_eq!(propose(vec![bytes(1); MAX_PROPOSED + 1]), Err(EndorsementError::Count(MAX_PROPOSED + 1)));
+    assert_eq!(
+        propose(vec![bytes(1); MAX_PROPOSED + 1]),
+        Err(EndorsementError::Count(MAX_PROPOSED + 1))
+    );
     assert_eq!(propose(vec![bytes(MAX_PROPOSED_BYTES)]), Ok(()));
     let over = MAX_PROPOSED_BYTES + 1;
     assert_eq!(propose(vec![bytes(1), bytes(over - 1)]), Err(EndorsementError::Bytes(over)));
@@ -404,8 +452,13 @@ fn message_beyond_its_limits_is_refused() {
 fn endorsed_transaction_has_only_valid_signatures() {
     let registry = registry(peer("Org02"));
     let transaction = change(&registry, 0);
-    let by = |seed: u8| Endorsement { endorser: node(1), signature: key(seed).sign(&transaction.statement()) };
-    let endorsed = |endorsements: &[Endorsement], registry| Transaction::endorsed(&transaction, endorsements, registry);
+    let by = |seed: u8| Endorsement {
+        endorser: node(1),
+        signature: key(seed).sign(&transaction.statement()),
+    };
+    let endorsed = |endorsements: &[Endorsement], registry| {
+        Transaction::endorsed(&transaction, endorsements, registry)
+    };
     assert_eq!(endorsed(&[by(9)], &registry).unwrap_err().kind(), "bad-endorsement");
     let whole = endorsed(&[by(2)], &registry).unwrap();
     assert!(whole.check_rules(&registry).is_ok());

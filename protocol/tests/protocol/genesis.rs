@@ -4,7 +4,10 @@ use minidlt_protocol::{
     codec,
     crypto::{KeyKind, PublicKey, SecretKey},
     genesis::{self, Genesis, GenesisError, MAX_TIMEOUT_MILLIS},
-    limits::{MAX_GATEWAYS, MAX_GENESIS_BYTES, MAX_MEMBERS, MAX_POLICIES, MAX_POLICY_DEPTH, MAX_VALIDATORS},
+    limits::{
+        MAX_GATEWAYS, MAX_GENESIS_BYTES, MAX_MEMBERS, MAX_POLICIES, MAX_POLICY_DEPTH,
+        MAX_VALIDATORS,
+    },
     registry::{FormerKey, NodeRole, Policy, PolicyError, Role, UnfitRules},
     types::RulesVersion,
     vote::ConsensusMode,
@@ -25,7 +28,8 @@ fn genesis_is_valid_and_survives_encoding() {
     for mode in [ConsensusMode::Bft, ConsensusMode::FullConsent] {
         let honest = genesis(mode);
         assert_eq!(genesis::check(&honest), Ok(()));
-        let decoded: Genesis = codec::decode_canonical(&codec::encode(&honest), MAX_GENESIS_BYTES).unwrap();
+        let decoded: Genesis =
+            codec::decode_canonical(&codec::encode(&honest), MAX_GENESIS_BYTES).unwrap();
         let read: Genesis = serde_json::from_str(&serde_json::to_string(&honest).unwrap()).unwrap();
         assert_eq!((&decoded, &read), (&honest, &honest));
         assert_eq!(read.id(), honest.id());
@@ -53,14 +57,20 @@ fn genesis_id_depends_on_every_field() {
 
 #[test]
 fn lists_of_a_genesis_are_checked() {
-    assert_eq!(check(|g| g.organisations.clear()), Err(GenesisError::Empty { list: "organisations" }));
+    assert_eq!(
+        check(|g| g.organisations.clear()),
+        Err(GenesisError::Empty { list: "organisations" })
+    );
     assert_eq!(check(|g| g.nodes.clear()), Err(GenesisError::Empty { list: "nodes" }));
     assert_eq!(check(|g| g.users.clear()), Err(GenesisError::Empty { list: "users" }));
     let (count, limit) = (MAX_MEMBERS + 1, MAX_MEMBERS);
     let many = check(|g| g.users = vec![g.users[0].clone(); count]);
     assert_eq!(many, Err(GenesisError::TooMany { list: "users", count, limit }));
     let twice = |list, name: &str| Err(GenesisError::Duplicate { list, name: name.to_owned() });
-    assert_eq!(check(|g| g.organisations.push(g.organisations[0].clone())), twice("organisations", "Org01"));
+    assert_eq!(
+        check(|g| g.organisations.push(g.organisations[0].clone())),
+        twice("organisations", "Org01")
+    );
     assert_eq!(check(|g| g.nodes.push(g.nodes[1].clone())), twice("nodes", "node1@Org02"));
     assert_eq!(check(|g| g.users.push(g.users[0].clone())), twice("users", "trader@Org01"));
     assert_eq!(check(|g| g.users[0].name = name("node0")), twice("nodes and users", "node0@Org01"));
@@ -71,8 +81,10 @@ fn lists_of_a_genesis_are_checked() {
     });
     assert_eq!(policies, Err(GenesisError::TooMany { list: "policies", count, limit }));
     let (count, limit) = (MAX_GATEWAYS + 1, MAX_GATEWAYS);
-    let gateways =
-        check(|g| g.users[0].gateways = (0..count).map(|n| crate::common::identity(&format!("g{n}@Org01"))).collect());
+    let gateways = check(|g| {
+        g.users[0].gateways =
+            (0..count).map(|n| crate::common::identity(&format!("g{n}@Org01"))).collect()
+    });
     assert_eq!(gateways, Err(GenesisError::TooMany { list: "gateways of a user", count, limit }));
     let oversized = check(|g| g.organisations[0].ca = "x".repeat(MAX_GENESIS_BYTES));
     assert!(matches!(oversized, Err(GenesisError::Oversized { .. })));
@@ -96,7 +108,12 @@ fn keys_and_addresses_must_be_unique() {
 #[test]
 fn names_in_a_genesis_must_exist() {
     let missing = |list, name: &str, what, missing: &str| {
-        Err(GenesisError::Missing { list, name: name.to_owned(), what, missing: missing.to_owned() })
+        Err(GenesisError::Missing {
+            list,
+            name: name.to_owned(),
+            what,
+            missing: missing.to_owned(),
+        })
     };
     let of_node = check(|g| g.nodes[0].organisation = name("Org09"));
     // Users also name the old identity as their gateway, but the organisation is checked first.
@@ -112,22 +129,36 @@ fn names_in_a_genesis_must_exist() {
     assert_eq!(policy, Err(GenesisError::Policy { name: name("p"), reason }));
     let no_admin = check(|g| g.users.retain(|user| user.identity() != identity("admin@Org03")));
     let reason = PolicyError::Unmeetable("nobody of Org03 is admin".into());
-    assert!(matches!(no_admin, Err(GenesisError::Policy { .. } | GenesisError::NoAdmin(_))), "{no_admin:?} {reason}");
+    assert!(
+        matches!(no_admin, Err(GenesisError::Policy { .. } | GenesisError::NoAdmin(_))),
+        "{no_admin:?} {reason}"
+    );
 }
 
 #[test]
 fn validators_and_timeouts_of_a_genesis_are_checked() {
-    assert_eq!(check(|g| g.nodes.iter_mut().for_each(|n| n.roles.clear())), Err(GenesisError::NoOrderer));
+    assert_eq!(
+        check(|g| g.nodes.iter_mut().for_each(|n| n.roles.clear())),
+        Err(GenesisError::NoOrderer)
+    );
     assert_eq!(check(|g| g.nodes[0].roles.retain(|role| *role != NodeRole::Orderer)), Ok(()));
     let validators = check(|g| {
         let model = g.nodes[0].clone();
         g.nodes.extend((4..=MAX_VALIDATORS as u8).map(|at| {
             let (name, public_key) = (name(&format!("node{at}")), key(at + 100).public_key());
-            minidlt_protocol::registry::Node { name, public_key, address: format!("host:{at}"), ..model.clone() }
+            minidlt_protocol::registry::Node {
+                name,
+                public_key,
+                address: format!("host:{at}"),
+                ..model.clone()
+            }
         }));
     });
     let (count, limit) = (MAX_VALIDATORS + 1, MAX_VALIDATORS);
-    assert_eq!(validators, Err(GenesisError::TooMany { list: "nodes with role orderer", count, limit }));
+    assert_eq!(
+        validators,
+        Err(GenesisError::TooMany { list: "nodes with role orderer", count, limit })
+    );
     let timeout = |key, value, least| Err(GenesisError::Timeout { key, value, least });
     assert_eq!(check(|g| g.timeouts.propose_ms = 9), timeout("propose_ms", 9, 10));
     assert_eq!(check(|g| g.timeouts.vote_ms = u64::MAX), timeout("vote_ms", u64::MAX, 10));
@@ -140,7 +171,10 @@ fn validators_and_timeouts_of_a_genesis_are_checked() {
 fn policy_that_is_empty_or_too_deep_is_refused() {
     let leaf = || Policy::Leaf { organisation: name("Org01"), role: Role::Admin.into() };
     assert_eq!(Policy::Any { any: vec![] }.check(false), Err(PolicyError::Empty));
-    assert_eq!(Policy::All { all: vec![leaf(), Policy::All { all: vec![] }] }.check(false), Err(PolicyError::Empty));
+    assert_eq!(
+        Policy::All { all: vec![leaf(), Policy::All { all: vec![] }] }.check(false),
+        Err(PolicyError::Empty)
+    );
     for (at_least, count) in [(0, 1), (2, 1), (0, 0), (usize::MAX, 2)] {
         let policy = Policy::AtLeast { at_least, of: vec![leaf(); count] };
         assert_eq!(policy.check(false), Err(PolicyError::AtLeast { at_least, count }));
@@ -158,10 +192,16 @@ fn policy_that_is_empty_or_too_deep_is_refused() {
 fn policy_in_json_has_exactly_one_form() {
     let read = |value: serde_json::Value| serde_json::from_value::<Policy>(value).ok();
     let leaf = json!({"organisation": "Org01", "role": "admin"});
-    assert_eq!(read(leaf.clone()), Some(Policy::Leaf { organisation: name("Org01"), role: Role::Admin.into() }));
+    assert_eq!(
+        read(leaf.clone()),
+        Some(Policy::Leaf { organisation: name("Org01"), role: Role::Admin.into() })
+    );
     assert!(matches!(read(json!({"any": [leaf]})), Some(Policy::Any { .. })));
     assert!(matches!(read(json!({"all": [leaf]})), Some(Policy::All { .. })));
-    assert!(matches!(read(json!({"at_least": 1, "of": [leaf]})), Some(Policy::AtLeast { at_least: 1, .. })));
+    assert!(matches!(
+        read(json!({"at_least": 1, "of": [leaf]})),
+        Some(Policy::AtLeast { at_least: 1, .. })
+    ));
     let refused = [
         json!({}),
         json!([]),
@@ -183,7 +223,8 @@ fn policy_in_json_has_exactly_one_form() {
     }
 }
 
-/// An untagged enum tries one variant after another. Hostile nesting must not double the work on each level.
+/// An untagged enum tries one variant after another. Hostile nesting must not double the work on
+/// each level.
 #[test]
 fn nested_policies_take_no_exponential_time() {
     let mut value = json!({"organisation": "Org01", "role": "King"});
@@ -195,8 +236,8 @@ fn nested_policies_take_no_exponential_time() {
 
 fn policies() -> impl Strategy<Value = Policy> {
     let roles = prop_oneof![Just(Role::Admin), Just(Role::Submitter), Just(Role::PolicyInvoker)];
-    let leaf =
-        ("Org0[1-4]", roles).prop_map(|(org, role)| Policy::Leaf { organisation: name(&org), role: role.into() });
+    let leaf = ("Org0[1-4]", roles)
+        .prop_map(|(org, role)| Policy::Leaf { organisation: name(&org), role: role.into() });
     leaf.prop_recursive(6, 40, 4, |inner| {
         let parts = prop::collection::vec(inner, 1..4);
         (parts, 0usize..3, 1usize..4).prop_map(|(parts, kind, at_least)| match kind {
@@ -238,7 +279,10 @@ fn kinds_of_keys_in_a_genesis_need_their_rules() {
     ];
     for change in changes {
         let refused = check(|g| change(g, other())).unwrap_err();
-        assert!(matches!(refused, GenesisError::KeyKind { kind: KeyKind::Ed25519, .. }), "{refused}");
+        assert!(
+            matches!(refused, GenesisError::KeyKind { kind: KeyKind::Ed25519, .. }),
+            "{refused}"
+        );
         let allowed = check(|g| {
             change(g, other());
             g.rules = RulesVersion::SECOND;
@@ -246,5 +290,8 @@ fn kinds_of_keys_in_a_genesis_need_their_rules() {
         assert_eq!(allowed, Ok(()));
     }
     let unknown = RulesVersion::new(RulesVersion::LATEST.get() + 1);
-    assert_eq!(check(|g| g.rules = unknown), Err(GenesisError::Rules(UnfitRules::Unknown(unknown))));
+    assert_eq!(
+        check(|g| g.rules = unknown),
+        Err(GenesisError::Rules(UnfitRules::Unknown(unknown)))
+    );
 }

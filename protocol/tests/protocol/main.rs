@@ -1,4 +1,5 @@
-//! What is above the rules: a genesis and its successors, what nodes say to each other, what waits for a block.
+//! What is above the rules: a genesis and its successors, what nodes say to each other, what waits
+//! for a block.
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -21,7 +21,8 @@ static REGISTRY: LazyLock<Registry> = LazyLock::new(|| Network::bft().genesis.re
 struct Model {
     bounds: Bounds,
     waiting: Vec<SharedTransaction>,
-    /// The numbers of the steps in which transactions came, and in which a block last had one of a user.
+    /// The numbers of the steps in which transactions came, and in which a block last had one of a
+    /// user.
     came: BTreeMap<Hash, usize>,
     served: BTreeMap<Identity, usize>,
     steps: usize,
@@ -36,18 +37,27 @@ impl Model {
         self.waiting.iter().map(|t| t.size()).sum()
     }
 
-    fn insert(&mut self, transaction: &SharedTransaction, now: Timestamp) -> Result<(), &'static str> {
+    fn insert(
+        &mut self,
+        transaction: &SharedTransaction,
+        now: Timestamp,
+    ) -> Result<(), &'static str> {
         transaction.check_time(now).map_err(|refusal| refusal.kind())?;
         let own = || self.waiting.iter().filter(|t| t.author == transaction.author);
         let own_bytes: usize = own().map(|t| t.size()).sum();
         if self.waiting.iter().any(|t| t.id == transaction.id) {
             return Err("already-pending");
         }
-        if self.waiting.len() + 1 > self.bounds.transactions || self.bytes() + transaction.size() > self.bounds.bytes {
+        if self.waiting.len() + 1 > self.bounds.transactions
+            || self.bytes() + transaction.size() > self.bounds.bytes
+        {
             return Err("mempool-full");
         }
         let colleagues = || {
-            self.waiting.iter().filter(|t| t.author.organisation == transaction.author.organisation).map(|t| t.size())
+            self.waiting
+                .iter()
+                .filter(|t| t.author.organisation == transaction.author.organisation)
+                .map(|t| t.size())
         };
         let is_over = |whole: usize, all: usize, organisation: usize, wanted: usize, own: usize| {
             // Three quarters of what others leave, rounded up.
@@ -57,7 +67,13 @@ impl Model {
         };
         let (all, organisation) = (self.waiting.len(), colleagues().count());
         let by_count = is_over(self.bounds.transactions, all, organisation, 1, own().count());
-        let by_bytes = is_over(self.bounds.bytes, self.bytes(), colleagues().sum(), transaction.size(), own_bytes);
+        let by_bytes = is_over(
+            self.bounds.bytes,
+            self.bytes(),
+            colleagues().sum(),
+            transaction.size(),
+            own_bytes,
+        );
         for (of_user, of_organisation) in [by_count, by_bytes] {
             if of_user {
                 return Err("user-share-full");
@@ -84,14 +100,19 @@ impl Model {
         self.take(|t| t.id == transaction.id);
     }
 
-    /// Repeats: picks the oldest transaction of the user who has the fewest bytes in the block so far. If several users
-    /// have the same, picks that of the user who has waited longest. If it does not fit, the user gets nothing more.
+    /// Repeats: picks the oldest transaction of the user who has the fewest bytes in the block so
+    /// far. If several users have the same, picks that of the user who has waited longest. If it
+    /// does not fit, the user gets nothing more.
     fn pick(&self, created: Timestamp) -> Vec<Hash> {
-        let mut left: Vec<_> = self.waiting.iter().filter(|t| t.check_time(created).is_ok()).collect();
+        let mut left: Vec<_> =
+            self.waiting.iter().filter(|t| t.check_time(created).is_ok()).collect();
         let mut picked: Vec<&SharedTransaction> = Vec::new();
         while picked.len() < MAX_BLOCK_TRANSACTIONS {
-            let since = |t: &SharedTransaction| self.came[&t.id].max(self.served.get(&t.author).copied().unwrap_or(0));
-            let order = |t: &SharedTransaction| (bytes_of(&picked, &t.author), since(t), self.came[&t.id]);
+            let since = |t: &SharedTransaction| {
+                self.came[&t.id].max(self.served.get(&t.author).copied().unwrap_or(0))
+            };
+            let order =
+                |t: &SharedTransaction| (bytes_of(&picked, &t.author), since(t), self.came[&t.id]);
             let next = left.iter().enumerate().min_by_key(|(_, t)| order(t)).map(|(at, _)| at);
             let Some(next) = next.map(|at| left.remove(at)) else { break };
             let bytes: usize = picked.iter().map(|t| t.size()).sum();
@@ -105,7 +126,10 @@ impl Model {
     }
 }
 
-fn bytes_of<'a>(transactions: impl IntoIterator<Item = &'a &'a SharedTransaction>, author: &Identity) -> usize {
+fn bytes_of<'a>(
+    transactions: impl IntoIterator<Item = &'a &'a SharedTransaction>,
+    author: &Identity,
+) -> usize {
     transactions.into_iter().filter(|t| t.author == *author).map(|t| t.size()).sum()
 }
 
@@ -113,7 +137,8 @@ fn ids(transactions: &[SharedTransaction]) -> Vec<Hash> {
     transactions.iter().map(|t| t.id).collect()
 }
 
-/// Transactions of three users with lifetimes of 1 to 6 seconds. They are made once, because signing takes long.
+/// Transactions of three users with lifetimes of 1 to 6 seconds. They are made once, because
+/// signing takes long.
 static POOL: LazyLock<Vec<SharedTransaction>> = LazyLock::new(|| {
     let network = Network::bft();
     let make = |n: u64| {
@@ -138,12 +163,15 @@ static LARGE: LazyLock<Vec<SharedTransaction>> = LazyLock::new(|| {
     (0..8).map(make).collect()
 });
 
-/// Transactions of three users, from a few hundred bytes to almost 1 MiB. A block has room for a few.
+/// Transactions of three users, from a few hundred bytes to almost 1 MiB. A block has room for a
+/// few.
 static MIXED: LazyLock<Vec<SharedTransaction>> = LazyLock::new(|| {
     let network = Network::bft();
     let make = |n: u64| {
         let author = [TRADER, BROKER, ADMIN][n as usize % 3];
-        let text = |part: u64| serde_json::Value::from("x".repeat(((n + part) * 104_729 % 500_000) as usize));
+        let text = |part: u64| {
+            serde_json::Value::from("x".repeat(((n + part) * 104_729 % 500_000) as usize))
+        };
         let body = network.body_of(author.0, n, &[text(1), text(7)]);
         network.shared(&SignedTransaction::sign(&body, &key(author.1)))
     };
@@ -223,8 +251,8 @@ proptest! {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
-    /// As long as the next transaction of a user fits, no other user gets more than this one and one transaction. At the
-    /// end, the next transaction of no user fits.
+    /// As long as the next transaction of a user fits, no other user gets more than this one and
+    /// one transaction. At the end, the next transaction of no user fits.
     #[test]
     fn block_is_shared_fairly_between_users(order in Just((0..45).collect::<Vec<usize>>()).prop_shuffle(), size in 1usize..45) {
         let mut pool = Mempool::default();
@@ -287,9 +315,15 @@ fn picked_transactions_fit_a_block_in_their_order() {
 
 /// Adds this number of submitters to a network, in turns from Org01 to Org04.
 fn crowd(network: &mut Network, size: usize) -> Vec<(String, u8)> {
-    let users: Vec<(String, u8)> = (0..size).map(|n| (format!("user{n}@Org0{}", n % 4 + 1), 100 + n as u8)).collect();
+    let users: Vec<(String, u8)> =
+        (0..size).map(|n| (format!("user{n}@Org0{}", n % 4 + 1), 100 + n as u8)).collect();
     let enrolled = users.iter().map(|(who, seed)| {
-        User::new(identity(who), key(*seed).public_key(), [Role::Submitter].into(), [node(0)].into())
+        User::new(
+            identity(who),
+            key(*seed).public_key(),
+            [Role::Submitter].into(),
+            [node(0)].into(),
+        )
     });
     network.genesis.users.extend(enrolled);
     network.registry = network.genesis.registry().into();
@@ -297,7 +331,12 @@ fn crowd(network: &mut Network, size: usize) -> Vec<(String, u8)> {
 }
 
 /// A transaction with two records of this size together.
-fn sized(network: &Network, (who, seed): (&str, u8), nonce: u64, bytes: usize) -> SharedTransaction {
+fn sized(
+    network: &Network,
+    (who, seed): (&str, u8),
+    nonce: u64,
+    bytes: usize,
+) -> SharedTransaction {
     let text = serde_json::Value::from("x".repeat(bytes / 2));
     let body = network.body_of(who, nonce, &[text.clone(), text]);
     network.shared(&SignedTransaction::sign(&body, &key(seed)))
@@ -311,7 +350,8 @@ fn transaction_that_does_not_fit_holds_up_only_its_author() {
     let of = |at: usize, nonce, bytes| sized(&network, (&users[at].0, users[at].1), nonce, bytes);
     let mut all: Vec<_> = (0..5).map(|at| of(at, 1, 1_000_000)).collect();
     all.extend([of(4, 2, 10), of(5, 1, 10)]);
-    all.iter().for_each(|transaction| pool.insert(transaction.clone(), NOW).expect("there is room"));
+    all.iter()
+        .for_each(|transaction| pool.insert(transaction.clone(), NOW).expect("there is room"));
     let expected = [&all[..4], &all[6..]].concat();
     assert_eq!(
         ids(&pool.pick(BlockBudget::UNLIMITED, NOW, &REGISTRY)),
@@ -338,8 +378,13 @@ fn large_transaction_without_room_comes_first_in_the_next_block() {
         picked.iter().for_each(|transaction| pool.commit(transaction));
         blocks.push(picked);
     }
-    let authors = |block: &[SharedTransaction]| block.iter().map(|t| t.author.to_string()).collect::<Vec<_>>();
-    assert_eq!(authors(&blocks[0]), users.iter().take(10).map(|(who, _)| who.clone()).collect::<Vec<_>>());
+    let authors = |block: &[SharedTransaction]| {
+        block.iter().map(|t| t.author.to_string()).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        authors(&blocks[0]),
+        users.iter().take(10).map(|(who, _)| who.clone()).collect::<Vec<_>>()
+    );
     assert_eq!(
         authors(&blocks[1])[..3],
         [users[10].0.as_str(), &users[11].0, ADMIN.0],
@@ -352,7 +397,9 @@ fn large_transaction_without_room_comes_first_in_the_next_block() {
 fn organisation_leaves_room_to_others_and_its_users_to_each_other() {
     let mut network = Network::bft();
     let users = crowd(&mut network, 40);
-    let of = |organisation: &'static str| users.iter().filter(move |(who, _)| who.ends_with(organisation));
+    let of = |organisation: &'static str| {
+        users.iter().filter(move |(who, _)| who.ends_with(organisation))
+    };
     let mut pool = Mempool::new(Bounds { transactions: 100, bytes: 1 << 20 });
     let fill = |pool: &mut Mempool, (who, seed): &(String, u8)| {
         let mut all = (0..).map(|n| pool.insert(network.transaction((who, *seed), n), NOW));

@@ -1,4 +1,5 @@
-//! Proposals at several nodes: endorsements and notes are merged, whatever the order, and what has ended stays so.
+//! Proposals at several nodes: endorsements and notes are merged, whatever the order, and what has
+//! ended stays so.
 
 use std::sync::{Arc, LazyLock};
 
@@ -9,11 +10,17 @@ use minidlt_protocol::{
     governance::{Change, SetPolicy},
     private::{CustodyChange, PrivateRecord, Share},
     proposals::{
-        CORRECTION_DAYS, ENDED_DAYS, Ending, MAX_NOTE_CHARS, MAX_NOTES_OF_ORGANISATION, MAX_PROPOSALS_BYTES, NotKept,
-        Note, NoteKind, NoteRefused, Outcome, Proposal, ProposalDigest, Proposals, SignedNote, divide,
+        CORRECTION_DAYS, ENDED_DAYS, Ending, MAX_NOTE_CHARS, MAX_NOTES_OF_ORGANISATION,
+        MAX_PROPOSALS_BYTES, NotKept, Note, NoteKind, NoteRefused, Outcome, Proposal,
+        ProposalDigest, Proposals, SignedNote, divide,
     },
-    registry::{Entry, MemberStatus, NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, User},
-    transaction::{Body, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes, open, statement_of},
+    registry::{
+        Entry, MemberStatus, NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, User,
+    },
+    transaction::{
+        Body, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes, open,
+        statement_of,
+    },
     types::{Hash, RulesVersion},
 };
 use serde_json::json;
@@ -23,7 +30,8 @@ use crate::common::{ADMIN, ADMINS, AUDITOR, BROKER, NOW, Network, TRADER, identi
 const DAY: u64 = 24 * 3_600_000;
 
 static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
-/// The admin of Org01 may set policies, with the consent of two other organisations. A submitter of Org02 signs orders.
+/// The admin of Org01 may set policies, with the consent of two other organisations. A submitter of
+/// Org02 signs orders.
 static REGISTRY: LazyLock<Arc<Registry>> = LazyLock::new(|| {
     let mut genesis = NETWORK.genesis.clone();
     let admin = genesis.users.iter_mut().find(|user| user.identity() == identity(ADMIN.0)).unwrap();
@@ -66,7 +74,9 @@ fn proposal_of(operation: Operation, nonce: u64, endorsers: &[(&str, u8)]) -> Sh
 }
 
 fn order(nonce: u64, text: &str) -> Proposal {
-    let Operation::Record { contents, .. } = NETWORK.body_of(ADMIN.0, nonce, &[json!(text)]).operation else {
+    let Operation::Record { contents, .. } =
+        NETWORK.body_of(ADMIN.0, nonce, &[json!(text)]).operation
+    else {
         panic!()
     };
     waiting(&proposal_of(
@@ -78,7 +88,11 @@ fn order(nonce: u64, text: &str) -> Proposal {
 
 fn private_order(nonce: u64) -> SharedTransaction {
     let private = PrivateRecord::new(Hash::ZERO, vec![name("Org01"), name("Org02")]);
-    proposal_of(Operation::Private(PrivateRecord { record_type: Some(name("order")), ..private }.into()), nonce, &[])
+    proposal_of(
+        Operation::Private(PrivateRecord { record_type: Some(name("order")), ..private }.into()),
+        nonce,
+        &[],
+    )
 }
 
 fn waiting(transaction: &SharedTransaction) -> Proposal {
@@ -115,8 +129,9 @@ fn endorsements_given_at_different_nodes_come_together() {
     let (org, told) = (name("Org02"), |one: &Proposal| [one.digest_for(&name("Org02"))]);
     assert!(!one.is_complete() && !other.is_complete());
     assert_eq!(node_with(&[&one]).lacking(&org, &told(&other)), [one.id()]);
-    let merged =
-        |own: &Proposal, theirs: &Proposal| own.endorsed(&theirs.transaction().endorsements, &REGISTRY).unwrap();
+    let merged = |own: &Proposal, theirs: &Proposal| {
+        own.endorsed(&theirs.transaction().endorsements, &REGISTRY).unwrap()
+    };
     let (one, other) = (merged(&one, &other), merged(&other, &one));
     assert!(one.is_complete() && one.endorsers().count() == 2 && !one.differs_from(&other));
     assert!(node_with(&[&one]).lacking(&org, &told(&other)).is_empty());
@@ -125,7 +140,10 @@ fn endorsements_given_at_different_nodes_come_together() {
 #[test]
 fn endorsements_that_nobody_asks_for_take_no_room() {
     let all = waiting(&proposal(1, &[AUDITOR, ADMINS[1], ADMINS[2], ADMINS[3]]));
-    assert_eq!(all.endorsers().cloned().collect::<Vec<_>>(), [1, 2].map(|at| identity(ADMINS[at].0)));
+    assert_eq!(
+        all.endorsers().cloned().collect::<Vec<_>>(),
+        [1, 2].map(|at| identity(ADMINS[at].0))
+    );
     let alone = waiting(&proposal(1, &[]));
     let asked = [ADMINS[3], AUDITOR, ADMIN].map(|(who, _)| alone.asks(&identity(who), &REGISTRY));
     assert_eq!(asked, [true, false, false]);
@@ -157,7 +175,10 @@ fn proposal_ends_when_the_rest_cannot_meet_its_policy() {
     assert!(!loaded.differs_from(&two));
 
     let signed = one.endorsed(&proposal(1, &ADMINS[1..2]).endorsements, &REGISTRY).unwrap();
-    assert!(say(&signed, ADMINS[3], NoteKind::Decline, "nor I").unwrap().waiting().is_some(), "the first has relented");
+    assert!(
+        say(&signed, ADMINS[3], NoteKind::Decline, "nor I").unwrap().waiting().is_some(),
+        "the first has relented"
+    );
 }
 
 #[test]
@@ -168,21 +189,35 @@ fn bad_notes_are_refused_by_name() {
         other => panic!("{other:?}"),
     };
     let long = "ü".repeat(MAX_NOTE_CHARS + 1);
-    assert_eq!(refused(AUDITOR, NoteKind::Decline, "no"), NoteRefused::NotAsked(identity(AUDITOR.0)));
+    assert_eq!(
+        refused(AUDITOR, NoteKind::Decline, "no"),
+        NoteRefused::NotAsked(identity(AUDITOR.0))
+    );
     assert_eq!(refused(BROKER, NoteKind::Decline, " "), NoteRefused::Empty);
     assert_eq!(refused(BROKER, NoteKind::Remark, &long), NoteRefused::TooLong(MAX_NOTE_CHARS + 1));
     assert_eq!(refused(AUDITOR, NoteKind::Remark, "hm"), NoteRefused::NoParty(name("Org03")));
-    assert_eq!(refused(TRADER, NoteKind::Replace, &other.id().to_string()), NoteRefused::NotAuthor(identity(ADMIN.0)));
-    assert_eq!(refused((BROKER.0, TRADER.1), NoteKind::Decline, "no"), NoteRefused::Signature(identity(BROKER.0)));
+    assert_eq!(
+        refused(TRADER, NoteKind::Replace, &other.id().to_string()),
+        NoteRefused::NotAuthor(identity(ADMIN.0))
+    );
+    assert_eq!(
+        refused((BROKER.0, TRADER.1), NoteKind::Decline, "no"),
+        NoteRefused::Signature(identity(BROKER.0))
+    );
     let for_another = add(&open, &note(&other, BROKER, NoteKind::Decline, "no"));
     assert_eq!(for_another.unwrap_err(), NoteRefused::Signature(identity(BROKER.0)).into());
     let from_a_node = note(&open, AUDITOR, NoteKind::Decline, "no");
     assert!(open.noted(&from_a_node, (&NETWORK.id, &name("Org02")), &REGISTRY, NOW).is_err());
 
-    let remark = |on: Proposal, nth: usize| say(&on, BROKER, NoteKind::Remark, &format!("{nth}{}", &long[6..]));
+    let remark = |on: Proposal, nth: usize| {
+        say(&on, BROKER, NoteKind::Remark, &format!("{nth}{}", &long[6..]))
+    };
     let full = (0..MAX_NOTES_OF_ORGANISATION).try_fold(open.clone(), remark).unwrap();
     assert_eq!(remark(full.clone(), 99).unwrap_err(), NoteRefused::TooMany(name("Org02")).into());
-    assert!(say(&full, TRADER, NoteKind::Remark, "yes").is_ok() && say(&full, BROKER, NoteKind::Decline, "no").is_ok());
+    assert!(
+        say(&full, TRADER, NoteKind::Remark, "yes").is_ok()
+            && say(&full, BROKER, NoteKind::Decline, "no").is_ok()
+    );
 }
 
 #[test]
@@ -190,7 +225,10 @@ fn others_learn_nothing_of_remarks_and_private_proposals() {
     let (open, [party, other]) = (order(1, "ten"), ["Org01", "Org04"].map(name));
     let remarked = say(&open, BROKER, NoteKind::Remark, "by Monday?").unwrap();
     assert_eq!([&party, &other].map(|to| remarked.notes_for(to).count()), [1, 0]);
-    assert_eq!([&party, &other].map(|to| remarked.digest_for(to) == open.digest_for(to)), [false, true]);
+    assert_eq!(
+        [&party, &other].map(|to| remarked.digest_for(to) == open.digest_for(to)),
+        [false, true]
+    );
 
     let private = waiting(&private_order(1));
     assert_eq!([&party, &other].map(|to| private.is_told_to(to)), [true, false]);
@@ -208,7 +246,8 @@ fn declined_content_waits_for_its_correction_and_no_longer() {
     let replaced = say(&declined, ADMIN, NoteKind::Replace, &new.id().to_string()).unwrap();
     assert_eq!(replaced.outcome(), Some(Outcome::Replaced));
     let late = NOW.plus_millis(CORRECTION_DAYS * DAY + 1);
-    let is_kept = |all: &[&Proposal]| [NOW, late].map(|now| node_with(all).needs_content(all[0], now));
+    let is_kept =
+        |all: &[&Proposal]| [NOW, late].map(|now| node_with(all).needs_content(all[0], now));
     assert_eq!(is_kept(&[&declined]), [true, false]);
     assert_eq!(is_kept(&[&replaced, &new]), [true, true]);
     assert_eq!(is_kept(&[&replaced, &new.withdrawn(NOW).unwrap()]), [false, false]);
@@ -216,8 +255,13 @@ fn declined_content_waits_for_its_correction_and_no_longer() {
     assert_eq!(node_with(&[&new, &replaced]).replaced_by(&new), Some(old.id()));
 
     let public = order(3, "ten");
-    let again = |first: &Proposal| node_with(&[&replaced, first]).check_replacement(&replaced, &public.id());
-    assert_eq!([again(&new), again(&new.withdrawn(NOW).unwrap())], [Err(NoteRefused::Replaced(new.id())), Ok(())]);
+    let again = |first: &Proposal| {
+        node_with(&[&replaced, first]).check_replacement(&replaced, &public.id())
+    };
+    assert_eq!(
+        [again(&new), again(&new.withdrawn(NOW).unwrap())],
+        [Err(NoteRefused::Replaced(new.id())), Ok(())]
+    );
     let published = say(&declined, ADMIN, NoteKind::Replace, &public.id().to_string()).unwrap();
     assert_eq!(node_with(&[&published]).check_privacy(&public), Err(NotKept::Disclosure(old.id())));
     assert_eq!(node_with(&[&replaced]).check_privacy(&new), Ok(()));
@@ -237,11 +281,20 @@ fn flood_of_one_user_leaves_room_for_others_and_pushes_out_only_its_own_ended_on
         node.put(one.into());
     };
     assert!(refused.to_string().contains("of admin@Org01"), "{refused}");
-    assert_eq!(nonce as usize - 1, MAX_PROPOSALS_BYTES / 8 / order(nonce, &large).transaction().size());
+    assert_eq!(
+        nonce as usize - 1,
+        MAX_PROPOSALS_BYTES / 8 / order(nonce, &large).transaction().size()
+    );
     let first = order(1, &large);
-    assert_eq!(node.check_room(&say(&first, BROKER, NoteKind::Decline, &large[..999]).unwrap(), NOW), Ok(None));
+    assert_eq!(
+        node.check_room(&say(&first, BROKER, NoteKind::Decline, &large[..999]).unwrap(), NOW),
+        Ok(None)
+    );
     node.put(first.withdrawn(NOW).unwrap().into());
-    assert!(node.check_room(&order(nonce, &large), NOW).is_err(), "another node could bring it back");
+    assert!(
+        node.check_room(&order(nonce, &large), NOW).is_err(),
+        "another node could bring it back"
+    );
     node.put(first.ended(Ending::new(Outcome::Committed, NOW, "")).into());
     assert_eq!(node.check_room(&order(nonce, &large), NOW), Ok(Some(first.id())));
     node.forget(&first.id());
@@ -273,17 +326,25 @@ fn share_of_a_private_record_does_not_wait_for_the_new_holders_peer() {
 /// Peers endorse calls of a contract, by the same policy, but no change of it.
 #[test]
 fn contract_waits_for_people_whatever_peers_may_endorse() {
-    let policy = Policy::Any { any: vec![leaf("Org02", Role::Admin), leaf("Org03", NodeRole::Peer)] };
+    let policy =
+        Policy::Any { any: vec![leaf("Org02", Role::Admin), leaf("Org03", NodeRole::Peer)] };
     let deploy = Deploy {
         name: name("letters"),
         version: name("1"),
-        module: wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "open")))"#).unwrap().into(),
+        module: wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "open")))"#)
+            .unwrap()
+            .into(),
         policy,
         invokers: None,
         in_force: true,
     };
-    let deploy =
-        |endorsers| proposal_of(Operation::Contract(ContractChange::Deploy(deploy.clone()).into()), 1, endorsers);
+    let deploy = |endorsers| {
+        proposal_of(
+            Operation::Contract(ContractChange::Deploy(deploy.clone()).into()),
+            1,
+            endorsers,
+        )
+    };
     assert!(!waiting(&deploy(&[])).is_complete());
     assert!(lacks_only_peers(&deploy(&ADMINS[1..2]), &REGISTRY));
 }
@@ -300,7 +361,10 @@ fn signer_with_a_new_key_signs_again_and_one_without_the_role_counts_no_more() {
     let open_again = signed.verified_again(&NETWORK.id, &registry, NOW);
     assert!(open_again.endorsers().count() == 0 && open_again.asks(&signer, &registry));
     let body = open(signed.transaction().bytes.as_slice()).unwrap().0.body;
-    let again = Endorsement { endorser: signer, signature: key(77).sign(&statement_of(&NETWORK.id, &body)) };
+    let again = Endorsement {
+        endorser: signer,
+        signature: key(77).sign(&statement_of(&NETWORK.id, &body)),
+    };
     let both = [signed.transaction().endorsements.clone(), vec![again.clone()]].concat();
     assert_eq!(open_again.endorsed(&both, &registry).unwrap().transaction().endorsements, [again]);
 }
@@ -308,8 +372,9 @@ fn signer_with_a_new_key_signs_again_and_one_without_the_role_counts_no_more() {
 #[test]
 fn proposal_that_can_no_longer_succeed_says_why() {
     let open = waiting(&proposal(1, &[]));
-    let reason =
-        |network: &Hash, registry| open.verified_again(network, &registry, NOW).ending().unwrap().reason.clone();
+    let reason = |network: &Hash, registry| {
+        open.verified_again(network, &registry, NOW).ending().unwrap().reason.clone()
+    };
     let revoked = with_user(ADMIN.0, |user| user.standing = MemberStatus::Revoked);
     assert_eq!(reason(&NETWORK.id, revoked), "its author admin@Org01 is revoked");
     let rekeyed = with_user(ADMIN.0, |user| user.public_key = key(77).public_key());
@@ -337,9 +402,15 @@ fn proposal_outlasts_a_suspension_and_an_old_ledger() {
 
 #[test]
 fn only_who_could_stop_a_proposal_is_believed_that_it_was_declined() {
-    let believed = |of: Proposal| ["Org01", "Org02", "Org03"].map(|from| of.can_be_stopped_by(&name(from), &REGISTRY));
+    let believed = |of: Proposal| {
+        ["Org01", "Org02", "Org03"].map(|from| of.can_be_stopped_by(&name(from), &REGISTRY))
+    };
     assert_eq!(believed(order(1, "ten")), [true, true, false]);
-    assert_eq!(believed(waiting(&proposal(1, &[]))), [true, false, false], "a majority needs none of them");
+    assert_eq!(
+        believed(waiting(&proposal(1, &[]))),
+        [true, false, false],
+        "a majority needs none of them"
+    );
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! The recovery genesis of earlier releases: what it carries over, and every reason for which one is refused.
+//! The recovery genesis of earlier releases: what it carries over, and every reason for which one
+//! is refused.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,7 +24,9 @@ use minidlt_protocol::{
     vote::ConsensusMode,
 };
 
-use crate::common::{ADMIN, ADMINS, BROKER, Ledger, NOW, Network, TRADER, identity, key, name, network, node};
+use crate::common::{
+    ADMIN, ADMINS, BROKER, Ledger, NOW, Network, TRADER, identity, key, name, network, node,
+};
 
 /// A user who is enrolled in the last block.
 const CLERK: (&str, u8) = ("clerk@Org01", 50);
@@ -31,19 +34,26 @@ const CLERK: (&str, u8) = ("clerk@Org01", 50);
 const GONE: u8 = 3;
 
 fn change(network: &Network, author: (&str, u8), nonce: u64, change: Change) -> SharedTransaction {
-    let body = Body { operation: Operation::Change(change.into()), ..network.body(author.0, nonce) };
+    let body =
+        Body { operation: Operation::Change(change.into()), ..network.body(author.0, nonce) };
     network.shared(&SignedTransaction::sign(&body, &key(author.1)))
 }
 
 fn enrol(network: &Network, nonce: u64, (who, seed): (&str, u8)) -> SharedTransaction {
     let (roles, gateways) = ([Role::Submitter].into(), [node(0)].into());
     let public_key = key(seed).public_key();
-    change(network, ADMIN, nonce, Change::EnrolUser(EnrolUser { user: identity(who), public_key, roles, gateways }))
+    change(
+        network,
+        ADMIN,
+        nonce,
+        Change::EnrolUser(EnrolUser { user: identity(who), public_key, roles, gateways }),
+    )
 }
 
 fn suspend(network: &Network, nonce: u64, user: &str) -> SharedTransaction {
     let (user, standing) = (identity(user), Some(MemberStatus::Suspended));
-    let suspended = ChangeUser { user, revision: 0, public_key: None, roles: None, gateways: None, standing };
+    let suspended =
+        ChangeUser { user, revision: 0, public_key: None, roles: None, gateways: None, standing };
     change(network, ADMINS[2], nonce, Change::ChangeUser(suspended))
 }
 
@@ -56,7 +66,11 @@ fn chain_of(network: &Network) -> Vec<CertifiedBlock> {
     ])
 }
 
-fn make(network: &Network, chain: &[CertifiedBlock], without: &[u8]) -> Result<Genesis, RecoveryGenesisError> {
+fn make(
+    network: &Network,
+    chain: &[CertifiedBlock],
+    without: &[u8],
+) -> Result<Genesis, RecoveryGenesisError> {
     let without: BTreeSet<Identity> = without.iter().map(|at| node(*at)).collect();
     make_restart_genesis(&network.genesis, network.snapshot(chain), without, NOW)
 }
@@ -69,7 +83,8 @@ fn signed(mut genesis: Genesis, admins: usize) -> Genesis {
 
 static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
 static CHAIN: LazyLock<Vec<CertifiedBlock>> = LazyLock::new(|| chain_of(&NETWORK));
-static SUCCESSOR: LazyLock<Genesis> = LazyLock::new(|| signed(make(&NETWORK, &CHAIN, &[GONE]).unwrap(), 3));
+static SUCCESSOR: LazyLock<Genesis> =
+    LazyLock::new(|| signed(make(&NETWORK, &CHAIN, &[GONE]).unwrap(), 3));
 
 fn before(genesis: &mut Genesis) -> &mut Predecessor {
     genesis.predecessor.as_deref_mut().expect("a successor")
@@ -83,14 +98,21 @@ fn recovery_genesis_carries_the_state_and_suspends_lost_nodes() {
         assert_eq!(genesis::check(&successor), Ok(()));
         let registry = successor.registry();
         assert_eq!(registry.mode, mode);
-        let validators: Vec<_> =
-            registry.validators_at(Height::new(1)).as_slice().iter().map(|v| v.identity.clone()).collect();
+        let validators: Vec<_> = registry
+            .validators_at(Height::new(1))
+            .as_slice()
+            .iter()
+            .map(|v| v.identity.clone())
+            .collect();
         assert_eq!(validators, [node(0), node(1), node(2)]);
         let gone = &registry.nodes[&node(GONE)];
         assert_eq!((gone.standing, gone.revision), (MemberStatus::Suspended, 1));
         let auditor = &registry.users[&identity("auditor@Org03")];
         assert_eq!((auditor.standing, auditor.revision), (MemberStatus::Suspended, 1));
-        assert!(registry.active_user(&identity(CLERK.0)).is_some(), "by the last block, which nothing certified");
+        assert!(
+            registry.active_user(&identity(CLERK.0)).is_some(),
+            "by the last block, which nothing certified"
+        );
         assert_eq!(registry.users.len(), network.registry.users.len() + 1);
         assert_eq!(registry.policies, network.registry.policies);
 
@@ -98,27 +120,35 @@ fn recovery_genesis_carries_the_state_and_suspends_lost_nodes() {
         assert_eq!((head.height, head.hash), (Height::GENESIS, successor.id()));
         let mut state = crate::common::MemoryState::default();
         state.apply(update);
-        assert_eq!(state::registry(&state, 0, mode).unwrap(), registry, "a node reads back the same");
+        assert_eq!(
+            state::registry(&state, 0, mode).unwrap(),
+            registry,
+            "a node reads back the same"
+        );
         let origin = state::value(&state, 0, b"predecessor").unwrap();
         assert_eq!(origin, Some(codec::encode(&before(&mut successor.clone()).origin())));
         assert_ne!(successor.id(), network.id);
     }
 }
 
-/// A network whose members stored a policy that nothing uses, and that only the lost node could meet.
+/// A network whose members stored a policy that nothing uses, and that only the lost node could
+/// meet.
 #[test]
 fn unused_policies_do_not_prevent_a_recovery_genesis() {
     let check = |rules, called: &str| {
         let mut genesis = NETWORK.genesis.clone();
         genesis.rules = rules;
-        let needed = Policy::Leaf { organisation: node(GONE).organisation, role: NodeRole::Peer.into() };
+        let needed =
+            Policy::Leaf { organisation: node(GONE).organisation, role: NodeRole::Peer.into() };
         genesis.policies.insert(name(called), needed);
         let network = network_of(genesis);
         let chain = network.chain(&[vec![network.transaction(TRADER, 1)]]);
         make(&network, &chain, &[GONE]).map(|made| genesis::check(&signed(made, 3)))
     };
     assert_eq!(check(RulesVersion::SECOND, "suppliers"), Ok(Ok(())));
-    for (rules, used) in [(RulesVersion::FIRST, "suppliers"), (RulesVersion::SECOND, policies::PURGE)] {
+    for (rules, used) in
+        [(RulesVersion::FIRST, "suppliers"), (RulesVersion::SECOND, policies::PURGE)]
+    {
         assert!(!matches!(check(rules, used), Ok(Ok(()))), "{used}");
     }
 }
@@ -129,10 +159,17 @@ fn record_types_do_not_prevent_a_recovery_genesis() {
     let made = |rules| {
         let mut genesis = NETWORK.genesis.clone();
         genesis.rules = rules;
-        let admin = genesis.users.iter_mut().find(|user| user.identity() == identity(ADMIN.0)).expect("an admin");
+        let admin = genesis
+            .users
+            .iter_mut()
+            .find(|user| user.identity() == identity(ADMIN.0))
+            .expect("an admin");
         admin.roles.insert(Role::PolicyInvoker);
         let network = &network_of(genesis);
-        let policy = Some(Policy::Leaf { organisation: node(GONE).organisation, role: NodeRole::Peer.into() });
+        let policy = Some(Policy::Leaf {
+            organisation: node(GONE).organisation,
+            role: NodeRole::Peer.into(),
+        });
         let schema = Content::from_json(&serde_json::json!({"type": "object"}));
         let set = SetRecordType {
             name: name("trade"),
@@ -146,9 +183,11 @@ fn record_types_do_not_prevent_a_recovery_genesis() {
             tally: false,
         };
         let operation = Operation::Change(Change::SetRecordType(set).into());
-        let mut signed_by = SignedTransaction::sign(&Body { operation, ..network.body(ADMIN.0, 1) }, &key(ADMIN.1));
+        let mut signed_by =
+            SignedTransaction::sign(&Body { operation, ..network.body(ADMIN.0, 1) }, &key(ADMIN.1));
         ADMINS[1..3].iter().for_each(|(who, seed)| network.endorse(&mut signed_by, who, *seed));
-        let chain = network.chain(&[vec![network.shared(&signed_by)], vec![network.transaction(TRADER, 2)]]);
+        let chain = network
+            .chain(&[vec![network.shared(&signed_by)], vec![network.transaction(TRADER, 2)]]);
         make(network, &chain, &[GONE]).map(|made| signed(made, 3))
     };
     let successor = made(RulesVersion::SECOND).unwrap();
@@ -168,11 +207,16 @@ fn all_of(ledger: &Ledger) -> BTreeMap<String, Vec<u8>> {
 #[test]
 fn recovery_genesis_carries_entries_of_every_kind() {
     let mut genesis = NETWORK.genesis.clone();
-    let admin = genesis.users.iter_mut().find(|user| user.identity() == identity(ADMIN.0)).expect("an admin");
+    let admin = genesis
+        .users
+        .iter_mut()
+        .find(|user| user.identity() == identity(ADMIN.0))
+        .expect("an admin");
     admin.roles.extend([Role::NodeInvoker, Role::PolicyInvoker]);
     let network = &network_of(genesis);
     let by_admins = |nonce, change: Change| {
-        let body = Body { operation: Operation::Change(change.into()), ..network.body(ADMIN.0, nonce) };
+        let body =
+            Body { operation: Operation::Change(change.into()), ..network.body(ADMIN.0, nonce) };
         let mut signed = SignedTransaction::sign(&body, &key(ADMIN.1));
         ADMINS[1..3].iter().for_each(|(who, seed)| network.endorse(&mut signed, who, *seed));
         network.shared(&signed)
@@ -210,12 +254,19 @@ fn recovery_genesis_carries_entries_of_every_kind() {
         assert!(outcomes.iter().all(|outcome| *outcome == ExecutionResult::Ok), "{outcomes:?}");
     }
     let state = all_of(&ledger);
-    assert!(ledger.registry.nodes[&node(0)].former_key.is_some() && state.contains_key("record-type/trade"));
+    assert!(
+        ledger.registry.nodes[&node(0)].former_key.is_some()
+            && state.contains_key("record-type/trade")
+    );
     assert!(state.contains_key("evidence/node1@Org02") && state.contains_key("user/clerk@Org01"));
-    let renamed = |key: String| if key.starts_with("evidence/") { format!("predecessor/{key}") } else { key };
+    let renamed =
+        |key: String| if key.starts_with("evidence/") { format!("predecessor/{key}") } else { key };
     let its_own = |key: &str| key == "network" || key.starts_with("voters/");
-    let expected: BTreeMap<_, _> =
-        state.into_iter().filter(|(key, _)| !its_own(key)).map(|(key, value)| (renamed(key), value)).collect();
+    let expected: BTreeMap<_, _> = state
+        .into_iter()
+        .filter(|(key, _)| !its_own(key))
+        .map(|(key, value)| (renamed(key), value))
+        .collect();
 
     let mut successor = signed(make(network, &chain, &[]).unwrap(), 3);
     assert_eq!(genesis::check(&successor), Ok(()));
@@ -234,33 +285,58 @@ fn recovery_genesis_carries_entries_of_unknown_kinds() {
     // A state with an entry of a kind that does not exist yet.
     let mut snapshot = NETWORK.snapshot(&CHAIN);
     snapshot.state.insert(b"contract/escrow/balance".to_vec(), vec![7]);
-    let refused = make_restart_genesis(&NETWORK.genesis, snapshot, BTreeSet::new(), NOW).unwrap_err();
-    assert!(matches!(refused, RecoveryGenesisError::StateRoot { .. }), "no header certifies it: {refused}");
+    let refused =
+        make_restart_genesis(&NETWORK.genesis, snapshot, BTreeSet::new(), NOW).unwrap_err();
+    assert!(
+        matches!(refused, RecoveryGenesisError::StateRoot { .. }),
+        "no header certifies it: {refused}"
+    );
     let mut predecessor = before(&mut SUCCESSOR.clone()).clone();
     predecessor.state.insert("contract/escrow/balance".into(), Base64(vec![7]));
     assert_eq!(predecessor.initial_state().get(&b"contract/escrow/balance"[..]), Some(&vec![7]));
-    let keys: Vec<_> = predecessor.initial_state().into_keys().filter_map(|key| EntryKey::of_bytes(&key)).collect();
-    assert!(!keys.iter().any(|key| matches!(key, EntryKey::ValidatorSet(_))), "who votes is made anew: {keys:?}");
+    let keys: Vec<_> = predecessor
+        .initial_state()
+        .into_keys()
+        .filter_map(|key| EntryKey::of_bytes(&key))
+        .collect();
+    assert!(
+        !keys.iter().any(|key| matches!(key, EntryKey::ValidatorSet(_))),
+        "who votes is made anew: {keys:?}"
+    );
 }
 
 #[test]
 fn recovery_genesis_keeps_evidence_of_the_old_chain_apart() {
     let (at, byzantine) = (1, node(1));
-    let key = |depth: usize| ["predecessor/".repeat(depth), format!("evidence/{byzantine}")].concat().into_bytes();
+    let key = |depth: usize| {
+        ["predecessor/".repeat(depth), format!("evidence/{byzantine}")].concat().into_bytes()
+    };
     let mut network = Network::bft();
     let mut old: Vec<Option<Vec<u8>>> = vec![];
     for depth in 0..3 {
         // Each chain has evidence with the same height, round and phase.
         let accused = network.shared(&network.accusing(TRADER, 1, network.lie(at, 1)));
-        let block = |head: &_, list: &[SharedTransaction]| network.certified(head, list, &[0, 1, 2]);
+        let block =
+            |head: &_, list: &[SharedTransaction]| network.certified(head, list, &[0, 1, 2]);
         let mut ledger = network.ledger();
         let first = block(&ledger.head, std::slice::from_ref(&accused));
-        assert_eq!(ledger.take(&network, &first).outcomes, [ExecutionResult::Ok], "it is recorded anew");
-        let stored = |key: &[u8]| state::value(&ledger.state, ledger.head.state_version, key).unwrap();
-        let [recorded] = &evidence::decode(&stored(&key(0)).unwrap()).unwrap()[..] else { panic!("one") };
+        assert_eq!(
+            ledger.take(&network, &first).outcomes,
+            [ExecutionResult::Ok],
+            "it is recorded anew"
+        );
+        let stored =
+            |key: &[u8]| state::value(&ledger.state, ledger.head.state_version, key).unwrap();
+        let [recorded] = &evidence::decode(&stored(&key(0)).unwrap()).unwrap()[..] else {
+            panic!("one")
+        };
         assert_eq!((recorded.height, recorded.transaction), (Height::new(1), accused.id));
         for (before, value) in old.iter().rev().enumerate() {
-            assert_eq!(&stored(&key(before + 1)), value, "{before} networks before network {depth}");
+            assert_eq!(
+                &stored(&key(before + 1)),
+                value,
+                "{before} networks before network {depth}"
+            );
         }
         old.push(stored(&key(0)));
         let second = block(&ledger.head, &[]);
@@ -277,14 +353,20 @@ fn recovery_genesis_id_does_not_depend_on_its_signatures() {
         assert_eq!(genesis::check_unsigned(&some), Ok(()));
         assert_eq!(genesis::check(&some).is_ok(), admins >= 3, "{admins}");
         let text = serde_json::to_string(&some).unwrap();
-        assert_eq!(codec::decode_canonical::<Genesis>(&codec::encode(&some), MAX_GENESIS_BYTES), Ok(some.clone()));
+        assert_eq!(
+            codec::decode_canonical::<Genesis>(&codec::encode(&some), MAX_GENESIS_BYTES),
+            Ok(some.clone())
+        );
         assert_eq!(serde_json::from_str::<Genesis>(&text).unwrap(), some);
     }
     let error = genesis::check(&signed(unsigned.clone(), 2)).unwrap_err().to_string();
     assert!(error.contains("policy 'organisations' is not met"), "{error}");
     // If no node is suspended, the policy `orderers` is not needed.
     let mut network = Network::bft();
-    let all = |n| minidlt_protocol::registry::Policy::Leaf { organisation: name(n), role: Role::Admin.into() };
+    let all = |n| minidlt_protocol::registry::Policy::Leaf {
+        organisation: name(n),
+        role: Role::Admin.into(),
+    };
     network.genesis.policies.insert(name("orderers"), all("Org04"));
     let genesis = network.genesis.clone();
     let network = Network {
@@ -295,7 +377,9 @@ fn recovery_genesis_id_does_not_depend_on_its_signatures() {
     };
     let chain = network.chain(&[vec![], vec![]]);
     assert_eq!(genesis::check(&signed(make(&network, &chain, &[]).unwrap(), 3)), Ok(()));
-    let error = genesis::check(&signed(make(&network, &chain, &[GONE]).unwrap(), 3)).unwrap_err().to_string();
+    let error = genesis::check(&signed(make(&network, &chain, &[GONE]).unwrap(), 3))
+        .unwrap_err()
+        .to_string();
     assert!(error.contains("policy 'orderers' is not met; missing: admin of Org04"), "{error}");
 }
 
@@ -312,7 +396,8 @@ const EDITS: &[Edit] = &[
     ("last.hash", |g| before(g).genesis.created = NOW.plus_millis(1)),
     ("voter_changes[0]", |g| {
         let (header, none) = (before(g).last.clone(), || Base64(vec![]));
-        let proven = ProvenEntry { key: "voters/00000000000000000004".into(), value: None, proof: none() };
+        let proven =
+            ProvenEntry { key: "voters/00000000000000000004".into(), value: None, proof: none() };
         before(g).voter_changes.push(ValidatorSetChange { header, proven });
     }),
     ("last.hash", |g| before(g).last.hash = Hash::ZERO),
@@ -326,7 +411,9 @@ const EDITS: &[Edit] = &[
     }),
     ("state: its root is", |g| drop(before(g).state.pop_last())),
     ("state: its root is", |g| before(g).state.values_mut().for_each(|value| value.0[0] ^= 1)),
-    ("state: its root is", |g| drop(before(g).state.insert("user/mallory@Org01".into(), Base64(vec![1])))),
+    ("state: its root is", |g| {
+        drop(before(g).state.insert("user/mallory@Org01".into(), Base64(vec![1])))
+    }),
     ("transactions root", |g| drop(before(g).transactions.pop())),
     ("transactions root", |g| before(g).transactions.reverse()),
     ("transactions: transaction 0", |g| before(g).transactions[0].0.truncate(9)),
@@ -334,7 +421,9 @@ const EDITS: &[Edit] = &[
     ("changes: ", |g| drop(before(g).changes.insert("user/admin@Org02".into(), None))),
     ("changes: node/node3@Org04", |g| before(g).without.clear()),
     ("changes: node/node2@Org03", |g| before(g).without.extend([node(2)])),
-    ("without: node9@Org01 is not an orderer", |g| before(g).without.extend([identity("node9@Org01")])),
+    ("without: node9@Org01 is not an orderer", |g| {
+        before(g).without.extend([identity("node9@Org01")])
+    }),
     ("without node", |g| before(g).without.extend((0..4).map(node))),
     ("organisations: not the members", |g| drop(g.organisations.pop())),
     ("nodes: not the members", |g| g.nodes[0].address = "elsewhere:1".into()),
@@ -409,7 +498,8 @@ fn recovery_genesis_lists_a_former_node_whose_address_another_one_has() {
 fn recovery_genesis_is_refused_without_validators_or_blocks() {
     let all = make(&NETWORK, &CHAIN, &[0, 1, 2, 3]).unwrap_err();
     assert!(
-        matches!(all, RecoveryGenesisError::Without { .. }) && all.to_string().contains("nobody could decide"),
+        matches!(all, RecoveryGenesisError::Without { .. })
+            && all.to_string().contains("nobody could decide"),
         "{all}"
     );
     let mut snapshot = NETWORK.snapshot(&CHAIN);
@@ -421,21 +511,36 @@ fn recovery_genesis_is_refused_without_validators_or_blocks() {
 #[test]
 fn recovery_genesis_verifies_proofs_up_to_the_last_old_block() {
     let network = &*NETWORK;
-    let chain =
-        network.chain(&[vec![network.transaction(TRADER, 1)], vec![network.transaction(BROKER, 2)], vec![], vec![]]);
+    let chain = network.chain(&[
+        vec![network.transaction(TRADER, 1)],
+        vec![network.transaction(BROKER, 2)],
+        vec![],
+        vec![],
+    ]);
     let receipts = [network.receipt(&chain, 0, 0), network.receipt(&chain, 1, 0)];
-    let proofs =
-        [network.state_proof(&chain[..2], "user/trader@Org01"), network.state_proof(&chain[..3], "policy/orderers")];
+    let proofs = [
+        network.state_proof(&chain[..2], "user/trader@Org01"),
+        network.state_proof(&chain[..3], "policy/orderers"),
+    ];
     // It continues after block 2.
     let successor = signed(make(network, &chain[..2], &[GONE]).unwrap(), 3);
-    assert_eq!(receipts[0].verify(&successor).map(|transaction| transaction.id), Ok(receipts[0].id));
+    assert_eq!(
+        receipts[0].verify(&successor).map(|transaction| transaction.id),
+        Ok(receipts[0].id)
+    );
     assert_eq!(proofs[0].verify(&successor), Ok(Height::new(1)));
     let beyond = receipts[1].verify(&successor).unwrap_err().to_string();
-    assert!(beyond.contains("block 3 of a network whose successor goes on from block 2"), "{beyond}");
+    assert!(
+        beyond.contains("block 3 of a network whose successor goes on from block 2"),
+        "{beyond}"
+    );
     let beyond = proofs[1].verify(&successor).unwrap_err().to_string();
     assert!(beyond.contains("goes on from block 2"), "{beyond}");
     assert!(receipts[1].verify(&network.genesis).is_ok());
-    let foreign = receipts[0].verify(&crate::common::genesis(ConsensusMode::FullConsent)).unwrap_err().to_string();
+    let foreign = receipts[0]
+        .verify(&crate::common::genesis(ConsensusMode::FullConsent))
+        .unwrap_err()
+        .to_string();
     assert!(foreign.contains("network"), "{foreign}");
 
     // Signatures for the former network are not valid in the new one.
@@ -447,7 +552,13 @@ fn recovery_genesis_verifies_proofs_up_to_the_last_old_block() {
 fn network_of(genesis: Genesis) -> Network {
     let (head, _) = genesis_head(&genesis).unwrap();
     let registry = genesis.registry();
-    Network { id: genesis.id(), validators: registry.orderers(), registry: registry.into(), head, genesis }
+    Network {
+        id: genesis.id(),
+        validators: registry.orderers(),
+        registry: registry.into(),
+        head,
+        genesis,
+    }
 }
 
 #[test]
@@ -457,7 +568,8 @@ fn recovery_genesis_can_follow_another_one() {
     let mut network = network_of(signed(make(&NETWORK, &chain, &[GONE]).unwrap(), 3));
     let mut receipts = vec![receipt];
     for round in 1..MAX_PREDECESSORS as u64 {
-        let block = |head: &_, list: &[SharedTransaction]| network.certified(head, list, &[0, 1, 2]);
+        let block =
+            |head: &_, list: &[SharedTransaction]| network.certified(head, list, &[0, 1, 2]);
         let mut ledger = network.ledger();
         let first = block(&ledger.head, &[network.transaction(TRADER, round)]);
         ledger.take(&network, &first);
@@ -468,11 +580,17 @@ fn recovery_genesis_can_follow_another_one() {
     }
     assert_eq!(genesis::check(&network.genesis), Ok(()));
     let encoded = codec::encode(&network.genesis);
-    assert_eq!(codec::decode_canonical::<Genesis>(&encoded, MAX_GENESIS_BYTES).as_ref(), Ok(&network.genesis));
+    assert_eq!(
+        codec::decode_canonical::<Genesis>(&encoded, MAX_GENESIS_BYTES).as_ref(),
+        Ok(&network.genesis)
+    );
     for (at, receipt) in receipts.iter().enumerate() {
         assert!(receipt.verify(&network.genesis).is_ok(), "network {at}");
     }
     let ledger = network.ledger();
     let last = network.certified(&ledger.head, &[], &[0, 1, 2]);
-    assert_eq!(make(&network, &[last], &[]).unwrap_err().to_string(), "more than 6 networks before it");
+    assert_eq!(
+        make(&network, &[last], &[]).unwrap_err().to_string(),
+        "more than 6 networks before it"
+    );
 }

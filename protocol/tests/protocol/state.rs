@@ -8,7 +8,9 @@ use minidlt_protocol::{
     codec,
     contract::Engine,
     merkle,
-    state::{self, ExecutionResult, ResultLeaf, StateError, Table, Writes, genesis_writes, prove, update},
+    state::{
+        self, ExecutionResult, ResultLeaf, StateError, Table, Writes, genesis_writes, prove, update,
+    },
     types::Hash,
     vote::ConsensusMode,
 };
@@ -23,8 +25,10 @@ fn proven(state: &MemoryState, version: u64, root: &Hash, key: &[u8], expected: 
     let proof = CommitmentProof::decode(bytes.as_slice()).expect("protobuf");
     assert_eq!(value.as_ref(), expected);
     let root = root.as_bytes().to_vec();
-    let (member, absent) =
-        (ics23::verify_membership::<HostFunctionsManager>, ics23::verify_non_membership::<HostFunctionsManager>);
+    let (member, absent) = (
+        ics23::verify_membership::<HostFunctionsManager>,
+        ics23::verify_non_membership::<HostFunctionsManager>,
+    );
     match &value {
         Some(value) => {
             assert!(member(&proof, &ics23_spec(), &root, key, value));
@@ -63,7 +67,9 @@ fn state_root_depends_only_on_the_content() {
         pairs.iter().map(|(k, v)| (k.as_bytes().to_vec(), Some(v.as_bytes().to_vec()))).collect()
     };
     let mut at_once = MemoryState::default();
-    let root = at_once.apply(update(&MemoryState::default(), 0, &put(&[("a", "1"), ("b", "2"), ("c", "3")])).unwrap());
+    let root = at_once.apply(
+        update(&MemoryState::default(), 0, &put(&[("a", "1"), ("b", "2"), ("c", "3")])).unwrap(),
+    );
     let mut slowly = MemoryState::default();
     slowly.apply(update(&MemoryState::default(), 0, &put(&[("c", "9"), ("b", "2")])).unwrap());
     let made = update(&slowly, 1, &put(&[("a", "1"), ("c", "3")])).unwrap();
@@ -101,14 +107,22 @@ fn results_root_covers_the_transactions_in_order() {
     )
     .unwrap();
     let leaf = |(position, t): (usize, &minidlt_protocol::block::SharedTransaction)| {
-        ResultLeaf { transaction: t.id, position: position as u64, count: 3, outcome: ExecutionResult::Ok }.hash()
+        ResultLeaf {
+            transaction: t.id,
+            position: position as u64,
+            count: 3,
+            outcome: ExecutionResult::Ok,
+        }
+        .hash()
     };
     let leaves: Vec<Hash> = given.iter().enumerate().map(leaf).collect();
     assert_eq!(execution.results_root, merkle::root(&leaves));
     assert_eq!((execution.outcomes.len(), execution.writes.len()), (3, 0));
     let (reader, none) = (Arc::new(Unreadable), [].into_iter());
     let empty = header_after(&network.head, network.head.created);
-    let nothing = state::execute(&reader, &network.registry, &network.head, &empty, none, &Engine::default()).unwrap();
+    let nothing =
+        state::execute(&reader, &network.registry, &network.head, &empty, none, &Engine::default())
+            .unwrap();
     assert_eq!(nothing.results_root, merkle::root(&[]));
     let failed = ExecutionResult::Failed { reason: "why".into() };
     assert_eq!(codec::decode(&codec::encode(&failed), 100), Ok(failed));
@@ -172,8 +186,12 @@ fn damaged_entries_of_the_state_are_named() {
             rotten.0.get_mut(entry).unwrap()[at] ^= 0x01;
             let errors: Vec<StateError> = match entry.0 {
                 Table::Pages => update(&rotten, 1, &all).err().into_iter().collect(),
-                Table::Current => keys.iter().filter_map(|key| state::value(&rotten, 0, key).err()).collect(),
-                Table::Leaves => keys.iter().filter_map(|key| prove(&rotten, 0, key).err()).collect(),
+                Table::Current => {
+                    keys.iter().filter_map(|key| state::value(&rotten, 0, key).err()).collect()
+                }
+                Table::Leaves => {
+                    keys.iter().filter_map(|key| prove(&rotten, 0, key).err()).collect()
+                }
             };
             assert!(!errors.is_empty(), "{entry:?}, byte {at}");
             assert!(errors.iter().all(|error| error.0.contains("damaged")), "{errors:?}");

@@ -23,10 +23,22 @@ fn add(vectors: &mut Vectors) {
     vectors.text("genesis with an authority, id", food.network.id.to_string());
     let set = SetBook::new(book.clone(), None, food.ledger.registry.books[&book].clone());
     vectors.encoded("change, set_book, with an authority", &Change::SetBook(set));
-    let stated = json!({"book": "clearing", "to": "/to", "amount": "/sum", "signed": true, "when": "has(self.sum)"});
-    vectors.encoded("move, signed and with a condition", &from_value::<Move>(stated).expect("it is a move"));
+    let stated = json!({
+        "book": "clearing",
+        "to": "/to",
+        "amount": "/sum",
+        "signed": true,
+        "when": "has(self.sum)",
+    });
+    vectors.encoded(
+        "move, signed and with a condition",
+        &from_value::<Move>(stated).expect("it is a move"),
+    );
     for of in ["charge", "freeze", "levy", "limit"] {
-        vectors.encoded(&format!("move, {of}"), &food.ledger.registry.record_types[&name(of)].moves()[0]);
+        vectors.encoded(
+            &format!("move, {of}"),
+            &food.ledger.registry.record_types[&name(of)].moves()[0],
+        );
     }
 
     let edits = vec![

@@ -10,6 +10,10 @@ impl Vectors {
         if std::env::var_os("MINIDLT_APPROVE_VECTORS").is_some_and(|value| value == "1") {
             std::fs::write(&path, &made).expect("the vectors can be written");
         }
-        assert_eq!(made, std::fs::read_to_string(path).expect("the vectors can be read"), "a format has changed");
+        assert_eq!(
+            made,
+            std::fs::read_to_string(path).expect("the vectors can be read"),
+            "a format has changed"
+        );
     }
 }

@@ -1,5 +1,6 @@
-//! Checks modules. A module must be well-formed, and use only features that do the same on every machine. It may import
-//! the host interface and nothing else. Its limits keep the time to compile it and the memory of a call small.
+//! Checks modules. A module must be well-formed, and use only features that do the same on every
+//! machine. It may import the host interface and nothing else. Its limits keep the time to compile
+//! it and the memory of a call small.
 //!
 //! A node checks a module once, when it gets the transaction. The check is also a rule of blocks.
 
@@ -7,8 +8,9 @@ use std::collections::BTreeSet;
 
 use thiserror::Error;
 use wasmparser::{
-    ConstExpr, DataKind, Element, ElementItems, ElementKind, ExternalKind, FuncType, FuncValidatorAllocations,
-    FunctionBody, Imports, Operator, Parser, Payload, TypeRef, ValType, ValidPayload, Validator, WasmFeatures,
+    ConstExpr, DataKind, Element, ElementItems, ElementKind, ExternalKind, FuncType,
+    FuncValidatorAllocations, FunctionBody, Imports, Operator, Parser, Payload, TypeRef, ValType,
+    ValidPayload, Validator, WasmFeatures,
 };
 
 use super::{
@@ -21,9 +23,9 @@ use super::{
 use minidlt_core::{
     codec,
     limits::contracts::{
-        MAX_BODY_BYTES, MAX_BRANCHES, MAX_CALLABLE, MAX_DEPTH_BYTES, MAX_FUNCTIONS, MAX_GLOBALS, MAX_LOCALS, MAX_LOOPS,
-        MAX_MODULE_BYTES, MAX_OPERANDS, MAX_PAGES, MAX_PARAMETERS, MAX_RESULTS, MAX_SEGMENTS, MAX_TABLE_ELEMENTS,
-        MAX_TYPES, MAX_WORK, PAGE_BYTES,
+        MAX_BODY_BYTES, MAX_BRANCHES, MAX_CALLABLE, MAX_DEPTH_BYTES, MAX_FUNCTIONS, MAX_GLOBALS,
+        MAX_LOCALS, MAX_LOOPS, MAX_MODULE_BYTES, MAX_OPERANDS, MAX_PAGES, MAX_PARAMETERS,
+        MAX_RESULTS, MAX_SEGMENTS, MAX_TABLE_ELEMENTS, MAX_TYPES, MAX_WORK, PAGE_BYTES,
     },
     types::{Name, RulesVersion},
 };
@@ -33,8 +35,8 @@ pub const MEMORY: &str = "memory";
 /// The name of the function that an update can run.
 pub const MIGRATE: &str = "migrate";
 
-/// What Rust's target `wasm32-unknown-unknown` uses by default. Reference types are enabled only for the encoding of
-/// `call_indirect`. The rest of them is refused below.
+/// What Rust's target `wasm32-unknown-unknown` uses by default. Reference types are enabled only
+/// for the encoding of `call_indirect`. The rest of them is refused below.
 pub const FEATURES: WasmFeatures = WasmFeatures::MUTABLE_GLOBAL
     .union(WasmFeatures::SATURATING_FLOAT_TO_INT)
     .union(WasmFeatures::SIGN_EXTENSION)
@@ -50,9 +52,14 @@ pub enum ModuleRefused {
     Oversized { size: usize },
     #[error("it is no WebAssembly module of the features that contracts may use: {0}")]
     Invalid(String),
-    #[error("it imports {module}.{name}; contracts import functions of {INTERFACE} alone, with its parameters")]
+    #[error(
+        "it imports {module}.{name}; contracts import functions of {INTERFACE} alone, with its \
+         parameters"
+    )]
     Import { module: String, name: String },
-    #[error("it has a start function; what must run first belongs into the functions that are called")]
+    #[error(
+        "it has a start function; what must run first belongs into the functions that are called"
+    )]
     Start,
     #[error("it does not export its memory as '{MEMORY}'")]
     NoMemory,
@@ -67,8 +74,8 @@ pub enum ModuleRefused {
     #[error("the compiler does not take it: {0}")]
     NotCompiled(String),
     #[error(
-        "compiling it takes {work} units of work, at most {MAX_WORK} are accepted; function {function}, by its index, takes \
-         most, {own}"
+        "compiling it takes {work} units of work, at most {MAX_WORK} are accepted; function \
+         {function}, by its index, takes most, {own}"
     )]
     TooDear { work: u64, function: u32, own: u64 },
     #[error("{count} {what}, at most {limit} are accepted")]
@@ -147,8 +154,16 @@ impl Inspection {
                 at_most("types", types.count().into(), MAX_TYPES.into())?;
                 for found in types.clone().into_iter_err_on_gc_types() {
                     let found = found.map_err(invalid)?;
-                    at_most("parameters of a function", found.params().len() as u64, MAX_PARAMETERS as u64)?;
-                    at_most("results of a function", found.results().len() as u64, MAX_RESULTS as u64)?;
+                    at_most(
+                        "parameters of a function",
+                        found.params().len() as u64,
+                        MAX_PARAMETERS as u64,
+                    )?;
+                    at_most(
+                        "results of a function",
+                        found.results().len() as u64,
+                        MAX_RESULTS as u64,
+                    )?;
                     found.params().iter().chain(found.results()).try_for_each(|of| number(*of))?;
                     self.types.push(found);
                 }
@@ -191,7 +206,9 @@ impl Inspection {
                         _ if export.name.starts_with("minidlt") => {
                             return Err(ModuleRefused::Reserved(codec::clip(export.name)));
                         }
-                        ExternalKind::Func => self.exported.push((export.name.to_owned(), export.index)),
+                        ExternalKind::Func => {
+                            self.exported.push((export.name.to_owned(), export.index))
+                        }
                         ExternalKind::Memory => self.has_memory |= export.name == MEMORY,
                         _ => {}
                     }
@@ -209,7 +226,12 @@ impl Inspection {
                 for data in segments.clone() {
                     let data = data.map_err(invalid)?;
                     if let DataKind::Active { offset_expr, .. } = data.kind {
-                        within(&offset_expr, data.data.len() as u64, self.pages * PAGE_BYTES, "memory")?;
+                        within(
+                            &offset_expr,
+                            data.data.len() as u64,
+                            self.pages * PAGE_BYTES,
+                            "memory",
+                        )?;
                     }
                 }
             }
@@ -224,11 +246,16 @@ impl Inspection {
         at_most("data and element segments", self.segments, MAX_SEGMENTS.into())
     }
 
-    /// Checks an element segment. Accepted are segments as toolchains write them, which the engine copies into the
-    /// table. For any other, the compiler would create instructions for each element, which would run at every call.
+    /// Checks an element segment. Accepted are segments as toolchains write them, which the engine
+    /// copies into the table. For any other, the compiler would create instructions for each
+    /// element, which would run at every call.
     fn element(&mut self, Element { kind, items, .. }: &Element<'_>) -> Result<(), ModuleRefused> {
-        let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) = (kind, items) else {
-            return Err(ModuleRefused::Feature("element segments but for functions that its table begins with"));
+        let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) =
+            (kind, items)
+        else {
+            return Err(ModuleRefused::Feature(
+                "element segments but for functions that its table begins with",
+            ));
         };
         self.elements += u64::from(functions.count());
         at_most("elements of all segments", self.elements, MAX_TABLE_ELEMENTS)?;
@@ -239,10 +266,14 @@ impl Inspection {
         let Imports::Single(_, import) = imports else {
             return Err(ModuleRefused::Feature("compact imports"));
         };
-        let refused = || ModuleRefused::Import { module: codec::clip(import.module), name: codec::clip(import.name) };
+        let refused = || ModuleRefused::Import {
+            module: codec::clip(import.module),
+            name: codec::clip(import.name),
+        };
         let TypeRef::Func(at) = import.ty else { return Err(refused()) };
         let signature = usize::try_from(at).ok().and_then(|at| self.types.get(at));
-        let known = (import.module == INTERFACE).then(|| interface::signature(import.name)).flatten();
+        let known =
+            (import.module == INTERFACE).then(|| interface::signature(import.name)).flatten();
         match (signature, known) {
             (Some(found), Some(known)) if (found.params(), found.results()) == known => {
                 self.functions.push(at);
@@ -263,8 +294,11 @@ impl Inspection {
         let mut locals = body.get_binary_reader();
         validator.read_locals(&mut locals).map_err(invalid)?;
         at_most("locals of a function", validator.len_locals().into(), MAX_LOCALS.into())?;
-        let signature = |of: u32| self.types.get(of as usize).map(Signature::of).unwrap_or_default();
-        let called = |function: u32| self.functions.get(function as usize).copied().map(signature).unwrap_or_default();
+        let signature =
+            |of: u32| self.types.get(of as usize).map(Signature::of).unwrap_or_default();
+        let called = |function: u32| {
+            self.functions.get(function as usize).copied().map(signature).unwrap_or_default()
+        };
         let own = called(validator.index());
         let mut frame = Frame::new(validator.len_locals(), own);
         for local in (0..validator.len_locals()).filter_map(|at| validator.get_local_type(at)) {
@@ -277,7 +311,8 @@ impl Inspection {
         while !operators.eof() {
             let (operator, at) = operators.read_with_offset().map_err(invalid)?;
             allowed(&operator)?;
-            let is_reachable = validator.get_control_frame(0).is_some_and(|within| !within.unreachable);
+            let is_reachable =
+                validator.get_control_frame(0).is_some_and(|within| !within.unreachable);
             validator.op(at, &operator).map_err(invalid)?;
             let height = validator.operand_stack_height();
             at_most("operands of a function at once", height.into(), MAX_OPERANDS.into())?;
@@ -303,7 +338,8 @@ impl Inspection {
             return Err(ModuleRefused::NoMemory);
         }
         let callable = |function: &u32| {
-            let of = self.functions.get(*function as usize).and_then(|of| self.types.get(*of as usize));
+            let of =
+                self.functions.get(*function as usize).and_then(|of| self.types.get(*of as usize));
             of.is_some_and(|of| of.params().is_empty() && of.results().is_empty())
         };
         let names = self.exported.iter().filter(|(_, function)| callable(function));
@@ -316,12 +352,24 @@ impl Inspection {
             let (own, function) = self.dearest;
             return Err(ModuleRefused::TooDear { work: self.work, function, own });
         }
-        Ok(AcceptedModule { functions, pages: self.pages, work: self.work, frames: self.frames, since: self.since })
+        Ok(AcceptedModule {
+            functions,
+            pages: self.pages,
+            work: self.work,
+            frames: self.frames,
+            since: self.since,
+        })
     }
 }
 
-/// Checks that a segment lies within the initial memory or table. Otherwise, every call would fail at its start.
-fn within(offset: &ConstExpr<'_>, len: u64, of: u64, what: &'static str) -> Result<(), ModuleRefused> {
+/// Checks that a segment lies within the initial memory or table. Otherwise, every call would fail
+/// at its start.
+fn within(
+    offset: &ConstExpr<'_>,
+    len: u64,
+    of: u64,
+    what: &'static str,
+) -> Result<(), ModuleRefused> {
     match offset.get_operators_reader().read().map_err(invalid)? {
         Operator::I32Const { value } if u64::from(value as u32) + len <= of => Ok(()),
         _ => Err(ModuleRefused::Segment(what)),
@@ -339,7 +387,9 @@ fn number(of: ValType) -> Result<(), ModuleRefused> {
 fn allowed(operator: &Operator<'_>) -> Result<(), ModuleRefused> {
     use Operator as O;
     match operator {
-        O::BrTable { targets } => at_most("targets of one br_table", targets.len().into(), MAX_BRANCHES.into()),
+        O::BrTable { targets } => {
+            at_most("targets of one br_table", targets.len().into(), MAX_BRANCHES.into())
+        }
         O::TableGet { .. }
         | O::TableSet { .. }
         | O::TableGrow { .. }
@@ -348,7 +398,9 @@ fn allowed(operator: &Operator<'_>) -> Result<(), ModuleRefused> {
         | O::TableCopy { .. }
         | O::TableInit { .. }
         | O::ElemDrop { .. } => Err(ModuleRefused::Feature("instructions on tables")),
-        O::RefNull { .. } | O::RefFunc { .. } | O::RefIsNull => Err(ModuleRefused::Feature("references as values")),
+        O::RefNull { .. } | O::RefFunc { .. } | O::RefIsNull => {
+            Err(ModuleRefused::Feature("references as values"))
+        }
         _ => Ok(()),
     }
 }

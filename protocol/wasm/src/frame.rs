@@ -1,14 +1,16 @@
-//! The frame of a function: an upper bound for what a call of it takes of the native stack, computed from its code.
+//! The frame of a function: an upper bound for what a call of it takes of the native stack,
+//! computed from its code.
 //!
-//! The computed frame must not be smaller than the native one, whatever the settings of the compiler are. Then the
-//! native frames of nested calls take at most `MAX_DEPTH_BYTES`. The function that is about to trap may take as much
-//! again, because no larger frame is accepted. The native stack has room for both (`STACK_BYTES` of the engine).
+//! The computed frame must not be smaller than the native one, whatever the settings of the
+//! compiler are. Then the native frames of nested calls take at most `MAX_DEPTH_BYTES`. The
+//! function that is about to trap may take as much again, because no larger frame is accepted. The
+//! native stack has room for both (`STACK_BYTES` of the engine).
 //!
-//! A function keeps values on the stack, of 8 bytes each, or 16 if it uses floating-point numbers. These are locals,
-//! operands, results of instructions that are computed early or kept for later, and the values that are created where
-//! paths meet ([`super::paths`]). The compiler need not reuse a place when its value is no longer needed, so the frame
-//! counts all of them. `BASE_BYTES` covers what every function needs. The weight of a call instruction covers what a
-//! call needs.
+//! A function keeps values on the stack, of 8 bytes each, or 16 if it uses floating-point numbers.
+//! These are locals, operands, results of instructions that are computed early or kept for later,
+//! and the values that are created where paths meet ([`super::paths`]). The compiler need not reuse
+//! a place when its value is no longer needed, so the frame counts all of them. `BASE_BYTES` covers
+//! what every function needs. The weight of a call instruction covers what a call needs.
 
 use wasmparser::{Operator, ValType};
 
@@ -72,8 +74,8 @@ impl Frame {
     }
 }
 
-/// How many values an instruction may add to the frame: its result, intermediate values that others may share, or one
-/// value for each path that meets another.
+/// How many values an instruction may add to the frame: its result, intermediate values that others
+/// may share, or one value for each path that meets another.
 fn weight(operator: &Operator<'_>) -> u64 {
     use Operator as O;
     match operator {
@@ -112,7 +114,10 @@ fn weight(operator: &Operator<'_>) -> u64 {
         | O::I64Store8 { .. }
         | O::I64Store16 { .. }
         | O::I64Store32 { .. } => 4,
-        O::MemoryCopy { .. } | O::MemoryFill { .. } | O::MemoryInit { .. } | O::MemoryGrow { .. } => 6,
+        O::MemoryCopy { .. }
+        | O::MemoryFill { .. }
+        | O::MemoryInit { .. }
+        | O::MemoryGrow { .. } => 6,
         // For floating-point numbers, this includes the conversion of NaNs to one form.
         _ => 2,
     }

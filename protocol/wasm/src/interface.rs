@@ -1,5 +1,5 @@
-//! The host interface: the functions that a module may import, with their types. `protocol/engine/README.md` describes
-//! what each of them does.
+//! The host interface: the functions that a module may import, with their types.
+//! `protocol/engine/README.md` describes what each of them does.
 
 use minidlt_core::types::RulesVersion;
 use wasmparser::ValType;
@@ -47,5 +47,8 @@ pub fn since(name: &str) -> RulesVersion {
 
 /// The parameters and results of a function of the interface.
 pub fn signature(name: &str) -> Option<(&'static [ValType], &'static [ValType])> {
-    FUNCTIONS.iter().find(|(known, ..)| *known == name).map(|(_, params, results)| (*params, *results))
+    FUNCTIONS
+        .iter()
+        .find(|(known, ..)| *known == name)
+        .map(|(_, params, results)| (*params, *results))
 }

@@ -1,9 +1,10 @@
 //! Finds where the control-flow paths of a function meet.
 //!
-//! A compiler keeps each local in values that are written once (static single assignment). Where paths meet that may
-//! bring different values, it creates a new value, and each path passes its own one. So a local that is set costs
-//! something at each meeting point around it. In most functions, this is nothing; in a function made for it, it is
-//! almost everything. [`super::frame`] and [`super::work`] count these values.
+//! A compiler keeps each local in values that are written once (static single assignment). Where
+//! paths meet that may bring different values, it creates a new value, and each path passes its own
+//! one. So a local that is set costs something at each meeting point around it. In most functions,
+//! this is nothing; in a function made for it, it is almost everything. [`super::frame`] and
+//! [`super::work`] count these values.
 
 use wasmparser::{BlockType, Operator};
 
@@ -13,9 +14,11 @@ use super::signature::Signature;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct JoinPoint {
     pub is_loop: bool,
-    /// The number of paths that lead there. A branch table counts once for each of its targets there.
+    /// The number of paths that lead there. A branch table counts once for each of its targets
+    /// there.
     pub paths: u64,
-    /// Most values that differ between these paths: the locals set within, the results, and the fuel.
+    /// Most values that differ between these paths: the locals set within, the results, and the
+    /// fuel.
     pub values: u64,
     /// The number of locals that are read or set within.
     pub touched: u64,
@@ -37,8 +40,8 @@ pub struct Paths {
     open: Vec<Open>,
     /// How many of the open blocks are loops.
     loops: u32,
-    /// Two bit sets for each open block, in words of 64 bits: the locals that are set in it, and those that are read or
-    /// set.
+    /// Two bit sets for each open block, in words of 64 bits: the locals that are set in it, and
+    /// those that are read or set.
     locals: Vec<u64>,
     words: usize,
 }
@@ -46,7 +49,8 @@ pub struct Paths {
 impl Paths {
     /// Starts a function with this many locals, parameters included, and results.
     pub fn new(locals: u32, results: usize) -> Self {
-        let mut paths = Self { open: vec![], loops: 0, locals: vec![], words: locals.div_ceil(64) as usize };
+        let mut paths =
+            Self { open: vec![], loops: 0, locals: vec![], words: locals.div_ceil(64) as usize };
         paths.enter(false, false, results);
         paths
     }
@@ -80,8 +84,8 @@ impl Paths {
         self.loops
     }
 
-    /// Follows an instruction. `is_reachable` tells whether the code before it can be reached. Returns the meeting
-    /// point that the instruction completes.
+    /// Follows an instruction. `is_reachable` tells whether the code before it can be reached.
+    /// Returns the meeting point that the instruction completes.
     pub fn follow(
         &mut self,
         operator: &Operator<'_>,
@@ -95,7 +99,9 @@ impl Paths {
         };
         match operator {
             Operator::LocalGet { local_index } => self.touch(*local_index, false),
-            Operator::LocalSet { local_index } | Operator::LocalTee { local_index } => self.touch(*local_index, true),
+            Operator::LocalSet { local_index } | Operator::LocalTee { local_index } => {
+                self.touch(*local_index, true)
+            }
             Operator::Block { blockty } => self.enter(false, false, of(blockty).results),
             Operator::Loop { blockty } => self.enter(true, false, of(blockty).params),
             Operator::If { blockty } => self.enter(false, is_reachable, of(blockty).results),
@@ -109,9 +115,15 @@ impl Paths {
             }
             Operator::End => return self.leave(is_reachable),
             _ if !is_reachable => {}
-            Operator::Br { relative_depth } | Operator::BrIf { relative_depth } => self.lead(*relative_depth),
+            Operator::Br { relative_depth } | Operator::BrIf { relative_depth } => {
+                self.lead(*relative_depth)
+            }
             Operator::BrTable { targets } => {
-                targets.targets().flatten().chain([targets.default()]).for_each(|depth| self.lead(depth));
+                targets
+                    .targets()
+                    .flatten()
+                    .chain([targets.default()])
+                    .for_each(|depth| self.lead(depth));
             }
             Operator::Return => self.lead(self.open.len().saturating_sub(1) as u32),
             _ => {}
@@ -129,7 +141,8 @@ impl Paths {
         let inner = self.locals.split_off(self.locals.len().saturating_sub(2 * self.words));
         let outer = self.locals.len().saturating_sub(inner.len());
         self.locals.iter_mut().skip(outer).zip(&inner).for_each(|(outer, inner)| *outer |= inner);
-        let count = |words: &[u64]| words.iter().map(|word| u64::from(word.count_ones())).sum::<u64>();
+        let count =
+            |words: &[u64]| words.iter().map(|word| u64::from(word.count_ones())).sum::<u64>();
         let (set, touched) = inner.split_at(self.words);
         let values = if paths > 1 { 1 + operands + count(set) } else { 0 };
         Some(JoinPoint { is_loop, paths, values, touched: count(touched), operands })
@@ -144,7 +157,9 @@ mod tests {
 
     /// The meeting points in a function with three locals and one result.
     fn meetings(body: &str) -> Vec<JoinPoint> {
-        let module = wat::parse_str(format!("(module (func (param i32 i32 i32) (result i32) {body}))")).unwrap();
+        let module =
+            wat::parse_str(format!("(module (func (param i32 i32 i32) (result i32) {body}))"))
+                .unwrap();
         let mut paths = Paths::new(3, 1);
         let mut all = Vec::new();
         for payload in Parser::new(0).parse_all(&module) {
@@ -170,12 +185,19 @@ mod tests {
         assert_eq!(meetings(&format!("local.get 0 if {set} end local.get 0"))[0], met);
         assert_eq!(meetings(&format!("local.get 0 if {set} else end local.get 0"))[0], met);
         let looped = JoinPoint { is_loop: true, touched: 3, ..met };
-        assert_eq!(meetings(&format!("loop {set} local.get 0 br_if 0 end local.get 0")), [looped, end]);
-        assert_eq!(meetings(&format!("loop {set} end local.get 0"))[0], JoinPoint { is_loop: true, ..within });
+        assert_eq!(
+            meetings(&format!("loop {set} local.get 0 br_if 0 end local.get 0")),
+            [looped, end]
+        );
+        assert_eq!(
+            meetings(&format!("loop {set} end local.get 0"))[0],
+            JoinPoint { is_loop: true, ..within }
+        );
         let table = format!("block block local.get 0 br_table 0 1 1 0 end {set} end local.get 0");
         let first = JoinPoint { paths: 3, values: 1, touched: 1, ..plain };
         assert_eq!(meetings(&table)[..2], [first, JoinPoint { paths: 3, touched: 3, ..met }]);
-        let ended = meetings("local.get 0 if i32.const 1 local.set 0 i32.const 1 return end local.get 0");
+        let ended =
+            meetings("local.get 0 if i32.const 1 local.set 0 i32.const 1 return end local.get 0");
         assert_eq!(ended[1], JoinPoint { paths: 2, values: 3, touched: 1, ..end });
     }
 }

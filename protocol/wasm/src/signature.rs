@@ -2,7 +2,8 @@
 
 use wasmparser::{FuncType, ValType};
 
-/// The number of parameters and results of a function, and whether some of them are floating-point numbers.
+/// The number of parameters and results of a function, and whether some of them are floating-point
+/// numbers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Signature {
     pub params: usize,

@@ -1,32 +1,37 @@
 //! The work to compile a function, computed from its code.
 //!
-//! For most code, the time of the compiler is proportional to the number of instructions, some of which take much
-//! longer than others. It can grow faster than the code in functions made for it: with many variables over many blocks,
-//! or with locals that differ wherever paths meet. So the work is added up, in units of about a microsecond, and a
-//! module has a limit: [`minidlt_core::limits::contracts::MAX_WORK`]. It also limits the native code, which a node
-//! keeps in memory: [`NATIVE_BYTES`]. `protocol/engine/tests/contracts/compiling.rs` compares it with the compiler, for
-//! the most expensive code that was found.
+//! For most code, the time of the compiler is proportional to the number of instructions, some of
+//! which take much longer than others. It can grow faster than the code in functions made for it:
+//! with many variables over many blocks, or with locals that differ wherever paths meet. So the
+//! work is added up, in units of about a microsecond, and a module has a limit:
+//! [`minidlt_core::limits::contracts::MAX_WORK`]. It also limits the native code, which a node
+//! keeps in memory: [`NATIVE_BYTES`]. `protocol/engine/tests/contracts/compiling.rs` compares it
+//! with the compiler, for the most expensive code that was found.
 
 use wasmparser::Operator;
 
 use super::{paths::JoinPoint, signature::Signature};
 
-/// Most bytes of native code for a unit of work, besides the module's own bytes and what every module takes.
+/// Most bytes of native code for a unit of work, besides the module's own bytes and what every
+/// module takes.
 pub const NATIVE_BYTES: u64 = 2;
 /// The work for each segment of a module.
 pub const SEGMENT: u64 = 200;
-/// The work for each function, and for each parameter and result, also of the functions that it calls.
+/// The work for each function, and for each parameter and result, also of the functions that it
+/// calls.
 const FUNCTION: u64 = 300;
 const PASSED_VALUE: u64 = 5;
 
 pub struct Work {
     sum: u64,
-    /// Approximate number of basic blocks. A memory access adds some, because a branch checks its address.
+    /// Approximate number of basic blocks. A memory access adds some, because a branch checks its
+    /// address.
     blocks: u64,
     /// Locals, and results of blocks, which the compiler treats in the same way.
     variables: u64,
     highest: u64,
-    /// The places where paths with different values meet, and the number of values that are passed there.
+    /// The places where paths with different values meet, and the number of values that are passed
+    /// there.
     meetings: u64,
     handed: u64,
 }
@@ -57,8 +62,9 @@ impl Work {
         self.highest = self.highest.max(height.into());
     }
 
-    /// Counts a place where paths meet. At the beginning of a loop, the compiler does not know yet which locals will
-    /// differ. So it assumes all that are used, and then removes the others one by one.
+    /// Counts a place where paths meet. At the beginning of a loop, the compiler does not know yet
+    /// which locals will differ. So it assumes all that are used, and then removes the others one
+    /// by one.
     pub fn meet(&mut self, meeting: &JoinPoint) {
         let JoinPoint { is_loop, paths, values, touched, operands } = *meeting;
         self.variables += operands;
@@ -70,7 +76,8 @@ impl Work {
     pub fn sum(&self) -> u64 {
         // For each variable, the compiler notes its value in each block. This also takes memory.
         let noted = self.blocks * (self.variables + self.highest) / 16;
-        // The compiler tries to keep passed values in the same place, and gives up if they are passed too often.
+        // The compiler tries to keep passed values in the same place, and gives up if they are
+        // passed too often.
         let joined = self.handed * (1 + self.meetings.min(200) / 8);
         self.sum + noted + joined + self.blocks * self.blocks / 512
     }

@@ -1,4 +1,5 @@
-//! Health and metrics over plain HTTP. They are served only on a loopback address, for programs on the same machine.
+//! Health and metrics over plain HTTP. They are served only on a loopback address, for programs on
+//! the same machine.
 
 pub mod readiness;
 
@@ -64,10 +65,17 @@ pub fn start_reports(
     serve(listener, move |routes| {
         let (of_metrics, of_readiness) = (report.clone(), report.clone());
         let metrics = move || {
-            future::ready(HttpResponse::Ok().content_type("text/plain; version=0.0.4").body(of_metrics().metrics))
+            future::ready(
+                HttpResponse::Ok()
+                    .content_type("text/plain; version=0.0.4")
+                    .body(of_metrics().metrics),
+            )
         };
         routes.route("/metrics", web::get().to(metrics));
-        routes.route("/readyz", web::get().to(move || future::ready(readiness(of_readiness().trouble, None))));
+        routes.route(
+            "/readyz",
+            web::get().to(move || future::ready(readiness(of_readiness().trouble, None))),
+        );
     })
 }
 
@@ -77,7 +85,8 @@ fn serve(
 ) -> io::Result<HealthServer> {
     let address = listener.local_addr()?;
     if !address.ip().is_loopback() {
-        let reason = format!("health and metrics are served on the loopback alone, not on {address}");
+        let reason =
+            format!("health and metrics are served on the loopback alone, not on {address}");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, reason));
     }
     let server = HttpServer::new(move || {
@@ -106,20 +115,30 @@ fn serve(
 
 async fn ready(health: web::Data<Health>) -> HttpResponse {
     let unready = health.readiness.check().await.err();
-    readiness(unready.as_ref().map(ToString::to_string), unready.map(|unready| unready.has_started()))
+    readiness(
+        unready.as_ref().map(ToString::to_string),
+        unready.map(|unready| unready.has_started()),
+    )
 }
 
 fn readiness(reason: Option<String>, started: Option<bool>) -> HttpResponse {
-    let mut response = if reason.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
-    response.json(minidlt_wire::Readiness { ready: reason.is_none(), reasons: Vec::from_iter(reason), started })
+    let mut response =
+        if reason.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
+    response.json(minidlt_wire::Readiness {
+        ready: reason.is_none(),
+        reasons: Vec::from_iter(reason),
+        started,
+    })
 }
 
 async fn metrics(health: web::Data<Health>) -> HttpResponse {
     let mut text = String::new();
     match prometheus_client::encoding::text::encode(&mut text, &health.metrics.registry) {
-        Ok(()) => {
-            HttpResponse::Ok().content_type("application/openmetrics-text; version=1.0.0; charset=utf-8").body(text)
+        Ok(()) => HttpResponse::Ok()
+            .content_type("application/openmetrics-text; version=1.0.0; charset=utf-8")
+            .body(text),
+        Err(error) => {
+            HttpResponse::InternalServerError().body(format!("metrics do not encode: {error}"))
         }
-        Err(error) => HttpResponse::InternalServerError().body(format!("metrics do not encode: {error}")),
     }
 }

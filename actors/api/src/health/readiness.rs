@@ -20,11 +20,11 @@ use tokio::{sync::Notify, time::timeout};
 
 /// Limit: the time for all parts of the node to answer. Then the node is not ready.
 const ANSWER: Duration = Duration::from_secs(2);
-/// The time between two checks. A connection that begins or ends causes a check at once. Other changes, such as new
-/// validators, are noticed only after this time.
+/// The time between two checks. A connection that begins or ends causes a check at once. Other
+/// changes, such as new validators, are noticed only after this time.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Limit: if a height takes longer, the node is not ready. If only a proposer is missing, the next round decides the
-/// height earlier.
+/// Limit: if a height takes longer, the node is not ready. If only a proposer is missing, the next
+/// round decides the height earlier.
 const UNDECIDED: Duration = Duration::from_secs(15);
 
 /// Why a node is not ready.
@@ -32,7 +32,10 @@ const UNDECIDED: Duration = Duration::from_secs(15);
 pub enum Unready {
     #[error("a part of the node does not answer")]
     Silent,
-    #[error("{connected} of {validators} validators connected, {quorum} needed; not connected: {away}{why}")]
+    #[error(
+        "{connected} of {validators} validators connected, {quorum} needed; not connected: \
+         {away}{why}"
+    )]
     NoQuorum { connected: usize, validators: usize, quorum: usize, away: String, why: String },
     #[error("catching up: this node has block {height}, and others have block {others}")]
     Behind { height: Height, others: Height },
@@ -49,9 +52,9 @@ pub enum Unready {
 }
 
 impl Unready {
-    /// Whether the node has done everything that it can do alone at its start. Do not wait for the rest before you
-    /// start other nodes, because it may need them. For example, a node that abstains votes again only after the others
-    /// have decided some more blocks.
+    /// Whether the node has done everything that it can do alone at its start. Do not wait for the
+    /// rest before you start other nodes, because it may need them. For example, a node that
+    /// abstains votes again only after the others have decided some more blocks.
     pub fn has_started(&self) -> bool {
         match self {
             Self::Silent | Self::NoQuorum { .. } => false,
@@ -77,7 +80,8 @@ pub struct Readiness {
 }
 
 impl Readiness {
-    /// Checks that the node takes part in the network, and that new connections can trust its certificate.
+    /// Checks that the node takes part in the network, and that new connections can trust its
+    /// certificate.
     pub async fn check(&self) -> Result<(), Unready> {
         if let Some(reason) = self.members.token_failure() {
             return Err(Unready::NotVoting { state: VotingState::Following, reason });
@@ -97,9 +101,10 @@ impl Readiness {
         }
     }
 
-    /// Checks five things. Enough validators are connected to decide a block, including this node; in the mode
-    /// `full-consent`, these are all of them. This node has their blocks, and the private records that others offer.
-    /// It votes, if it is a validator. And blocks are being decided.
+    /// Checks five things. Enough validators are connected to decide a block, including this node;
+    /// in the mode `full-consent`, these are all of them. This node has their blocks, and the
+    /// private records that others offer. It votes, if it is a validator. And blocks are being
+    /// decided.
     async fn takes_part(&self) -> Result<(), Unready> {
         let (peers, sync, consensus) =
             timeout(ANSWER, self.ask()).await.ok().and_then(Result::ok).ok_or(Unready::Silent)?;
@@ -126,17 +131,22 @@ impl Readiness {
 
     async fn ask(&self) -> Result<(Vec<Peer>, SyncStatus, ConsensusStatus), MailboxError> {
         let (peers, sync) = (self.peers.send(GetPeers), self.sync.send(GetSyncStatus));
-        let (peers, sync, consensus) = tokio::try_join!(peers, sync, self.consensus.send(GetConsensusStatus))?;
+        let (peers, sync, consensus) =
+            tokio::try_join!(peers, sync, self.consensus.send(GetConsensusStatus))?;
         Ok((peers, sync, consensus))
     }
 
     fn has_quorum(&self, peers: &[Peer]) -> Result<(), Unready> {
         let validators = self.members.validators();
         let is_here = |voter: &Identity| {
-            *voter == self.me || peers.iter().any(|peer| peer.identity == *voter && peer.state == PeerState::Connected)
+            *voter == self.me
+                || peers
+                    .iter()
+                    .any(|peer| peer.identity == *voter && peer.state == PeerState::Connected)
         };
         let names = validators.as_slice().iter().map(|voter| &voter.identity);
-        let away: Vec<String> = names.filter(|voter| !is_here(voter)).map(Identity::to_string).collect();
+        let away: Vec<String> =
+            names.filter(|voter| !is_here(voter)).map(Identity::to_string).collect();
         let (validators, quorum) = (validators.as_slice().len(), validators.quorum());
         let connected = validators - away.len();
         if connected >= quorum {
@@ -152,15 +162,15 @@ impl Readiness {
         self.members.exclusion(me).or_else(|| {
             let peer = &peers.iter().find(|peer| peer.turned_away)?.identity;
             Some(format!(
-                "{peer} closes each connection with this node: its log says why. A newcomer must wait to be admitted. \
-                 If this node is suspended or its certificate revoked, ask \
+                "{peer} closes each connection with this node: its log says why. A newcomer must \
+                 wait to be admitted. If this node is suspended or its certificate revoked, ask \
                  another node: minidlt node show {me} --node URL"
             ))
         })
     }
 
-    /// Waits until the node is ready. It calls `tell` with each new reason why the node is not. It checks again
-    /// whenever [`Connections`] notifies it.
+    /// Waits until the node is ready. It calls `tell` with each new reason why the node is not. It
+    /// checks again whenever [`Connections`] notifies it.
     pub async fn wait(&self, connections: &Notify, tell: impl Fn(&Unready)) {
         let mut reported = None;
         while let Err(unready) = self.check().await {
@@ -178,7 +188,8 @@ impl Readiness {
     }
 }
 
-/// A validator that does not vote counts as missing. Before an operator stops the next node, this one must vote again.
+/// A validator that does not vote counts as missing. Before an operator stops the next node, this
+/// one must vote again.
 fn votes(VotingStatus { state, reason, .. }: VotingStatus) -> Result<(), Unready> {
     match state {
         VotingState::Voting => Ok(()),
@@ -193,12 +204,16 @@ fn is_deciding(consensus: &ConsensusStatus) -> Result<(), Unready> {
         return Ok(());
     }
     let missing: Vec<String> = consensus.waits_for.iter().map(Identity::to_string).collect();
-    let missing = if missing.is_empty() { String::new() } else { format!("; it waits for {}", missing.join(", ")) };
+    let missing = if missing.is_empty() {
+        String::new()
+    } else {
+        format!("; it waits for {}", missing.join(", "))
+    };
     Err(Unready::Undecided { height: consensus.height, missing })
 }
 
-/// Notifies when a connection with another node begins or ends. If nobody is waiting at that moment, the notification
-/// is kept.
+/// Notifies when a connection with another node begins or ends. If nobody is waiting at that
+/// moment, the notification is kept.
 pub struct Connections(pub Arc<Notify>);
 
 impl Actor for Connections {

@@ -1,4 +1,5 @@
-//! Mail that tells users how much waits for them. It has a count and a link, and nothing of any record.
+//! Mail that tells users how much waits for them. It has a count and a link, and nothing of any
+//! record.
 
 mod store;
 mod subscription;
@@ -41,19 +42,33 @@ pub struct Mailer {
 impl Mailer {
     /// Reads the subscriptions. The server is not asked yet.
     pub fn open(settings: Mail, data_dir: &Path) -> io::Result<Self> {
-        let from: Mailbox =
-            settings.from.parse().map_err(|error| io::Error::other(format!("sign_in.mail.from: {error}")))?;
-        let transport =
-            transport(&settings, &from).map_err(|error| io::Error::other(format!("sign_in.mail: {error}")))?;
-        Ok(Self { subscriptions: SubscriptionStore::open(data_dir)?, transport, from, url: settings.url })
+        let from: Mailbox = settings
+            .from
+            .parse()
+            .map_err(|error| io::Error::other(format!("sign_in.mail.from: {error}")))?;
+        let transport = transport(&settings, &from)
+            .map_err(|error| io::Error::other(format!("sign_in.mail: {error}")))?;
+        Ok(Self {
+            subscriptions: SubscriptionStore::open(data_dir)?,
+            transport,
+            from,
+            url: settings.url,
+        })
     }
 
-    pub(crate) async fn send(&self, user: &Identity, address: &str, inbox: &Inbox) -> io::Result<()> {
+    pub(crate) async fn send(
+        &self,
+        user: &Identity,
+        address: &str,
+        inbox: &Inbox,
+    ) -> io::Result<()> {
         let message = self.message(user, address, inbox)?;
         let transport = self.transport.clone();
         let (sender, outcome) = oneshot::channel();
         // A thread of the pool would delay the node's stop.
-        thread::Builder::new().name("mail".into()).spawn(move || drop(sender.send(transport.send(&message))))?;
+        thread::Builder::new()
+            .name("mail".into())
+            .spawn(move || drop(sender.send(transport.send(&message))))?;
         outcome.await.map_err(io::Error::other)?.map(drop).map_err(io::Error::other)
     }
 
@@ -65,7 +80,8 @@ impl Mailer {
             count => format!("{least}{count} {items} waiting"),
         };
         let body = format!(
-            "{summary} for {user}:\n\n{}/#/inbox\n\nYou can change or stop these messages on that page.\n",
+            "{summary} for {user}:\n\n{}/#/inbox\n\n\
+             You can change or stop these messages on that page.\n",
             self.url
         );
         let message = Message::builder()
@@ -74,7 +90,10 @@ impl Mailer {
             .subject(format!("{summary} for you"))
             .message_id(Some(format!("<{}.{}@{}>", now(), user.name, self.from.email.domain())))
             // Against out-of-office replies.
-            .raw_header(HeaderValue::new(HeaderName::new_from_ascii_str("Auto-Submitted"), "auto-generated".into()))
+            .raw_header(HeaderValue::new(
+                HeaderName::new_from_ascii_str("Auto-Submitted"),
+                "auto-generated".into(),
+            ))
             .header(ContentType::TEXT_PLAIN);
         message.body(body).map_err(io::Error::other)
     }

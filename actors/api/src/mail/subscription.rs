@@ -14,7 +14,8 @@ const DAY_START_MILLIS: u64 = DAY_MILLIS / 4;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Subscription {
-    /// Empty once the user has unsubscribed. The rest stays, so that new addresses bring no more mail.
+    /// Empty once the user has unsubscribed. The rest stays, so that new addresses bring no more
+    /// mail.
     pub address: String,
     pub daily: bool,
     last_sent: Option<Timestamp>,
@@ -53,9 +54,9 @@ impl Subscription {
         let since = |time: Timestamp| now.millis().abs_diff(time.millis());
         !self.address.is_empty()
             && self.retry.is_none_or(|retry| since(retry.failed) >= retry.pause_millis)
-            && self
-                .last_sent
-                .is_none_or(|sent| since(sent) >= INTERVAL_MILLIS && !(self.daily && day(sent) == day(now)))
+            && self.last_sent.is_none_or(|sent| {
+                since(sent) >= INTERVAL_MILLIS && !(self.daily && day(sent) == day(now))
+            })
     }
 
     pub fn wants(&self, waiting: &BTreeSet<u64>) -> bool {
@@ -73,7 +74,9 @@ impl Subscription {
     }
 
     pub fn note_failure(&mut self, now: Timestamp) {
-        let pause_millis = self.retry.map_or(FIRST_RETRY_MILLIS, |retry| INTERVAL_MILLIS.min(2 * retry.pause_millis));
+        let pause_millis = self
+            .retry
+            .map_or(FIRST_RETRY_MILLIS, |retry| INTERVAL_MILLIS.min(2 * retry.pause_millis));
         self.retry = Some(Retry { failed: now, pause_millis });
     }
 }
@@ -83,7 +86,11 @@ mod tests {
     use super::*;
 
     /// The minutes, counted from a midnight, in which mail goes out during two days.
-    fn sent(daily: bool, inbox: impl Fn(u64) -> Vec<u64>, address: impl Fn(u64) -> String) -> Vec<u64> {
+    fn sent(
+        daily: bool,
+        inbox: impl Fn(u64) -> Vec<u64>,
+        address: impl Fn(u64) -> String,
+    ) -> Vec<u64> {
         let mut subscription = Subscription::default();
         let mut minutes = Vec::new();
         for minute in 0..2_880 {

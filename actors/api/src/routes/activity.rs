@@ -1,7 +1,8 @@
-//! What happened in the last hours, as this node saw it: how much was committed, how fast, and who was connected.
+//! What happened in the last hours, as this node saw it: how much was committed, how fast, and who
+//! was connected.
 //!
-//! A file keeps it while the node is off. It is written now and then, and not synced: after a crash, some minutes are
-//! missing in a picture.
+//! A file keeps it while the node is off. It is written now and then, and not synced: after a
+//! crash, some minutes are missing in a picture.
 
 use std::{
     collections::VecDeque,
@@ -33,7 +34,9 @@ pub struct Samples(Mutex<VecDeque<ActivitySample>>);
 impl Samples {
     /// Reads what an earlier run has kept. Without a file that can be read, it begins anew.
     pub fn read(path: &Path) -> Self {
-        let kept = fs::read(path).ok().and_then(|text| serde_json::from_slice::<VecDeque<ActivitySample>>(&text).ok());
+        let kept = fs::read(path)
+            .ok()
+            .and_then(|text| serde_json::from_slice::<VecDeque<ActivitySample>>(&text).ok());
         let mut samples = kept.unwrap_or_default();
         let now = clock::now();
         let oldest = now.millis().saturating_sub(EVERY.as_millis() as u64 * SAMPLES as u64);
@@ -45,7 +48,9 @@ impl Samples {
     fn keep(&self, path: &Path) {
         let samples = self.samples();
         let new = path.with_extension("new");
-        let written = serde_json::to_vec(&samples).map_err(io::Error::other).and_then(|text| fs::write(&new, text));
+        let written = serde_json::to_vec(&samples)
+            .map_err(io::Error::other)
+            .and_then(|text| fs::write(&new, text));
         if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
             log::warn!(
                 path:% = path.display(), error:%;
@@ -72,7 +77,8 @@ pub async fn observe(state: web::Data<State>) {
     let (ledger, metrics) = (&state.api.ledger, &state.api.metrics);
     let (mut heads, mut ticks) = (ledger.heads(), interval(EVERY));
     ticks.tick().await;
-    let (mut seen, mut before) = (heads.borrow_and_update().height, metrics.transactions_committed.get());
+    let (mut seen, mut before) =
+        (heads.borrow_and_update().height, metrics.transactions_committed.get());
     let (mut times, mut unkept) = (Vec::new(), 0);
     loop {
         tokio::select! {
@@ -116,7 +122,8 @@ pub async fn observe(state: web::Data<State>) {
 }
 
 pub async fn get(state: web::Data<State>) -> HttpResponse {
-    HttpResponse::Ok().json(Activity { every_s: EVERY.as_secs(), samples: state.activity.samples().into() })
+    HttpResponse::Ok()
+        .json(Activity { every_s: EVERY.as_secs(), samples: state.activity.samples().into() })
 }
 
 #[cfg(test)]
@@ -135,12 +142,23 @@ mod tests {
         let activity = Samples::default();
         for at in [hours_ago(7), hours_ago(5), now, now.plus_millis(60_000)] {
             let (height, commit_ms) = (Height::new(3), Some([4, 9]));
-            activity.add(ActivitySample { at, height, transactions: 2, commit_ms, peers: 3, waiting: 0 });
+            activity.add(ActivitySample {
+                at,
+                height,
+                transactions: 2,
+                commit_ms,
+                peers: 3,
+                waiting: 0,
+            });
         }
         activity.keep(&path);
-        let kept: Vec<Timestamp> = Samples::read(&path).samples().iter().map(|sample| sample.at).collect();
+        let kept: Vec<Timestamp> =
+            Samples::read(&path).samples().iter().map(|sample| sample.at).collect();
         assert_eq!(kept, [hours_ago(5), now], "neither what is old nor what is to come");
         fs::write(&path, "[{").unwrap();
-        assert!(Samples::read(&path).samples().is_empty(), "a damaged file is no reason not to start");
+        assert!(
+            Samples::read(&path).samples().is_empty(),
+            "a damaged file is no reason not to start"
+        );
     }
 }

@@ -8,7 +8,9 @@ use minidlt_protocol::{
     types::{Hash, Height},
 };
 use minidlt_services::messages::{network::Class, signer::SignMessage};
-use minidlt_wire::{BlockHash, LogLevel, MessageAnswer, StopAnswer, Text, WhichBlock, limits::MESSAGE_BYTES};
+use minidlt_wire::{
+    BlockHash, LogLevel, MessageAnswer, StopAnswer, Text, WhichBlock, limits::MESSAGE_BYTES,
+};
 
 use crate::{
     State, blocking,
@@ -63,7 +65,11 @@ pub async fn set_log_level(
 ) -> Result<HttpResponse, Problem> {
     caller.administers(&state.api)?;
     let LogLevel { level } = body::json(&state, &caller.identity, &request, payload).await?;
-    let unknown = |_| Problem::bad_request(format!("level: {level:?} is none of off, error, warn, info, debug, trace"));
+    let unknown = |_| {
+        Problem::bad_request(format!(
+            "level: {level:?} is none of off, error, warn, info, debug, trace"
+        ))
+    };
     let level: LevelFilter = level.parse().map_err(unknown)?;
     audit::note(&caller.identity, format_args!("sets the log level to {level}"));
     log::set_max_level(level);

@@ -1,5 +1,5 @@
-//! Private contents and logins for an archive. A backup must not widen access, so the node encrypts whatever the caller
-//! may not read.
+//! Private contents and logins for an archive. A backup must not widen access, so the node encrypts
+//! whatever the caller may not read.
 //!
 //! | caller | gets, encrypted | to |
 //! |---|---|---|
@@ -19,8 +19,8 @@ use minidlt_protocol::{
 use minidlt_services::{messages::signer::SignFrame, private_records::Access};
 use minidlt_storage::vault::{MemberView, PIECE_BYTES, Visibility};
 use minidlt_wire::{
-    ArchivedAttachmentQuery, ArchivedContent, ArchivedContents, ArchivedContentsQuery, ArchivedLogins,
-    ArchivedLoginsQuery, CBOR, OCTETS,
+    ArchivedAttachmentQuery, ArchivedContent, ArchivedContents, ArchivedContentsQuery,
+    ArchivedLogins, ArchivedLoginsQuery, CBOR, OCTETS,
     limits::{ARCHIVED_CONTENTS, ARCHIVED_PART_BYTES, PAGE_BYTES},
 };
 
@@ -45,7 +45,9 @@ pub async fn contents(
         return Err(Problem::bad_request(format!("ids: at most {ARCHIVED_CONTENTS}")));
     }
     let export = Export::new(&state, &caller, &query.certificate)?;
-    let page = made_in_turn(&state.pages, &caller.identity, move || Ok(codec::encode(&export.page(&ids)?)));
+    let page = made_in_turn(&state.pages, &caller.identity, move || {
+        Ok(codec::encode(&export.page(&ids)?))
+    });
     Ok(HttpResponse::Ok().content_type(CBOR).body(page.await?))
 }
 
@@ -57,29 +59,37 @@ pub async fn attachment(
 ) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
     let export = Export::new(&state, &caller, &query.certificate)?;
-    let message = made_in_turn(&state.transfers, &caller.identity, move || export.attachment(id, &query));
+    let message =
+        made_in_turn(&state.transfers, &caller.identity, move || export.attachment(id, &query));
     Ok(HttpResponse::Ok().content_type(OCTETS).body(message.await?))
 }
 
-/// The ledger proves nothing about logins, and anybody can encrypt. So the node signs the list of their hashes.
+/// The ledger proves nothing about logins, and anybody can encrypt. So the node signs the list of
+/// their hashes.
 pub async fn logins(
     state: web::Data<State>,
     By(caller): By,
     Query(query): Query<ArchivedLoginsQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let respond = |logins: ArchivedLogins| Ok(HttpResponse::Ok().content_type(CBOR).body(codec::encode(&logins)));
+    let respond = |logins: ArchivedLogins| {
+        Ok(HttpResponse::Ok().content_type(CBOR).body(codec::encode(&logins)))
+    };
     let export = Export::new(&state, &caller, &query.certificate)?;
     let Some(sign_in) = state.sign_in.as_ref().filter(|_| export.is_by_host()) else {
         return respond(ArchivedLogins::default());
     };
     let logins = sign_in.logins.now();
-    let buckets = made_in_turn(&state.pages, &caller.identity, move || Ok(logins.buckets_by_hash())).await?;
+    let buckets =
+        made_in_turn(&state.pages, &caller.identity, move || Ok(logins.buckets_by_hash())).await?;
     let hashes = Vec::from_iter(buckets.keys().copied());
 
-    // The newest list must be signed with a current key, so any change of the organisation's nodes needs a new one.
+    // The newest list must be signed with a current key, so any change of the organisation's nodes
+    // needs a new one.
     let registry = state.api.members.registry();
-    let own_nodes = registry.nodes.iter().filter(|(name, _)| name.organisation == state.api.me.organisation);
-    let name = merkle::leaf_hash(&codec::encode(&(&state.api.me, Vec::from_iter(own_nodes), &hashes)));
+    let own_nodes =
+        registry.nodes.iter().filter(|(name, _)| name.organisation == state.api.me.organisation);
+    let name =
+        merkle::leaf_hash(&codec::encode(&(&state.api.me, Vec::from_iter(own_nodes), &hashes)));
     if query.known == Some(name) {
         return respond(ArchivedLogins::default());
     }
@@ -89,7 +99,9 @@ pub async fn logins(
         content: Content::Logins(LoginMessage::Have(hashes)),
     };
     let list = state.ask("the signer", &sign_in.signer, list).await?;
-    let list = list.map_err(|error| Problem::not_ready(format!("this node cannot sign its logins: {error}")))?;
+    let list = list.map_err(|error| {
+        Problem::not_ready(format!("this node cannot sign its logins: {error}"))
+    })?;
 
     let encrypted = made_in_turn(&state.pages, &caller.identity, move || {
         let mut answer = ArchivedLogins::default();
@@ -104,8 +116,8 @@ pub async fn logins(
 
 pub fn other_certificate() -> Problem {
     Problem::forbidden(
-        "this node encrypts only to the certificate in its setting private.archive_to, and that is not the archive's; \
-         have its operator set it or, as a hosted member, archive as your admin",
+        "this node encrypts only to the certificate in its setting private.archive_to, and that is \
+         not the archive's; have its operator set it or, as a hosted member, archive as your admin",
     )
 }
 
@@ -130,13 +142,23 @@ impl Export {
     fn new(state: &web::Data<State>, caller: &Caller, certificate: &str) -> Result<Self, Problem> {
         let access = state.private.access(&caller.identity)?;
         let named = Recipient::from_pem(certificate.as_bytes());
-        let named = named.ok_or_else(|| Problem::bad_request("certificate: send one in PEM, with an RSA or EC key"))?;
-        let mut recipient = state.private.reading.archive_to.clone().filter(|set| set.fingerprint == named.fingerprint);
+        let named = named.ok_or_else(|| {
+            Problem::bad_request("certificate: send one in PEM, with an RSA or EC key")
+        })?;
+        let mut recipient = state
+            .private
+            .reading
+            .archive_to
+            .clone()
+            .filter(|set| set.fingerprint == named.fingerprint);
         let may_choose = caller.identity.organisation != state.api.me.organisation
             && caller.roles.contains(&Role::Admin)
             && matches!(caller.proof, Proof::Certificate(_));
         if recipient.is_none() && may_choose {
-            audit::note(&caller.identity, format_args!("archives private records to the key {}", named.fingerprint));
+            audit::note(
+                &caller.identity,
+                format_args!("archives private records to the key {}", named.fingerprint),
+            );
             recipient = Some(named);
         }
         Ok(Self { state: state.clone(), caller: caller.identity.clone(), access, recipient })
@@ -165,7 +187,10 @@ impl Export {
                 return Ok(Lookup::NotHeld);
             }
             let content = api.vault.get(&ContentId { record: *id, root: record.root })?;
-            return Ok(content.map_or(Lookup::Missing, |content| Lookup::Secret { content: content.into(), is_own }));
+            return Ok(content.map_or(Lookup::Missing, |content| Lookup::Secret {
+                content: content.into(),
+                is_own,
+            }));
         }
         match self.access.view().content(id, &record)? {
             Visibility::Content(content) => return Ok(Lookup::Own(content)),
@@ -173,7 +198,9 @@ impl Export {
             Visibility::Nothing => {}
         }
         let by_shares = [api.vault.shared_with(id)?, api.vault.claimed_by(id)?].concat();
-        for organisation in record.recipients().chain(&by_shares).filter(|organisation| is_hosted(organisation)) {
+        for organisation in
+            record.recipients().chain(&by_shares).filter(|organisation| is_hosted(organisation))
+        {
             let view = MemberView { organisation, ..self.access.view() };
             match view.content(id, &record)? {
                 Visibility::Content(content) => return Ok(Lookup::Hosted(content)),
@@ -195,7 +222,9 @@ impl Export {
             page.contents.push(match self.look_up(id)? {
                 Lookup::Missing => ArchivedContent::Missing,
                 Lookup::NotHeld => ArchivedContent::NotHeld,
-                Lookup::Hosted(_) | Lookup::Secret { is_own: false, .. } if self.recipient.is_none() => {
+                Lookup::Hosted(_) | Lookup::Secret { is_own: false, .. }
+                    if self.recipient.is_none() =>
+                {
                     ArchivedContent::Refused
                 }
                 Lookup::Own(content) => {
@@ -213,7 +242,9 @@ impl Export {
                     self.access.log(id);
                     hosted.extend(codec::encode(id));
                     hosted.extend(codec::encode(&content));
-                    ArchivedContent::Encrypted(content.attachments.iter().map(|file| file.bytes).collect())
+                    ArchivedContent::Encrypted(
+                        content.attachments.iter().map(|file| file.bytes).collect(),
+                    )
                 }
             });
         }
@@ -226,7 +257,8 @@ impl Export {
     fn attachment(&self, id: Hash, query: &ArchivedAttachmentQuery) -> Result<Vec<u8>, Problem> {
         const PIECES: u64 = ARCHIVED_PART_BYTES / PIECE_BYTES as u64;
         self.recipient()?;
-        let what = format!("part {} of attachment {} of private record {id}", query.part, query.index);
+        let what =
+            format!("part {} of attachment {} of private record {id}", query.part, query.index);
         let unknown = || Problem::not_found(format!("there is no {what} here"));
         let missing = || Problem::not_ready(format!("this node lacks {what}"));
         let content = match self.look_up(&id)? {
@@ -236,7 +268,12 @@ impl Export {
         };
         let attached = content.attached().unwrap_or_default();
         let (leaf, _) = attached.get(query.index).ok_or_else(unknown)?;
-        let file = self.state.api.vault.open_attachment(&ContentId { record: id, root: *leaf })?.ok_or_else(missing)?;
+        let file = self
+            .state
+            .api
+            .vault
+            .open_attachment(&ContentId { record: id, root: *leaf })?
+            .ok_or_else(missing)?;
         let first = u64::from(query.part) * PIECES;
         if first >= file.pieces() {
             return Err(unknown());

@@ -1,14 +1,17 @@
-//! Attachments: taken from their authors, and given to members of this node's organisation. Those of public records are
-//! documents, and are given to all members.
+//! Attachments: taken from their authors, and given to members of this node's organisation. Those
+//! of public records are documents, and are given to all members.
 //!
-//! An author first submits the record, and learns which attachments are missing. Then he sends these, and submits the
-//! same record again. So a node takes no file that no signed transaction has announced.
+//! An author first submits the record, and learns which attachments are missing. Then he sends
+//! these, and submits the same record again. So a node takes no file that no signed transaction has
+//! announced.
 
 use std::{io, sync::Arc};
 
 use actix_web::{
     HttpResponse,
-    http::header::{self, Charset, ContentDisposition, DispositionParam, DispositionType, ExtendedValue},
+    http::header::{
+        self, Charset, ContentDisposition, DispositionParam, DispositionType, ExtendedValue,
+    },
     web::{self, Bytes},
 };
 use futures_util::{StreamExt as _, stream};
@@ -37,7 +40,8 @@ pub async fn put(
     let (id, name) = path.into_inner();
     let record: Hash = part("id", &id)?;
     let _turn = state.transfers.wait(&caller.identity).await?;
-    let unknown = Problem::not_found(format!("no record {record} with attachment {name:?} waits here"));
+    let unknown =
+        Problem::not_found(format!("no record {record} with attachment {name:?} waits here"));
     match state.private.begin_upload(caller.identity.clone(), record, name).await? {
         Upload::Unknown => return Err(unknown),
         Upload::NoRoom(refusal) => return Err(Problem::refused(&refusal)),
@@ -48,19 +52,29 @@ pub async fn put(
 }
 
 /// Writes a body while it arrives. Each part of it must come in time, not the whole.
-async fn receive(state: &State, mut incoming: IncomingAttachment, mut payload: web::Payload) -> Result<(), Problem> {
+async fn receive(
+    state: &State,
+    mut incoming: IncomingAttachment,
+    mut payload: web::Payload,
+) -> Result<(), Problem> {
     let time = state.api.limits.body_time;
     let mut throttle = Throttle::default();
     loop {
         let late = || {
             let (least, seconds) = (GATHERED_BYTES >> 10, time.as_secs());
-            Problem::request_timeout(format!("the body is too slow: {least} KiB of it must come within {seconds} s"))
+            Problem::request_timeout(format!(
+                "the body is too slow: {least} KiB of it must come within {seconds} s"
+            ))
         };
         let (bytes, is_last) = timeout(time, gather(&mut payload)).await.map_err(|_| late())??;
         let size = bytes.len();
         let written = blocking(move || {
             incoming.write(&bytes)?;
-            if is_last { incoming.finish().map(|()| None).map_err(Problem::from) } else { Ok(Some(incoming)) }
+            if is_last {
+                incoming.finish().map(|()| None).map_err(Problem::from)
+            } else {
+                Ok(Some(incoming))
+            }
         });
         match written.await? {
             Some(more) => incoming = more,
@@ -75,7 +89,8 @@ async fn gather(payload: &mut web::Payload) -> Result<(Vec<u8>, bool), Problem> 
     let mut gathered = Vec::new();
     while gathered.len() < GATHERED_BYTES {
         let Some(chunk) = payload.next().await else { return Ok((gathered, true)) };
-        let chunk = chunk.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?;
+        let chunk =
+            chunk.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?;
         gathered.extend_from_slice(&chunk);
     }
     Ok((gathered, false))
@@ -98,22 +113,32 @@ pub async fn get(
     let (node, wanted) = (state.clone(), name.clone());
     let absent = format!("the private record {id} has no attachment {name:?} here");
     let unknown = move || Problem::not_found(absent);
-    let found = private::read(&state, &turn, access, id, unknown.clone(), move |access, _, content| {
-        let attached = content.attached().unwrap_or_default();
-        let leaf = attached.iter().find(|(_, one)| one.name == wanted).map(|(leaf, _)| *leaf).ok_or_else(unknown)?;
-        let file = node.api.vault.open_attachment(&ContentId { record: id, root: leaf })?;
-        let coming = || Problem::not_ready(format!("this node is still getting attachment {wanted:?}"));
-        let file = file.ok_or_else(coming)?;
-        access.log(&id);
-        Ok(file)
-    });
+    let found =
+        private::read(&state, &turn, access, id, unknown.clone(), move |access, _, content| {
+            let attached = content.attached().unwrap_or_default();
+            let leaf = attached
+                .iter()
+                .find(|(_, one)| one.name == wanted)
+                .map(|(leaf, _)| *leaf)
+                .ok_or_else(unknown)?;
+            let file = node.api.vault.open_attachment(&ContentId { record: id, root: leaf })?;
+            let coming =
+                || Problem::not_ready(format!("this node is still getting attachment {wanted:?}"));
+            let file = file.ok_or_else(coming)?;
+            access.log(&id);
+            Ok(file)
+        });
     Ok(respond(name, found.await?, turn))
 }
 
 /// Sends a file in the reader's turn.
 pub fn respond(name: String, file: StoredFile, turn: Arc<Turn>) -> HttpResponse {
     let bytes = file.bytes;
-    let value = ExtendedValue { charset: Charset::Ext("UTF-8".into()), language_tag: None, value: name.into() };
+    let value = ExtendedValue {
+        charset: Charset::Ext("UTF-8".into()),
+        language_tag: None,
+        value: name.into(),
+    };
     let parameters = vec![DispositionParam::FilenameExt(value)];
     HttpResponse::Ok()
         .content_type(OCTETS)
@@ -123,8 +148,11 @@ pub fn respond(name: String, file: StoredFile, turn: Arc<Turn>) -> HttpResponse 
         .streaming(pieces((Arc::new(file), turn)))
 }
 
-/// Reads one piece after another, as the reader takes them, and not too fast. Keeps the reader's turn until the end.
-fn pieces((file, turn): (Arc<StoredFile>, Arc<Turn>)) -> impl stream::Stream<Item = io::Result<Bytes>> {
+/// Reads one piece after another, as the reader takes them, and not too fast. Keeps the reader's
+/// turn until the end.
+fn pieces(
+    (file, turn): (Arc<StoredFile>, Arc<Turn>),
+) -> impl stream::Stream<Item = io::Result<Bytes>> {
     stream::unfold((0, Throttle::default()), move |(number, mut throttle)| {
         let (file, turn) = (file.clone(), turn.clone());
         async move {

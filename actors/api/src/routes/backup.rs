@@ -1,8 +1,8 @@
-//! Copies the ledger while the node runs. The copy is a RocksDB checkpoint: its files are hard links if the file system
-//! allows it.
+//! Copies the ledger while the node runs. The copy is a RocksDB checkpoint: its files are hard
+//! links if the file system allows it.
 //!
-//! The vote log is not copied. A node that started with an old one would not know its newer votes, and could sign
-//! conflicting ones.
+//! The vote log is not copied. A node that started with an old one would not know its newer votes,
+//! and could sign conflicting ones.
 
 use std::{
     fs::{self, DirBuilder, File},
@@ -27,7 +27,8 @@ pub async fn post(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     caller.administers(&state.api)?;
-    let BackupDirectory { directory } = body::json(&state, &caller.identity, &request, payload).await?;
+    let BackupDirectory { directory } =
+        body::json(&state, &caller.identity, &request, payload).await?;
     let alone = state.backing_up.clone().try_acquire_owned();
     let alone = alone.map_err(|_| Problem::busy("a backup is being made already"))?;
     audit::note(&caller.identity, format_args!("has the ledger copied to backups/{directory}"));
@@ -41,7 +42,8 @@ pub async fn post(
     Ok(HttpResponse::Ok().json(Backup { path: path.display().to_string(), height }))
 }
 
-/// Makes the copy under a temporary name and renames it, so it is never there in part. It is on disk when this returns.
+/// Makes the copy under a temporary name and renames it, so it is never there in part. It is on
+/// disk when this returns.
 fn copy(ledger: &dyn Ledger, backups: &Path, name: &Name) -> Result<(PathBuf, Height), Problem> {
     let path = backups.join(name.as_str());
     if path.exists() {
@@ -54,16 +56,22 @@ fn copy(ledger: &dyn Ledger, backups: &Path, name: &Name) -> Result<(PathBuf, He
     DirBuilder::new().recursive(true).mode(0o700).create(backups).map_err(failed)?;
     // No backup can have this name: names do not begin with a dot.
     let unfinished = backups.join(format!(".{name}.unfinished"));
-    // Also those of other names, and RocksDB's own (`.tmp`): their links would keep old files for ever.
+    // Also those of other names, and RocksDB's own (`.tmp`): their links would keep old files for
+    // ever.
     for entry in fs::read_dir(backups).map_err(failed)? {
         let entry = entry.map_err(failed)?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if name.starts_with('.') && name.trim_end_matches(".tmp").ends_with(".unfinished") && entry.path().is_dir() {
+        if name.starts_with('.')
+            && name.trim_end_matches(".tmp").ends_with(".unfinished")
+            && entry.path().is_dir()
+        {
             fs::remove_dir_all(entry.path()).map_err(failed)?;
         }
     }
     let height = ledger.head().height;
     ledger.backup(&unfinished)?;
-    fs::rename(&unfinished, &path).and_then(|()| File::open(backups)?.sync_all()).map_err(failed)?;
+    fs::rename(&unfinished, &path)
+        .and_then(|()| File::open(backups)?.sync_all())
+        .map_err(failed)?;
     Ok((path, height))
 }

@@ -13,7 +13,8 @@ use minidlt_protocol::{
 };
 use minidlt_services::private_records::Access;
 use minidlt_wire::{
-    BlockQuery, Blocks, BlocksQuery, CBOR_SEQUENCE, CertifiedBlock, CertifiedBlocksQuery, GenesisBlock,
+    BlockQuery, Blocks, BlocksQuery, CBOR_SEQUENCE, CertifiedBlock, CertifiedBlocksQuery,
+    GenesisBlock,
     limits::{DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS, PAGE_BYTES},
 };
 
@@ -54,7 +55,15 @@ pub fn text_of(
 fn genesis(state: &State) -> GenesisBlock<&Genesis> {
     let (genesis, height) = (state.lineage.founding(), Height::GENESIS);
     let (hash, previous, created) = (state.lineage.network_at(height), Hash::ZERO, genesis.created);
-    GenesisBlock { height, hash, previous, created, content: Vec::new(), genesis, certificate: None }
+    GenesisBlock {
+        height,
+        hash,
+        previous,
+        created,
+        content: Vec::new(),
+        genesis,
+        certificate: None,
+    }
 }
 
 pub fn view(
@@ -64,7 +73,8 @@ pub fn view(
     access: Option<&Access>,
 ) -> Result<Option<BlockView>, Problem> {
     let Some(block) = state.api.ledger.block(height)? else { return Ok(None) };
-    let view = BlockView::of(&state.lineage.network_at(height), &block).map_err(|error| unreadable(height, &error))?;
+    let view = BlockView::of(&state.lineage.network_at(height), &block)
+        .map_err(|error| unreadable(height, &error))?;
     let mut view = BlockView { recovery: recovery_before(state, height), ..view };
     if let Some(access) = access {
         let room = room_for_contents(&block, &view.content);
@@ -77,7 +87,9 @@ pub fn view(
             (Operation::Record { .. }, Results::OfFallible) => {}
             (Operation::Private(private), Results::OfFallible) if private.keyed.is_none() => {}
             // To look it up would take as long as all the rest.
-            (Operation::Record { .. }, Results::OfAll) => transaction.result = Some(ExecutionResult::Ok),
+            (Operation::Record { .. }, Results::OfAll) => {
+                transaction.result = Some(ExecutionResult::Ok)
+            }
             _ => shown.push(transaction),
         }
     }
@@ -90,16 +102,22 @@ pub fn view(
 
 /// The recovery after which this block is the first.
 pub fn recovery_before(state: &State, height: Height) -> Option<Recovery> {
-    state.lineage.recovery_before(height).filter(|recovery| recovery.height.next() == height).cloned()
+    state
+        .lineage
+        .recovery_before(height)
+        .filter(|recovery| recovery.height.next() == height)
+        .cloned()
 }
 
-/// How many bytes of private contents a block is shown with, so that its JSON is no larger than that of any other block.
-/// That of a private record itself has at most half of the characters that a byte of a block may need.
+/// How many bytes of private contents a block is shown with, so that its JSON is no larger than
+/// that of any other block. That of a private record itself has at most half of the characters that
+/// a byte of a block may need.
 fn room_for_contents(block: &Block, views: &[TransactionView]) -> usize {
-    let size = |(transaction, view): (&TransactionBytes, &TransactionView)| match view.body.operation {
-        Operation::Private(_) => transaction.as_slice().len().div_ceil(2),
-        _ => transaction.as_slice().len(),
-    };
+    let size =
+        |(transaction, view): (&TransactionBytes, &TransactionView)| match view.body.operation {
+            Operation::Private(_) => transaction.as_slice().len().div_ceil(2),
+            _ => transaction.as_slice().len(),
+        };
     MAX_BLOCK_BYTES.saturating_sub(block.transactions.iter().zip(views).map(size).sum())
 }
 
@@ -115,8 +133,15 @@ fn unreadable(height: Height, error: &dyn std::fmt::Display) -> Problem {
 /// The ids of a block's transactions.
 pub fn ids_of(state: &State, block: &Block) -> Result<Vec<Hash>, Problem> {
     let network = state.lineage.network_at(block.header.height);
-    let id = |bytes: &TransactionBytes| open(bytes.as_slice()).map(|(signed, _)| id_of(&network, &signed.body));
-    block.transactions.iter().map(id).collect::<Result<_, _>>().map_err(|error| unreadable(block.header.height, &error))
+    let id = |bytes: &TransactionBytes| {
+        open(bytes.as_slice()).map(|(signed, _)| id_of(&network, &signed.body))
+    };
+    block
+        .transactions
+        .iter()
+        .map(id)
+        .collect::<Result<_, _>>()
+        .map_err(|error| unreadable(block.header.height, &error))
 }
 
 pub async fn list(
@@ -129,10 +154,19 @@ pub async fn list(
     let results = if query.results { Results::OfAll } else { Results::OfFallible };
     // The size of a page is known only when it is made, so only a few are made at the same time.
     let (reading, access) = (state.clone(), state.private.access(&caller.identity).ok());
-    in_turn(&state.pages, &caller.identity, move || page(&reading, from, limit, results, access.as_ref())).await
+    in_turn(&state.pages, &caller.identity, move || {
+        page(&reading, from, limit, results, access.as_ref())
+    })
+    .await
 }
 
-fn page(state: &State, from: Height, limit: u64, results: Results, access: Option<&Access>) -> Result<String, Problem> {
+fn page(
+    state: &State,
+    from: Height,
+    limit: u64,
+    results: Results,
+    access: Option<&Access>,
+) -> Result<String, Problem> {
     let head = state.api.ledger.head().height;
     let mut blocks = PageItems::default();
     let (mut height, mut count) = (from, 0);
@@ -193,11 +227,19 @@ pub async fn get(
 }
 
 /// A block as JSON, and whether it has private records.
-fn one(state: &State, at: &str, certificate: bool, access: Option<&Access>) -> Result<(String, bool), Problem> {
+fn one(
+    state: &State,
+    at: &str,
+    certificate: bool,
+    access: Option<&Access>,
+) -> Result<(String, bool), Problem> {
     let height = height_of(state, at)?;
     let missing = || Problem::no_such_block(height, state.api.ledger.head().height);
     if height == Height::GENESIS {
-        return Ok((encode(&GenesisBlock { certificate: certificate.then_some(()), ..genesis(state) })?, false));
+        return Ok((
+            encode(&GenesisBlock { certificate: certificate.then_some(()), ..genesis(state) })?,
+            false,
+        ));
     }
     let mut block = view(state, height, Results::OfFallible, access)?.ok_or_else(missing)?;
     if certificate {

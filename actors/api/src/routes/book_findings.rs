@@ -1,4 +1,5 @@
-//! What a node has found in repeating the holders' checks of a private book, and the proof of a finding.
+//! What a node has found in repeating the holders' checks of a private book, and the proof of a
+//! finding.
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
@@ -18,7 +19,11 @@ use crate::{
     server::{auth::By, json::encode, parameters::part, problem::Problem, turns::in_turn},
 };
 
-pub async fn list(state: web::Data<State>, By(caller): By, book: web::Path<String>) -> Result<HttpResponse, Problem> {
+pub async fn list(
+    state: web::Data<State>,
+    By(caller): By,
+    book: web::Path<String>,
+) -> Result<HttpResponse, Problem> {
     let book = private_book(&state, &book)?;
     state.private.access(&caller.identity)?;
     let node = state.clone();
@@ -38,17 +43,26 @@ pub async fn proof(
     let node = state.clone();
     let own = caller.identity.organisation.clone();
     in_turn(&state.pages, &caller.identity, move || {
-        let found = read(&node, |books| books.finding_on(&transaction, &book, &books.view_for(&own, &book)?))?;
-        let unknown = || Problem::not_found(format!("book '{book}' has no finding on transaction {transaction}"));
+        let found = read(&node, |books| {
+            books.finding_on(&transaction, &book, &books.view_for(&own, &book)?)
+        })?;
+        let unknown = || {
+            Problem::not_found(format!("book '{book}' has no finding on transaction {transaction}"))
+        };
         let finding = &found.ok_or_else(unknown)?;
         let ledger = &*node.api.ledger;
-        match FindingProof::make(finding, &*ledger.state(), node.lineage.genesis(), &CallerSource { ledger, access }) {
+        match FindingProof::make(
+            finding,
+            &*ledger.state(),
+            node.lineage.genesis(),
+            &CallerSource { ledger, access },
+        ) {
             Ok(proof) => encode(&proof),
             Err(Unprovable::State(error)) => Err(error.into()),
             Err(why @ Unprovable::NotCertified) => Err(Problem::not_ready(why.to_string())),
-            Err(why) => {
-                Err(Problem::not_found(format!("the finding on transaction {transaction} has no proof: {why}")))
-            }
+            Err(why) => Err(Problem::not_found(format!(
+                "the finding on transaction {transaction} has no proof: {why}"
+            ))),
         }
     })
     .await
@@ -84,7 +98,9 @@ impl FindingSource for CallerSource<'_> {
     }
 
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
-        let Some(found) = self.ledger.private_record(&id.record).map_err(unreadable)? else { return Ok(None) };
+        let Some(found) = self.ledger.private_record(&id.record).map_err(unreadable)? else {
+            return Ok(None);
+        };
         let visible = self.access.view().content(&id.record, &found.record).map_err(unreadable)?;
         let Visibility::Content(content) = visible else { return Ok(None) };
         self.access.log(&id.record);

@@ -23,7 +23,8 @@ use crate::{
     },
 };
 
-/// With more, a worksheet takes no further extract, so that its restatement fits into a transaction.
+/// With more, a worksheet takes no further extract, so that its restatement fits into a
+/// transaction.
 const WORKSHEET_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 8;
 
 fn no_such_book(book: &Name) -> Problem {
@@ -40,7 +41,11 @@ pub fn private_book(state: &State, book: &str) -> Result<Name, Problem> {
 }
 
 /// It names only what the ledger shows, so it needs no more rights than the status.
-pub async fn gaps(state: web::Data<State>, By(caller): By, book: web::Path<String>) -> Result<HttpResponse, Problem> {
+pub async fn gaps(
+    state: web::Data<State>,
+    By(caller): By,
+    book: web::Path<String>,
+) -> Result<HttpResponse, Problem> {
     let book = private_book(&state, &book)?;
     let node = state.clone();
     let own = viewer(&state, &caller.identity.organisation).clone();
@@ -65,9 +70,14 @@ pub async fn worksheet(
     Query(WorksheetQuery { organisation, release, .. }): Query<WorksheetQuery>,
 ) -> Result<HttpResponse, Problem> {
     let book: Name = part("book", &book)?;
-    let access = BookAccess::of(&state, &caller.identity, &book).await?.ok_or_else(|| no_such_book(&book))?;
+    let access = BookAccess::of(&state, &caller.identity, &book)
+        .await?
+        .ok_or_else(|| no_such_book(&book))?;
     if access.keeper != caller.identity.organisation || access.keeper != state.api.me.organisation {
-        return Err(Problem::forbidden(format!("only {}, the keeper of book '{book}', can restate it", access.keeper)));
+        return Err(Problem::forbidden(format!(
+            "only {}, the keeper of book '{book}', can restate it",
+            access.keeper
+        )));
     }
     let node = state.clone();
     in_turn(&state.pages, &caller.identity, move || {
@@ -79,7 +89,11 @@ pub async fn worksheet(
             read(&node, |books| Ok(add_lost(&node, books, &mut sheet)))??;
         }
         access.check_unchanged(&node)?;
-        sheet.extracts.iter().flat_map(|extract| &extract.records).for_each(|record| access.records.log(&record.id));
+        sheet
+            .extracts
+            .iter()
+            .flat_map(|extract| &extract.records)
+            .for_each(|record| access.records.log(&record.id));
         encode(&sheet)
     })
     .await
@@ -104,18 +118,27 @@ fn add_lost(state: &State, books: &Bookkeeping<'_>, sheet: &mut Worksheet) -> Re
     if sheet.extracts.is_empty() {
         let Worksheet { book, organisation, .. } = sheet;
         return Err(Problem::not_found(format!(
-            "this node lacks no extract of {organisation} in book '{book}'; a node that lacks one fetches it from here"
+            "this node lacks no extract of {organisation} in book '{book}'; a node that lacks one \
+             fetches it from here"
         )));
     }
     Ok(())
 }
 
-fn add_release(state: &State, books: &Bookkeeping<'_>, sheet: &mut Worksheet, record: &Hash) -> Result<(), Problem> {
+fn add_release(
+    state: &State,
+    books: &Bookkeeping<'_>,
+    sheet: &mut Worksheet,
+    record: &Hash,
+) -> Result<(), Problem> {
     let ledger = &state.api.ledger;
-    let transaction =
-        ledger.private_record(record)?.map(|found| decisions(state).effective(&found.transaction)).transpose()?;
-    let transaction =
-        transaction.flatten().ok_or_else(|| Problem::not_found(format!("there is no private record {record}")))?;
+    let transaction = ledger
+        .private_record(record)?
+        .map(|found| decisions(state).effective(&found.transaction))
+        .transpose()?;
+    let transaction = transaction
+        .flatten()
+        .ok_or_else(|| Problem::not_found(format!("there is no private record {record}")))?;
     books
         .add_release(sheet, &transaction, record)?
         .map_err(|why| Problem::bad_request(format!("record {record}: {why}")))

@@ -1,4 +1,5 @@
-//! Balances and account statements. They are read from the state, or from the node's copy of a private book.
+//! Balances and account statements. They are read from the state, or from the node's copy of a
+//! private book.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
@@ -16,7 +17,8 @@ use minidlt_protocol::{
 };
 use minidlt_storage::{index::records::AsOf, vault::Visibility};
 use minidlt_wire::{
-    AccountBalance, AccountMovement, Balances, BalancesQuery, Movements, MovementsQuery, PageDates, RecordQuery,
+    AccountBalance, AccountMovement, Balances, BalancesQuery, Movements, MovementsQuery, PageDates,
+    RecordQuery,
     limits::{PAGE_BALANCES, SCANNED_BALANCES, SCANNED_MOVEMENTS},
 };
 
@@ -48,7 +50,8 @@ struct Reading {
 }
 
 impl Reading {
-    /// The moment is fixed first. So the copy of a private book has reached it, and any closing up to then.
+    /// The moment is fixed first. So the copy of a private book has reached it, and any closing up
+    /// to then.
     async fn open(
         state: &web::Data<State>,
         caller: &Identity,
@@ -67,7 +70,8 @@ impl Reading {
         Ok(DayEnd::read(&self.node.api.ledger.state(), &self.name, day, self.as_of.moment)?)
     }
 
-    /// The last block that matters. What a private book lacks after a closing leaves its days intact.
+    /// The last block that matters. What a private book lacks after a closing leaves its days
+    /// intact.
     fn last_block(&self, end: Option<DayEnd>) -> Height {
         end.and_then(|end| end.closing).map_or(self.as_of.height, |closing| closing.height)
     }
@@ -117,14 +121,20 @@ impl Reading {
 
     fn encode_statement(&self, mut page: Movements) -> Result<String, Problem> {
         if let Some(private) = &self.private {
-            page.movements.iter_mut().try_for_each(|line| name_record(&self.node, private, &mut line.movement))?;
+            page.movements
+                .iter_mut()
+                .try_for_each(|line| name_record(&self.node, private, &mut line.movement))?;
         }
         encode(&page)
     }
 }
 
 fn page_limits(rows: Option<usize>) -> Result<PageLimits, Problem> {
-    Ok(PageLimits::new(page_limit(rows, PAGE_BALANCES, PAGE_BALANCES)?, SCANNED_BALANCES, SCANNED_MOVEMENTS))
+    Ok(PageLimits::new(
+        page_limit(rows, PAGE_BALANCES, PAGE_BALANCES)?,
+        SCANNED_BALANCES,
+        SCANNED_MOVEMENTS,
+    ))
 }
 
 pub async fn balances(
@@ -134,7 +144,8 @@ pub async fn balances(
     book: web::Path<String>,
     Query(query): Query<BalancesQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let BalancesQuery { account, asset, at, height, value_date, outstanding, zero, after, limit } = query;
+    let BalancesQuery { account, asset, at, height, value_date, outstanding, zero, after, limit } =
+        query;
     let limits = page_limits(limit)?;
     let time = time("at", at, parse_end)?;
     if time.is_some() && height.is_some() {
@@ -144,11 +155,17 @@ pub async fn balances(
         return Err(Problem::bad_request("outstanding with account: give one of them"));
     }
     let (name, book) = find_book(&state, &book, account.as_deref())?;
-    check_question(&book, &BalanceId::new(&name, OUTSTANDING, ""), value_date).map_err(Problem::bad_request)?;
+    check_question(&book, &BalanceId::new(&name, OUTSTANDING, ""), value_date)
+        .map_err(Problem::bad_request)?;
     if let Some(height) = height {
         wait::block(&state, height).await;
     }
-    let pages = Pages::<BalancePlace>::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    let pages = Pages::<BalancePlace>::of(
+        &state,
+        &request,
+        RecordQuery { height, time },
+        after.as_deref(),
+    )?;
     let reading = Reading::open(&state, &caller.identity, (name, book), pages.as_of).await?;
     in_turn(&state.pages, &caller.identity, move || {
         let asset = asset.map(|asset| reading.whole_name(asset)).transpose()?;
@@ -156,18 +173,24 @@ pub async fn balances(
             Some(BookView::Accounts(own)) => Some(own.clone()),
             _ => None,
         };
-        let account =
-            account.as_deref().or(outstanding.then_some(OUTSTANDING)).or(accounts_of.as_ref().map(Name::as_str));
+        let account = account
+            .as_deref()
+            .or(outstanding.then_some(OUTSTANDING))
+            .or(accounts_of.as_ref().map(Name::as_str));
         let end = value_date.map(|day| reading.end_of(day)).transpose()?;
         let page = reading.read(account, end, |books| {
-            let mut list = BalanceList::new(books, reading.as_of.moment, &reading.name, &reading.book);
+            let mut list =
+                BalanceList::new(books, reading.as_of.moment, &reading.name, &reading.book);
             list.account = account;
             list.asset = asset.as_deref();
             list.includes_zero = zero;
             list.value_date = end;
             Ok(list.page(pages.begin.clone(), limits)?)
         })?;
-        let rows = page.rows.into_iter().map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls));
+        let rows = page
+            .rows
+            .into_iter()
+            .map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls));
         encode(&Balances {
             height: reading.as_of.height,
             decimals: reading.book.decimals,
@@ -200,17 +223,23 @@ pub async fn movements(
     if let Some(day) = query.value_date {
         let pages = Pages::of(&state, &request, moment, query.after.as_deref())?;
         let reading = Reading::open(&state, caller, book, pages.as_of).await?;
-        let make = move || by_value_date(&reading, &reading.subject(&query)?, since, day, &pages, limits);
+        let make =
+            move || by_value_date(&reading, &reading.subject(&query)?, since, day, &pages, limits);
         return in_turn(&state.pages, caller, make).await;
     }
     let pages = Pages::of(&state, &request, moment, query.after.as_deref())?;
     let reading = Reading::open(&state, caller, book, pages.as_of).await?;
-    in_turn(&state.pages, caller, move || by_commit(&reading, &reading.subject(&query)?, since, &pages, limits)).await
+    in_turn(&state.pages, caller, move || {
+        by_commit(&reading, &reading.subject(&query)?, since, &pages, limits)
+    })
+    .await
 }
 
 pub(super) fn require_asset(asset: &str, control: Option<Control>) -> Result<(), Problem> {
     if asset.is_empty() && control != Some(Control::Freeze) {
-        return Err(Problem::bad_request("missing field `asset`; name one, as the list of balances does"));
+        return Err(Problem::bad_request(
+            "missing field `asset`; name one, as the list of balances does",
+        ));
     }
     Ok(())
 }
@@ -228,10 +257,15 @@ fn by_commit(
         let (end, closing) = last.map(|last| (last.count, last.balance())).unwrap_or_default();
         let first = id.count_while(books, end, |posting| Some(posting.created) < since)?;
         let before = |number: u64| {
-            let previous = number.min(end).checked_sub(1).map(|previous| id.posting(books, previous)).transpose();
+            let previous = number
+                .min(end)
+                .checked_sub(1)
+                .map(|previous| id.posting(books, previous))
+                .transpose();
             previous.map(|posting| posting.and_then(|posting| posting.balance).unwrap_or_default())
         };
-        let mut page = Movements { opening: before(first)?, closing, ..reading.empty_statement(None) };
+        let mut page =
+            Movements { opening: before(first)?, closing, ..reading.empty_statement(None) };
         let begin = pages.begin.unwrap_or((first, 0));
         let mut after = before(begin.0)?;
         for number in begin.0..end {
@@ -240,8 +274,15 @@ fn by_commit(
                 if page.movements.len() == limits.rows {
                     return Ok(Movements { next: Some(pages.cursor((number, at))), ..page });
                 }
-                after = after.plus(movement.change()).ok_or_else(|| Problem::internal(format!("{id} overflows")))?;
-                let line = AccountMovement { movement, height: posting.height, created: posting.created, after };
+                after = after
+                    .plus(movement.change())
+                    .ok_or_else(|| Problem::internal(format!("{id} overflows")))?;
+                let line = AccountMovement {
+                    movement,
+                    height: posting.height,
+                    created: posting.created,
+                    after,
+                };
                 page.movements.extend(((number, at) >= begin).then_some(line));
             }
         }
@@ -275,14 +316,19 @@ fn by_value_date(
 }
 
 /// A private book has the private id of a revision in place of its key. A purged record keeps that.
-fn name_record(state: &State, private: &BookAccess, movement: &mut Movement) -> Result<(), Problem> {
+fn name_record(
+    state: &State,
+    private: &BookAccess,
+    movement: &mut Movement,
+) -> Result<(), Problem> {
     let Ok(id) = movement.key.parse() else { return Ok(()) };
     let Some(found) = state.api.ledger.private_record(&id)? else { return Ok(()) };
     if let Visibility::Content(content) = private.records.view().content(&id, &found.record)?
         && let Some((key, owner)) = key_and_owner(state, &found.record, &content.record, &found.by)?
     {
         private.records.log(&id);
-        let is_common = keyed_type(&movement.record_type, &state.api.members.registry()).is_ok_and(|(_, it)| it.common);
+        let is_common = keyed_type(&movement.record_type, &state.api.members.registry())
+            .is_ok_and(|(_, it)| it.common);
         (movement.key, movement.owner) = (key, Some(owner).filter(|_| !is_common));
     }
     Ok(())
@@ -297,25 +343,45 @@ fn time(name: &str, text: Option<String>, parse: TimeParser) -> Result<Option<Ti
 /// The book's name and entry. Also checks the account: a misspelt one must not look empty.
 fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, Book), Problem> {
     let (name, registry) = (part::<Name>("book", book)?, state.api.members.registry());
-    let book = registry.books.get(&name).ok_or_else(|| Problem::not_found(format!("there is no book '{name}'")))?;
+    let book = registry
+        .books
+        .get(&name)
+        .ok_or_else(|| Problem::not_found(format!("there is no book '{name}'")))?;
     if let Some(account) = account {
         let owner = check_key(account).ok().and(organisation_of(account));
-        let owner = owner.ok_or_else(|| wrong("account", account, "expected ORGANISATION or ORGANISATION/NAME"))?;
+        let owner = owner.ok_or_else(|| {
+            wrong("account", account, "expected ORGANISATION or ORGANISATION/NAME")
+        })?;
         if !registry.organisations.contains_key(&owner) {
-            return Err(Problem::not_found(format!("there is no organisation '{owner}'; correct the account")));
+            return Err(Problem::not_found(format!(
+                "there is no organisation '{owner}'; correct the account"
+            )));
         }
     }
     Ok((name, book.clone()))
 }
 
 /// An asset that is a record may be named by its key alone, as in the routes of records.
-fn whole_name(state: &State, book: &Name, asset: String, caller: &Identity, moment: Moment) -> Result<String, Problem> {
-    asset.rsplitn(2, '@').try_for_each(check_key).map_err(|why| wrong("asset", &asset, format_args!("it {why}")))?;
-    let Some(of) = state.api.members.registry().books.get(book).and_then(|book| book.assets.clone()) else {
+fn whole_name(
+    state: &State,
+    book: &Name,
+    asset: String,
+    caller: &Identity,
+    moment: Moment,
+) -> Result<String, Problem> {
+    asset
+        .rsplitn(2, '@')
+        .try_for_each(check_key)
+        .map_err(|why| wrong("asset", &asset, format_args!("it {why}")))?;
+    let Some(of) =
+        state.api.members.registry().books.get(book).and_then(|book| book.assets.clone())
+    else {
         return Ok(asset);
     };
     let selection = Selection::new(state, caller, &of, vec![], None)?;
-    match selection.read(state, moment, |view, _| Ok(view.identify(&of, &asset, &caller.organisation)?))? {
+    match selection
+        .read(state, moment, |view, _| Ok(view.identify(&of, &asset, &caller.organisation)?))?
+    {
         Lookup::Found(id, _) => Ok(id.name()),
         Lookup::Missing => Ok(asset),
         Lookup::Ambiguous(ids) => Err(ambiguous(&of, &asset, &ids)),

@@ -12,7 +12,9 @@ use minidlt_protocol::{
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::{ledger::reader::ReadError, vault::Visibility};
-use minidlt_wire::{ContentsPage, ContentsQuery, Gap, Gaps, HeldContent, WithGaps, limits::PAGE_BYTES};
+use minidlt_wire::{
+    ContentsPage, ContentsQuery, Gap, Gaps, HeldContent, WithGaps, limits::PAGE_BYTES,
+};
 
 use super::wait;
 use crate::{
@@ -34,16 +36,25 @@ pub async fn get(
 ) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
     let (node, access) = (state.clone(), wait::access(&state, &caller.identity, id).await?);
-    in_turn(&state.pages, &caller.identity, move || encode(&page(&node, &access, id, &query)?)).await
+    in_turn(&state.pages, &caller.identity, move || encode(&page(&node, &access, id, &query)?))
+        .await
 }
 
-fn page(state: &State, access: &Access, id: Hash, query: &ContentsQuery) -> Result<WithGaps<ContentsPage>, Problem> {
-    let (_, bytes) = state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
+fn page(
+    state: &State,
+    access: &Access,
+    id: Hash,
+    query: &ContentsQuery,
+) -> Result<WithGaps<ContentsPage>, Problem> {
+    let (_, bytes) =
+        state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
     let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
     let mut page = ContentsPage::default();
     let mut bytes = 0;
     let mut gaps = Gaps::default();
-    for (at, record) in body.operation.private_ids(id).enumerate().skip(query.from.unwrap_or_default()) {
+    for (at, record) in
+        body.operation.private_ids(id).enumerate().skip(query.from.unwrap_or_default())
+    {
         if bytes >= PAGE_BYTES {
             page.contents.next = Some(at);
             break;
@@ -66,7 +77,9 @@ fn page(state: &State, access: &Access, id: Hash, query: &ContentsQuery) -> Resu
 
 /// The version before a revision, if that changes it.
 fn upgraded_from(state: &State, private: &PrivateRecord) -> Result<Option<u64>, ReadError> {
-    let (Some(consent), Some(PrivateEdit::Amend { replaces, .. })) = (&private.consent, private.keyed) else {
+    let (Some(consent), Some(PrivateEdit::Amend { replaces, .. })) =
+        (&private.consent, private.keyed)
+    else {
         return Ok(None);
     };
     let before = entry(state, private, replaces)?.and_then(|(_, replaced)| replaced.consent);
@@ -77,7 +90,8 @@ pub fn size(held: &HeldContent) -> usize {
     held.content.size() + held.before.as_ref().map_or(0, |before| before.as_bytes().len())
 }
 
-/// `None` if the caller does not get it, or it cannot be shown for lack of a content: then it is added to `gaps`.
+/// `None` if the caller does not get it, or it cannot be shown for lack of a content: then it is
+/// added to `gaps`.
 pub fn read(
     state: &State,
     access: &Access,
@@ -108,14 +122,23 @@ pub fn read(
             return Ok(None);
         }
     }
-    let (key, owner) = key_and_owner(state, private, &content.record, &content.author.organisation)?.unzip();
+    let (key, owner) =
+        key_and_owner(state, private, &content.record, &content.author.organisation)?.unzip();
     Ok(Some(HeldContent { private_id, content, key, owner, before }))
 }
 
 /// A revision of the same record. `None` if it has no key.
-fn entry(state: &State, private: &PrivateRecord, revision: u64) -> Result<Option<(Scope, TagEntry)>, ReadError> {
+fn entry(
+    state: &State,
+    private: &PrivateRecord,
+    revision: u64,
+) -> Result<Option<(Scope, TagEntry)>, ReadError> {
     let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(None) };
-    let found = TagTable::at(&state.api.ledger.state(), Moment::LATEST).get(&scope, keyed.tag(), revision)?;
+    let found = TagTable::at(&state.api.ledger.state(), Moment::LATEST).get(
+        &scope,
+        keyed.tag(),
+        revision,
+    )?;
     Ok(found.map(|entry| (scope, entry)))
 }
 
@@ -127,7 +150,8 @@ pub fn add_names(state: &State, view: &mut TransactionView) -> Result<(), ReadEr
             None => (&view.content, &mut view.key, &mut view.owner),
         };
         if let Some(Some(content)) = content {
-            (*key, *owner) = key_and_owner(state, private, content, &view.body.author.organisation)?.unzip();
+            (*key, *owner) =
+                key_and_owner(state, private, content, &view.body.author.organisation)?.unzip();
         }
     }
     Ok(())

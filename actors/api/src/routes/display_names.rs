@@ -16,9 +16,11 @@ use crate::{
 };
 
 pub async fn list(state: web::Data<State>) -> HttpResponse {
-    let named =
-        |Naming { user, name, .. }: &Naming| Some(NamedUser { user: user.clone(), display_name: name.clone()? });
-    let display_names = state.api.display_names.store.now().all().filter_map(|one| named(&one.naming)).collect();
+    let named = |Naming { user, name, .. }: &Naming| {
+        Some(NamedUser { user: user.clone(), display_name: name.clone()? })
+    };
+    let display_names =
+        state.api.display_names.store.now().all().filter_map(|one| named(&one.naming)).collect();
     HttpResponse::Ok().json(DisplayNames { display_names })
 }
 
@@ -33,13 +35,18 @@ pub async fn put(
     let (own, organisation) = (&caller.identity, &user.organisation);
     let is_admin = own.organisation == *organisation && caller.require(Role::Admin).is_ok();
     if *own != user && !is_admin {
-        return Err(Problem::forbidden(format!("only {user} and admins of {organisation} can set this name")));
+        return Err(Problem::forbidden(format!(
+            "only {user} and admins of {organisation} can set this name"
+        )));
     }
     if !state.api.serves(organisation) {
-        return Err(Problem::forbidden(format!("only a node of {organisation} can set this name for all: ask that")));
+        return Err(Problem::forbidden(format!(
+            "only a node of {organisation} can set this name for all: ask that"
+        )));
     }
     let new: NewDisplayName = body::json(&state, own, &request, payload).await?;
-    let name = (!new.display_name.is_empty()).then(|| new.display_name.parse::<DisplayName>()).transpose();
+    let name =
+        (!new.display_name.is_empty()).then(|| new.display_name.parse::<DisplayName>()).transpose();
     let name = name.map_err(|error| Problem::bad_request(format!("display_name: {error}")))?;
     caller.confirms(&state, &request)?;
     is_up_to_date(&state).await?;
@@ -50,14 +57,15 @@ pub async fn put(
     // Until then, a node may go back to a program that would neither show nor erase it.
     if registry.rules < SINCE {
         let detail = format!(
-            "display names need version {SINCE} of the rules, and version {} is in force; the members can agree on newer \
-             ones (minidlt rules adopt {SINCE})",
+            "display names need version {SINCE} of the rules, and version {} is in force; the \
+             members can agree on newer ones (minidlt rules adopt {SINCE})",
             registry.rules
         );
         return Err(Problem::new(ProblemKind::RulesTooOld, detail));
     }
-    let not_set =
-        |error: &dyn std::error::Error| Problem::not_ready(format!("the display name is not changed: {error}"));
+    let not_set = |error: &dyn std::error::Error| {
+        Problem::not_ready(format!("the display name is not changed: {error}"))
+    };
     let set = state.api.display_names.set.send(SetDisplayName { user: user.clone(), name }).await;
     set.map_err(|error| not_set(&error))?.map_err(|error| not_set(&error))?;
     if *own != user {

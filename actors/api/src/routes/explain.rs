@@ -1,11 +1,13 @@
-//! Explains which policies apply to a signed transaction, and which parts of them its signatures meet. Clients call
-//! this while they collect endorsements. Nothing is submitted.
+//! Explains which policies apply to a signed transaction, and which parts of them its signatures
+//! meet. Clients call this while they collect endorsements. Nothing is submitted.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{registry::Registry, transaction::Transaction};
 use minidlt_services::{cpu_shares::Payer, tls::check_ca};
 use minidlt_storage::ledger::reader::ReadError;
-use minidlt_wire::{NeededPolicy, Objection, PolicyReport, SignedTransaction, limits::EXPLANATION_BYTES};
+use minidlt_wire::{
+    NeededPolicy, Objection, PolicyReport, SignedTransaction, limits::EXPLANATION_BYTES,
+};
 
 use super::{prepare, signed};
 use crate::{
@@ -31,13 +33,22 @@ fn explain(state: &State, payer: &Payer, asked: &[u8]) -> Result<PolicyReport, P
     let registry = state.api.members.registry();
     let asked: SignedTransaction = parameters::json(asked)?;
     let is_signed = !asked.signature.is_empty();
-    let transaction = Transaction::parse(signed::from_wire(asked, &registry, is_signed)?, &state.network)?;
+    let transaction =
+        Transaction::parse(signed::from_wire(asked, &registry, is_signed)?, &state.network)?;
     state.api.members.cpu_shares().check(payer, transaction, &registry, |one| {
-        if is_signed { report(state, &*one.verify(&registry)?, &registry) } else { report(state, &one, &registry) }
+        if is_signed {
+            report(state, &*one.verify(&registry)?, &registry)
+        } else {
+            report(state, &one, &registry)
+        }
     })
 }
 
-fn report(state: &State, transaction: &Transaction, registry: &Registry) -> Result<PolicyReport, Problem> {
+fn report(
+    state: &State,
+    transaction: &Transaction,
+    registry: &Registry,
+) -> Result<PolicyReport, Problem> {
     let policies = transaction.explain(registry);
     let refusal = refusal(state, transaction, registry, true)?;
     Ok(PolicyReport {
@@ -49,8 +60,8 @@ fn report(state: &State, transaction: &Transaction, registry: &Registry) -> Resu
     })
 }
 
-/// Why a transaction would be refused if it were submitted now. Unless it `is_complete`, missing endorsements may still come,
-/// and are no reason.
+/// Why a transaction would be refused if it were submitted now. Unless it `is_complete`, missing
+/// endorsements may still come, and are no reason.
 pub fn refusal(
     state: &State,
     transaction: &Transaction,
@@ -59,8 +70,10 @@ pub fn refusal(
 ) -> Result<Option<Objection>, Problem> {
     let now = prepare::now()?;
     let possible = transaction.check_time(now).and_then(|()| transaction.authorise(registry, None));
-    let conflict = transaction.conflict(&*state.api.ledger.state(), registry, now).map_err(ReadError::from)?;
-    let withdrawn = transaction.withdrawn(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
+    let conflict =
+        transaction.conflict(&*state.api.ledger.state(), registry, now).map_err(ReadError::from)?;
+    let withdrawn =
+        transaction.withdrawn(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
     // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
     let possible = possible
         .and_then(|()| withdrawn.map_or(Ok(()), Err))
@@ -70,6 +83,7 @@ pub fn refusal(
         .and_then(|()| check_ca(transaction, registry))
         .and_then(|()| conflict.map_or(Ok(()), Err))
         .and_then(|()| transaction.dry_run(registry, now));
-    let refused = possible.err().filter(|refused| is_complete || !refused.is_lack_of_endorsements());
+    let refused =
+        possible.err().filter(|refused| is_complete || !refused.is_lack_of_endorsements());
     Ok(refused.as_ref().map(Objection::from))
 }

@@ -19,7 +19,9 @@ use minidlt_wire::{Gaps, WithGaps, WriteOff};
 use super::catch_up::is_up_to_date;
 use crate::{
     State,
-    server::{audit, auth::By, body, json::encode, parameters::wrong, problem::Problem, turns::in_turn},
+    server::{
+        audit, auth::By, body, json::encode, parameters::wrong, problem::Problem, turns::in_turn,
+    },
 };
 
 /// The parameter `complete`.
@@ -36,7 +38,11 @@ impl Completeness {
             ["complete=true"] => Some(true),
             ["complete=false"] => Some(false),
             [first, ..] => {
-                return Err(wrong("complete", first.trim_start_matches("complete="), "give true or false, once"));
+                return Err(wrong(
+                    "complete",
+                    first.trim_start_matches("complete="),
+                    "give true or false, once",
+                ));
             }
         };
         Ok((Self(is_required), others.join("&")))
@@ -53,7 +59,10 @@ impl Completeness {
         if gaps.hidden {
             return Err(Problem::forbidden(gaps.to_string()));
         }
-        let errors = gaps.awaited().map(|gap| detail(&gap.private_id, "this node lacks a private record")).collect();
+        let errors = gaps
+            .awaited()
+            .map(|gap| detail(&gap.private_id, "this node lacks a private record"))
+            .collect();
         Err(Problem::not_ready(gaps.to_string()).with(|problem| problem.errors = errors))
     }
 }
@@ -62,26 +71,34 @@ fn detail(id: &Hash, message: &str) -> ErrorDetail {
     ErrorDetail::new(PrivateRefused::NotHere.kind(), &message).with("private_id", id)
 }
 
-/// Names a content that a request of `own` needs, and says what to do. `None` if it is probably about to arrive.
+/// Names a content that a request of `own` needs, and says what to do. `None` if it is probably
+/// about to arrive.
 pub fn explain(state: &State, id: &Hash, own: &Name) -> Result<Option<ErrorDetail>, Problem> {
     let ledger = &state.api.ledger;
-    let Some(CommittedPrivate { transaction, record, .. }) = ledger.private_record(id)? else { return Ok(None) };
+    let Some(CommittedPrivate { transaction, record, .. }) = ledger.private_record(id)? else {
+        return Ok(None);
+    };
     let Some(located) = ledger.locate(&transaction)? else { return Ok(None) };
-    if state.api.members.ledger_clock().now < ledger.moment(located.height)?.created.plus_millis(ARRIVAL_MILLIS) {
+    if state.api.members.ledger_clock().now
+        < ledger.moment(located.height)?.created.plus_millis(ARRIVAL_MILLIS)
+    {
         return Ok(None);
     }
     let holders = Vec::from_iter(record.holders.iter().map(Name::as_str)).join(", ");
     let message = if record.is_secret() {
         format!(
-            "this node lacks the secret {id} of {holders}; try again when one of their nodes has provided it. If all \
-             have lost it, their new records need a type with another name"
+            "this node lacks the secret {id} of {holders}; try again when one of their nodes has \
+             provided it. If all have lost it, their new records need a type with another name"
         )
     } else if state.api.vault.is_written_off(id, own)? {
-        format!("it needs the private record {id} of {holders}, which is written off; a new record needs another key")
+        format!(
+            "it needs the private record {id} of {holders}, which is written off; a new record \
+             needs another key"
+        )
     } else {
         format!(
-            "this node lacks the private record {id} of {holders}, which is needed or may have this key; try again \
-             when it has arrived. If it is lost, see minidlt private write-off"
+            "this node lacks the private record {id} of {holders}, which is needed or may have \
+             this key; try again when it has arrived. If it is lost, see minidlt private write-off"
         )
     };
     Ok(Some(detail(id, &message)))
@@ -112,17 +129,21 @@ pub async fn write_off(
             all.extend(lost);
         }
         node.api.vault.write_off(&all, &admin.organisation)?;
-        missing.iter().for_each(|id| audit::note(&admin, format_args!("has written off the private record {id}")));
+        missing.iter().for_each(|id| {
+            audit::note(&admin, format_args!("has written off the private record {id}"))
+        });
         encode(&WriteOff::new(missing))
     })
     .await
 }
 
-/// What this node lacks under an id. An error if its list of missing contents would not show that id to this admin.
+/// What this node lacks under an id. An error if its list of missing contents would not show that
+/// id to this admin.
 fn losses(state: &State, access: &Access, id: &Hash) -> Result<Vec<Loss>, Problem> {
     let api = &state.api;
     let view = access.view();
-    let unknown = || Problem::not_found(format!("{id} is not a private record of {}", view.organisation));
+    let unknown =
+        || Problem::not_found(format!("{id} is not a private record of {}", view.organisation));
     let Some(CommittedPrivate { record, .. }) = api.ledger.private_record(id)? else {
         let documents = api.vault.losses(id, None)?;
         return if documents.is_empty() { Err(unknown()) } else { Ok(documents) };

@@ -1,4 +1,5 @@
-//! The history of an entry of the registry, or of a key of a contract: who changed it, when and how.
+//! The history of an entry of the registry, or of a key of a contract: who changed it, when and
+//! how.
 
 use std::str::FromStr;
 
@@ -31,8 +32,8 @@ pub async fn get(
     Query(query): Query<HistoryQuery>,
 ) -> Result<HttpResponse, Problem> {
     let (head, registry) = (state.api.members.head().height, state.api.members.registry());
-    // Entries are never removed, so an entry that is missing now has no history. Proposed contracts that were withdrawn
-    // are the only exception.
+    // Entries are never removed, so an entry that is missing now has no history. Proposed contracts
+    // that were withdrawn are the only exception.
     if registry.encoded(&key).is_none() {
         return Err(Problem::not_found(format!("the ledger has no {key} as of block {head}")));
     }
@@ -47,15 +48,21 @@ pub async fn respond(
     query: HistoryQuery,
 ) -> Result<HttpResponse, Problem> {
     let limit = page_limit(query.limit, PAGE_CHANGES, PAGE_CHANGES)?;
-    let after = query.after.map(|text| text.parse::<Cursor>()).transpose()?.map(|Cursor(place)| place);
+    let after =
+        query.after.map(|text| text.parse::<Cursor>()).transpose()?.map(|Cursor(place)| place);
     // Each change is looked up in its block, so a page takes as long as a page of blocks.
     let reading = state.clone();
     in_turn(&state.pages, &caller.identity, move || page(&reading, &key, after, limit)).await
 }
 
-fn page(state: &State, key: &str, after: Option<ChangePosition>, limit: usize) -> Result<String, Problem> {
-    // One more than needed. It shows whether there is a next page, and whether the last change on this page is the last
-    // one in its block.
+fn page(
+    state: &State,
+    key: &str,
+    after: Option<ChangePosition>,
+    limit: usize,
+) -> Result<String, Problem> {
+    // One more than needed. It shows whether there is a next page, and whether the last change on
+    // this page is the last one in its block.
     let places = state.api.ledger.history(key.as_bytes(), after, limit + 1)?;
     let of_contract = EntryKey::of_bytes(key.as_bytes()).is_none();
     if places.is_empty() && after.is_none() && of_contract {
@@ -65,18 +72,32 @@ fn page(state: &State, key: &str, after: Option<ChangePosition>, limit: usize) -
     let change = |(at, &place): (usize, &ChangePosition)| {
         let is_last = places.get(at + 1).is_none_or(|next| next.height != place.height);
         let has_value = of_contract && is_last;
-        let value = has_value.then(|| state.api.ledger.value_at(key.as_bytes(), place.height)).transpose()?;
-        entry(state, place, value.map(StateValue::from)).map_err(|reason| broken(key, place, &reason))
+        let value = has_value
+            .then(|| state.api.ledger.value_at(key.as_bytes(), place.height))
+            .transpose()?;
+        entry(state, place, value.map(StateValue::from))
+            .map_err(|reason| broken(key, place, &reason))
     };
-    let changes: Vec<_> = places.iter().take(limit).enumerate().map(change).collect::<Result<_, _>>()?;
+    let changes: Vec<_> =
+        places.iter().take(limit).enumerate().map(change).collect::<Result<_, _>>()?;
     let next = places.get(limit).and(places.get(limit - 1)).map(|last| Cursor(*last).to_string());
     encode(&Changes { key: key.into(), changes, next })
 }
 
-fn entry(state: &State, place: ChangePosition, value: Option<StateValue>) -> Result<HistoricChange<Value>, String> {
+fn entry(
+    state: &State,
+    place: ChangePosition,
+    value: Option<StateValue>,
+) -> Result<HistoricChange<Value>, String> {
     let unread = |error: ReadError| error.to_string();
-    let outline = state.api.ledger.outline(place.height).map_err(unread)?.ok_or("its block is missing")?;
-    let bytes = state.api.ledger.transaction_at(place).map_err(unread)?.ok_or("there is no such transaction")?;
+    let outline =
+        state.api.ledger.outline(place.height).map_err(unread)?.ok_or("its block is missing")?;
+    let bytes = state
+        .api
+        .ledger
+        .transaction_at(place)
+        .map_err(unread)?
+        .ok_or("there is no such transaction")?;
     let (signed, body) = open(bytes.as_slice()).map_err(|error| error.to_string())?;
     Ok(HistoricChange {
         height: place.height,
@@ -92,7 +113,9 @@ fn entry(state: &State, place: ChangePosition, value: Option<StateValue>) -> Res
 
 fn broken(key: &str, ChangePosition { height, position }: ChangePosition, reason: &str) -> Problem {
     log::error!(
-        height = height.get(), error = reason; "history of {key}: transaction {position} of block {height}: {reason}"
+        height = height.get(),
+        error = reason;
+        "history of {key}: transaction {position} of block {height}: {reason}"
     );
     Problem::internal(format!("the history of {key} does not read"))
 }
@@ -111,9 +134,14 @@ impl FromStr for Cursor {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let parts = text.split_once('.').and_then(|(height, position)| {
-            Some(ChangePosition { height: Height::new(height.parse().ok()?), position: position.parse().ok()? })
+            Some(ChangePosition {
+                height: Height::new(height.parse().ok()?),
+                position: position.parse().ok()?,
+            })
         });
-        let wrong = || Problem::bad_request(format!("after={text:.40}: give the 'next' of the page before"));
+        let wrong = || {
+            Problem::bad_request(format!("after={text:.40}: give the 'next' of the page before"))
+        };
         parts.map(Self).ok_or_else(wrong)
     }
 }

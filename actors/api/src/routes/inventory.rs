@@ -1,4 +1,5 @@
-//! Lists the private contents that this node lacks, and those that it has. Neither list shows a key or a field.
+//! Lists the private contents that this node lacks, and those that it has. Neither list shows a key
+//! or a field.
 
 use std::time::Instant;
 
@@ -9,7 +10,9 @@ use minidlt_protocol::{
     registry::Role,
     types::{Identity, Name},
 };
-use minidlt_services::{messages::sync::Progress, private_records::Sources, recovery::RecoveryStage};
+use minidlt_services::{
+    messages::sync::Progress, private_records::Sources, recovery::RecoveryStage,
+};
 use minidlt_storage::vault::Loss;
 use minidlt_wire::{
     InventoryItem, InventoryPage, InventoryQuery,
@@ -60,7 +63,9 @@ pub async fn stored(
 ) -> Result<HttpResponse, Problem> {
     if !is_own_admin(&state, &caller.identity) {
         let own = &state.api.me.organisation;
-        return Err(Problem::forbidden(format!("this node lists its private contents only to admins of {own}")));
+        return Err(Problem::forbidden(format!(
+            "this node lists its private contents only to admins of {own}"
+        )));
     }
     let after = cursor(&query)?;
     let node = state.clone();
@@ -69,7 +74,8 @@ pub async fn stored(
         let vault = &node.api.vault;
         let ids = || Ok(vault.held(after.as_ref(), PAGE_CONTENTS)?);
         page(&node, stage, ids, |item| {
-            Ok(item.kind.is_some() && vault.is_intact(&ContentId { record: item.id, root: item.leaf })?)
+            Ok(item.kind.is_some()
+                && vault.is_intact(&ContentId { record: item.id, root: item.leaf })?)
         })
     })
     .await
@@ -78,14 +84,16 @@ pub async fn stored(
 fn is_own_admin(state: &State, caller: &Identity) -> bool {
     let own = &state.api.me.organisation;
     let registry = state.api.members.registry();
-    caller.organisation == *own && registry.reader_at(caller, own).is_some_and(|user| user.roles.contains(&Role::Admin))
+    caller.organisation == *own
+        && registry.reader_at(caller, own).is_some_and(|user| user.roles.contains(&Role::Admin))
 }
 
 /// A node that is ready can fall behind, and searches its ledger again when a member moves in.
 async fn stage(state: &State) -> RecoveryStage {
     let head = state.api.ledger.head().height;
     let mut searched = state.api.vault.searched();
-    let is_searched = timeout(PAGE_TIME, searched.wait_for(|reached| *reached >= head)).await.is_ok();
+    let is_searched =
+        timeout(PAGE_TIME, searched.wait_for(|reached| *reached >= head)).await.is_ok();
     let reached = *searched.borrow();
     match *state.api.progress.borrow() {
         Progress::Behind { .. } => RecoveryStage::Blocks,
@@ -96,8 +104,9 @@ async fn stage(state: &State) -> RecoveryStage {
 
 fn cursor(query: &InventoryQuery) -> Result<Option<ContentId>, Problem> {
     let Some(text) = &query.after else { return Ok(None) };
-    let parse =
-        |(record, root): (&str, &str)| Some(ContentId { record: record.parse().ok()?, root: root.parse().ok()? });
+    let parse = |(record, root): (&str, &str)| {
+        Some(ContentId { record: record.parse().ok()?, root: root.parse().ok()? })
+    };
     text.split_once('.')
         .and_then(parse)
         .map(Some)
@@ -131,7 +140,11 @@ fn page(
 }
 
 /// `None` if it is of a block that a restored ledger does not have.
-fn describe(state: &State, id: &ContentId, sources: &mut Sources<'_>) -> Result<Option<InventoryItem>, Problem> {
+fn describe(
+    state: &State,
+    id: &ContentId,
+    sources: &mut Sources<'_>,
+) -> Result<Option<InventoryItem>, Problem> {
     let ledger = &state.api.ledger;
     let own = &state.api.me.organisation;
     let private = ledger.private_record(&id.record)?;

@@ -24,12 +24,16 @@ pub async fn get(state: web::Data<State>, By(caller): By) -> HttpResponse {
         Proof::Ticket(_) => None,
     };
     let (identity, roles) = (caller.identity.clone(), caller.roles.clone());
-    let host = Some(registry.host_of(&identity.organisation).clone()).filter(|host| *host != identity.organisation);
+    let host = Some(registry.host_of(&identity.organisation).clone())
+        .filter(|host| *host != identity.organisation);
     HttpResponse::Ok().json(minidlt_wire::Caller { host, identity, roles, user, certificate })
 }
 
 /// The genesis, as in the file that all members have. JSON is YAML, too.
-pub async fn genesis(state: web::Data<State>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub async fn genesis(
+    state: web::Data<State>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
     let text = match state.genesis_text.get() {
         Some(text) => text.clone(),
         None => {

@@ -110,11 +110,12 @@ fn handler(id: &str) -> Route {
         "getWorksheet" => web::to(book_gaps::worksheet),
         "listMovements" => web::to(books::movements),
         "listContracts" => web::to(registry::contracts),
-        "getUser" | "getNode" | "getOrganisation" | "getPolicy" | "getRecordType" | "getBook" | "getContract" => {
-            web::to(registry::entry)
-        }
+        "getUser" | "getNode" | "getOrganisation" | "getPolicy" | "getRecordType" | "getBook"
+        | "getContract" => web::to(registry::entry),
         "getUserHistory" | "getNodeHistory" | "getOrganisationHistory" => web::to(history::get),
-        "getPolicyHistory" | "getRecordTypeHistory" | "getBookHistory" | "getContractHistory" => web::to(history::get),
+        "getPolicyHistory" | "getRecordTypeHistory" | "getBookHistory" | "getContractHistory" => {
+            web::to(history::get)
+        }
         "listDisplayNames" => web::to(display_names::list),
         "setDisplayName" => web::to(display_names::put),
         "getSignIn" => web::to(sign_in::get),
@@ -155,14 +156,22 @@ fn handler(id: &str) -> Route {
 
 pub fn configure(config: &mut web::ServiceConfig) {
     let mut endpoints = minidlt_wire::endpoints();
-    // The first path that matches is used. `{` sorts after the letters, so a fixed path comes before one with a variable.
+    // The first path that matches is used. `{` sorts after the letters, so a fixed path comes
+    // before one with a variable.
     endpoints.sort_by(|one, other| (&one.path, one.method).cmp(&(&other.path, other.method)));
     for of_path in endpoints.chunk_by(|one, other| one.path == other.path) {
-        let allow = of_path.iter().map(|one| one.method).collect::<Vec<_>>().join(", ").replace("GET", "GET, HEAD");
-        let resource = of_path.iter().fold(web::resource(&of_path[0].path), |resource, endpoint| {
-            let route = handler(&endpoint.id).method(endpoint.method.parse().expect("a method"));
-            resource.route(catch_up::guard(endpoint, route))
-        });
+        let allow = of_path
+            .iter()
+            .map(|one| one.method)
+            .collect::<Vec<_>>()
+            .join(", ")
+            .replace("GET", "GET, HEAD");
+        let resource =
+            of_path.iter().fold(web::resource(&of_path[0].path), |resource, endpoint| {
+                let route =
+                    handler(&endpoint.id).method(endpoint.method.parse().expect("a method"));
+                resource.route(catch_up::guard(endpoint, route))
+            });
         let others = move |request: HttpRequest| std::future::ready(other_method(&request, &allow));
         config.service(resource.default_service(web::to(others)));
     }

@@ -1,5 +1,5 @@
-//! Builds the body of a transaction, so that the caller can sign it with any tool. The id is the digest to sign. What
-//! would be refused when it is submitted is already refused here.
+//! Builds the body of a transaction, so that the caller can sign it with any tool. The id is the
+//! digest to sign. What would be refused when it is submitted is already refused here.
 
 use std::{
     sync::Arc,
@@ -18,7 +18,8 @@ use minidlt_protocol::{
     governance::Change,
     limits::{MAX_RECORDS, max_lifetime_millis},
     transaction::{
-        Body, Content, MAX_OBJECTS, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, Weight,
+        Body, Content, MAX_OBJECTS, Operation, Refusal, SignedTransaction, Transaction,
+        TransactionBytes, Weight,
     },
     types::{Identity, Timestamp},
 };
@@ -26,7 +27,10 @@ use minidlt_services::{blocking::ThreadPool, cpu_shares::Payer, quota::Quotas, t
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     Call, PreparedTransaction,
-    limits::{DEFAULT_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS, PREPARATIONS_PER_CALLER},
+    limits::{
+        DEFAULT_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS,
+        PREPARATIONS_PER_CALLER,
+    },
 };
 use serde_json::{Map, Value};
 use tokio::sync::Semaphore;
@@ -50,7 +54,8 @@ pub async fn post(
 ) -> Result<HttpResponse, Problem> {
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
     let (node, author, bytes) = (state.clone(), caller.clone(), body.bytes.clone());
-    let text = state.preparations.run(&caller.identity, move || prepare(&node, &author.identity, &bytes));
+    let text =
+        state.preparations.run(&caller.identity, move || prepare(&node, &author.identity, &bytes));
     Ok(json_text(text.await?))
 }
 
@@ -70,16 +75,26 @@ impl Preparations {
         }
     }
 
-    /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot fill the queue.
+    /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot
+    /// fill the queue.
     pub async fn run(
         &self,
         caller: &Identity,
         work: impl FnOnce() -> Result<String, Problem> + Send + 'static,
     ) -> Result<String, Problem> {
-        let full = || Problem::caller_share_full(caller, format_args!("{} preparations", self.callers.quota()));
+        let full = || {
+            Problem::caller_share_full(
+                caller,
+                format_args!("{} preparations", self.callers.quota()),
+            )
+        };
         let share = self.callers.take(caller, 1).ok_or_else(full)?;
-        let Ok(Ok(turn)) = tokio::time::timeout(PREPARATION_WAIT, self.turns.clone().acquire_owned()).await else {
-            return Err(Problem::too_many_requests(format!("{PREPARATIONS} transactions are being prepared already")));
+        let Ok(Ok(turn)) =
+            tokio::time::timeout(PREPARATION_WAIT, self.turns.clone().acquire_owned()).await
+        else {
+            return Err(Problem::too_many_requests(format!(
+                "{PREPARATIONS} transactions are being prepared already"
+            )));
         };
         let done = self.threads.run(move || {
             // Held by the work, not by the request: the work continues if the caller disconnects.
@@ -95,7 +110,8 @@ const PREPARATION_OBJECTS: usize = MAX_OBJECTS;
 /// Parsing an object takes as long as so many other values.
 const VALUES_PER_OBJECT: usize = 2;
 
-/// Parses a large body and works on it, within the caller's share of the processor. The work takes `looks` for a value.
+/// Parses a large body and works on it, within the caller's share of the processor. The work takes
+/// `looks` for a value.
 pub fn with_json<T>(
     state: &State,
     caller: &Identity,
@@ -115,7 +131,10 @@ pub fn with_json<T>(
     let looks = looks.saturating_mul(values as u64);
     let weight = Weight::of(looks, values, body.len());
     state.api.members.cpu_shares().spend(&Payer::direct(&caller.organisation), weight, || {
-        work(exact::parse(body).map_err(|error| Problem::bad_request(format!("the body: {error}")))?)
+        work(
+            exact::parse(body)
+                .map_err(|error| Problem::bad_request(format!("the body: {error}")))?,
+        )
     })
 }
 
@@ -123,7 +142,8 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
     let (registry, shares) = (&state.api.members.registry(), state.api.members.cpu_shares());
     let payer = Payer::direct(&author.organisation);
     let longest_s = max_lifetime_millis(registry.rules) / 1_000;
-    let (operation, lifetime_s) = with_json(state, author, asked, 1, |asked| operation(asked, longest_s))?;
+    let (operation, lifetime_s) =
+        with_json(state, author, asked, 1, |asked| operation(asked, longest_s))?;
     let created = now()?;
     let body = Body {
         network: state.network,
@@ -142,18 +162,28 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
         parsed.verify_effect(registry)?;
         parsed.check_change(registry, created)?;
         check_ca(&parsed, registry)?;
-        let conflict = parsed.conflict(&*state.api.ledger.state(), registry, created).map_err(ReadError::from)?;
+        let conflict = parsed
+            .conflict(&*state.api.ledger.state(), registry, created)
+            .map_err(ReadError::from)?;
         conflict.map_or(Ok(parsed), |conflict| Err(Problem::refused(&conflict)))
     })?;
     let id = checked.id;
     let (expires, message) = (body.expires, STANDARD.encode(checked.statement().message()));
-    encode(&PreparedTransaction { id, body: STANDARD.encode(encoded), message, digest: id, expires })
+    encode(&PreparedTransaction {
+        id,
+        body: STANDARD.encode(encoded),
+        message,
+        digest: id,
+        expires,
+    })
 }
 
 pub fn now() -> Result<Timestamp, Problem> {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     let millis = since.ok().and_then(|since| u64::try_from(since.as_millis()).ok());
-    millis.map(Timestamp::from_millis).ok_or_else(|| Problem::internal("this node's clock is before 1970"))
+    millis
+        .map(Timestamp::from_millis)
+        .ok_or_else(|| Problem::internal("this node's clock is before 1970"))
 }
 
 fn nonce() -> Result<u64, Problem> {
@@ -165,23 +195,28 @@ fn nonce() -> Result<u64, Problem> {
     Ok(u64::from_be_bytes(bytes))
 }
 
-const OPERATIONS: [&str; 7] = ["record", "revise", "evidence", "change", "contract", "invoke", "withdraw"];
+const OPERATIONS: [&str; 7] =
+    ["record", "revise", "evidence", "change", "contract", "invoke", "withdraw"];
 const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"revise": [{"type": …, "content": …}]}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}}, {"withdraw": {"proposal": …, "user": …}} or {"evidence": {"votes": …}}"#;
 
 fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> {
     let Value::Object(mut members) = asked else { return Err(Problem::bad_request(EXPECTED)) };
     let lifetime_s = match members.remove("lifetime_s") {
         None => DEFAULT_LIFETIME_S,
-        Some(value) => value
-            .as_u64()
-            .filter(|seconds| (1..=longest_s).contains(seconds))
-            .ok_or_else(|| Problem::bad_request(format!("lifetime_s: from 1 to {longest_s}, not {value}")))?,
+        Some(value) => {
+            value.as_u64().filter(|seconds| (1..=longest_s).contains(seconds)).ok_or_else(|| {
+                Problem::bad_request(format!("lifetime_s: from 1 to {longest_s}, not {value}"))
+            })?
+        }
     };
-    let mut given = OPERATIONS.into_iter().filter_map(|kind| members.remove(kind).map(|value| (kind, value)));
+    let mut given =
+        OPERATIONS.into_iter().filter_map(|kind| members.remove(kind).map(|value| (kind, value)));
     let operation = match (given.next(), given.next()) {
         (Some(("record", Value::Object(record))), None) => records(record)?,
         (Some(("revise", edits)), None) => Operation::Revise(member("revise", &edits)?),
-        (Some(("withdraw", withdrawal)), None) => Operation::Withdraw(member("withdraw", &withdrawal)?),
+        (Some(("withdraw", withdrawal)), None) => {
+            Operation::Withdraw(member("withdraw", &withdrawal)?)
+        }
         (Some(("evidence", evidence)), None) => Operation::Evidence(evidence_of(evidence)?.into()),
         (Some(("change", mut change)), None) => {
             read_keys(&mut change)?;
@@ -190,7 +225,9 @@ fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> 
         (Some(("contract", change)), None) => {
             Operation::Contract(member::<ContractChange>("contract", &change)?.into())
         }
-        (Some(("invoke", invoke)), None) => Operation::Invoke(Invoke::from(member::<Call>("invoke", &invoke)?).into()),
+        (Some(("invoke", invoke)), None) => {
+            Operation::Invoke(Invoke::from(member::<Call>("invoke", &invoke)?).into())
+        }
         _ => return Err(Problem::bad_request(EXPECTED)),
     };
     no_more(&members)?;
@@ -212,24 +249,30 @@ fn records(mut record: Map<String, Value>) -> Result<Operation, Problem> {
         (None, Some(Value::Array(contents))) => contents.iter().map(Content::from_json).collect(),
         _ => return Err(Problem::bad_request(EXPECTED)),
     };
-    let documents = record.remove("documents").map(|list| member("record.documents", &list)).transpose()?;
+    let documents =
+        record.remove("documents").map(|list| member("record.documents", &list)).transpose()?;
     no_more(&record)?;
     Ok(Operation::Record { record_type, contents, documents: documents.unwrap_or_default() })
 }
 
-/// Replaces public keys in PEM by those in hexadecimal. A point in plain hexadecimal does not tell its curve, PEM does.
+/// Replaces public keys in PEM by those in hexadecimal. A point in plain hexadecimal does not tell
+/// its curve, PEM does.
 fn read_keys(change: &mut Value) -> Result<(), Problem> {
-    let Some((kind, change)) = change.as_object_mut().and_then(|change| change.iter_mut().next()) else {
+    let Some((kind, change)) = change.as_object_mut().and_then(|change| change.iter_mut().next())
+    else {
         return Ok(());
     };
-    for (place, name) in [("/public_key", "public_key"), ("/admin/public_key", "admin.public_key")] {
+    for (place, name) in [("/public_key", "public_key"), ("/admin/public_key", "admin.public_key")]
+    {
         if let Some(Value::String(key)) = change.pointer_mut(place)
             && key.starts_with("-----BEGIN")
         {
             let read = public_key_alone(key.as_bytes()).ok().flatten();
             *key = read.map(|key| key.to_string()).ok_or_else(|| {
                 let kinds = "secp256k1, ed25519 or p256";
-                Problem::bad_request(format!("change.{kind}.{name}: expected a public key of {kinds} in PEM"))
+                Problem::bad_request(format!(
+                    "change.{kind}.{name}: expected a public key of {kinds} in PEM"
+                ))
             })?;
         }
     }
@@ -243,7 +286,9 @@ fn evidence_of(asked: Value) -> Result<Evidence, Problem> {
 
 fn no_more(members: &Map<String, Value>) -> Result<(), Problem> {
     match members.keys().next() {
-        Some(name) => Err(Problem::bad_request(format!("the name {name:?} is not known; {EXPECTED}"))),
+        Some(name) => {
+            Err(Problem::bad_request(format!("the name {name:?} is not known; {EXPECTED}")))
+        }
         None => Ok(()),
     }
 }

@@ -24,7 +24,11 @@ use crate::{
     },
 };
 
-pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String>) -> Result<HttpResponse, Problem> {
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<String>,
+) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
     let no_record = move || Problem::not_found(format!("transaction {id} holds no private record"));
     let access = wait::access(&state, &caller.identity, id).await?;
@@ -35,12 +39,23 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
         let (key, owner) = key_and_owner(&node, &found.record, &content.record, &found.by)?.unzip();
         let transaction = (found.transaction != id).then_some(found.transaction);
         let PrivateRecord { holders, record_type, until, readers, .. } = found.record;
-        encode(&PrivateRecordContent { id, holders, record_type, until, content, readers, transaction, key, owner })
+        encode(&PrivateRecordContent {
+            id,
+            holders,
+            record_type,
+            until,
+            content,
+            readers,
+            transaction,
+            key,
+            owner,
+        })
     });
     text.await.map(json_text)
 }
 
-/// The secret with which holders hide keys. The operator chooses who can decrypt it, so the caller learns nothing.
+/// The secret with which holders hide keys. The operator chooses who can decrypt it, so the caller
+/// learns nothing.
 pub async fn secret(
     state: web::Data<State>,
     By(caller): By,
@@ -49,7 +64,9 @@ pub async fn secret(
 ) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
     let access = wait::access(&state, &caller.identity, id).await?;
-    let Some(recipient) = state.private.reading.archive_to.clone().filter(|one| one.fingerprint == to) else {
+    let Some(recipient) =
+        state.private.reading.archive_to.clone().filter(|one| one.fingerprint == to)
+    else {
         return Err(super::archive::other_certificate());
     };
     let (node, turn) = (state.clone(), state.shown.wait(&caller.identity).await?);
@@ -57,19 +74,23 @@ pub async fn secret(
         let (_turn, found) = (turn, node.api.ledger.private_record(&id)?);
         let record = found.map(|found| found.record).filter(PrivateRecord::is_secret);
         let record = record.filter(|record| record.holders.contains(access.view().organisation));
-        let record =
-            record.ok_or_else(|| Problem::not_found(format!("transaction {id} has no secret of this node")))?;
+        let record = record.ok_or_else(|| {
+            Problem::not_found(format!("transaction {id} has no secret of this node"))
+        })?;
         let content = node.api.vault.get(&ContentId { record: id, root: record.root })?;
-        let content =
-            content.ok_or_else(|| Problem::not_ready(format!("this node lacks the secret of transaction {id}")))?;
+        let content = content.ok_or_else(|| {
+            Problem::not_ready(format!("this node lacks the secret of transaction {id}"))
+        })?;
         access.log(&id);
-        recipient.encrypt(&codec::encode(&content)).map_err(|error| Problem::internal(error.to_string()))
+        recipient
+            .encrypt(&codec::encode(&content))
+            .map_err(|error| Problem::internal(error.to_string()))
     });
     Ok(HttpResponse::Ok().content_type(OCTETS).body(message.await?))
 }
 
-/// Makes something of the content of a committed private record, in the caller's turn. If this node cannot show the
-/// content, the problem says why.
+/// Makes something of the content of a committed private record, in the caller's turn. If this node
+/// cannot show the content, the problem says why.
 pub async fn read<T: Send + 'static>(
     state: &web::Data<State>,
     turn: &Arc<Turn>,
@@ -85,7 +106,9 @@ pub async fn read<T: Send + 'static>(
         let Some(found) = node.api.ledger.private_record(&id)? else {
             node.api.ledger.locate(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
             let hint = node.private.batch_hint(&id)?;
-            return Err(hint.map_or_else(no_record, |hint| Problem::not_found(format!("transaction {id}: {hint}"))));
+            return Err(hint.map_or_else(no_record, |hint| {
+                Problem::not_found(format!("transaction {id}: {hint}"))
+            }));
         };
         match access.view().content(&id, &found.record)? {
             Visibility::Content(content) => make(&access, found, *content).map(Ok),

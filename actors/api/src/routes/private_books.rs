@@ -1,4 +1,5 @@
-//! A private book as one caller may read it: the node's own copy, once that has followed the ledger.
+//! A private book as one caller may read it: the node's own copy, once that has followed the
+//! ledger.
 
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
@@ -20,7 +21,8 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{State, blocking, server::problem::Problem};
 
-/// Limit: how long a request waits until the node's private books have followed the ledger. Beyond it: 503.
+/// Limit: how long a request waits until the node's private books have followed the ledger. Beyond
+/// it: 503.
 const BOOKS_WAIT: Duration = Duration::from_secs(2);
 const REBUILDING: &str = "this node is rebuilding its private books";
 
@@ -39,58 +41,99 @@ pub struct BookAccess {
 
 impl BookAccess {
     /// `None` for a public book.
-    pub async fn of(state: &web::Data<State>, caller: &Identity, book: &Name) -> Result<Option<Self>, Problem> {
-        let Some(keeper) = state.api.members.registry().books.get(book).and_then(|book| book.keeper.clone()) else {
+    pub async fn of(
+        state: &web::Data<State>,
+        caller: &Identity,
+        book: &Name,
+    ) -> Result<Option<Self>, Problem> {
+        let Some(keeper) =
+            state.api.members.registry().books.get(book).and_then(|book| book.keeper.clone())
+        else {
             return Ok(None);
         };
         let records = state.private.access(caller)?;
         let generation = state.api.vault.books.generation();
         caught_up(state, &keeper).await?;
         let (node, name, own) = (state.clone(), book.clone(), caller.organisation.clone());
-        let look = move |books: &Bookkeeping<'_>| Ok((view_of(books, &own, &name)?, books.false_restatements(&name)?));
+        let look = move |books: &Bookkeeping<'_>| {
+            Ok((view_of(books, &own, &name)?, books.false_restatements(&name)?))
+        };
         let ((view, blocked), false_restatements) = blocking(move || read(&node, look)).await?;
         let rules = state.api.members.registry().rules;
-        Ok(Some(Self { keeper, view, records, book: book.clone(), blocked, false_restatements, rules, generation }))
+        Ok(Some(Self {
+            keeper,
+            view,
+            records,
+            book: book.clone(),
+            blocked,
+            false_restatements,
+            rules,
+            generation,
+        }))
     }
 
-    /// Refuses to answer about blocked accounts: those of one organisation or of all, after a block or now.
-    pub fn check_known(&self, organisation: Option<&Name>, height: Option<Height>) -> Result<(), Problem> {
+    /// Refuses to answer about blocked accounts: those of one organisation or of all, after a block
+    /// or now.
+    pub fn check_known(
+        &self,
+        organisation: Option<&Name>,
+        height: Option<Height>,
+    ) -> Result<(), Problem> {
         let Self { book, keeper, blocked, rules, .. } = self;
-        let is_asked = |restated: &Name| organisation.map_or(self.view.includes(restated), |name| name == restated);
+        let is_asked = |restated: &Name| {
+            organisation.map_or(self.view.includes(restated), |name| name == restated)
+        };
         if let Some((restated, Difference { height, .. })) =
             self.false_restatements.iter().find(|(name, _)| is_asked(name))
         {
             return Err(Problem::not_ready(format!(
-                "in book '{book}', the restatement of {restated} in block {height} contradicts this node's records; \
-                 have {keeper} correct it with minidlt book restate"
+                "in book '{book}', the restatement of {restated} in block {height} contradicts \
+                 this node's records; have {keeper} correct it with minidlt book restate"
             )));
         }
-        let mut asked = blocked.iter().filter(|gap| organisation.is_none_or(|name| *name == gap.organisation));
-        let Some(gap) = asked.find(|gap| height.is_none_or(|height| gap.height <= height)) else { return Ok(()) };
-        let others = if organisation.is_none() { "; meanwhile, ask for other accounts by name" } else { "" };
-        Err(Problem::not_ready(format!("in book '{book}', {gap}; {}{others}", gap.remedy(book, keeper, *rules))))
+        let mut asked =
+            blocked.iter().filter(|gap| organisation.is_none_or(|name| *name == gap.organisation));
+        let Some(gap) = asked.find(|gap| height.is_none_or(|height| gap.height <= height)) else {
+            return Ok(());
+        };
+        let others =
+            if organisation.is_none() { "; meanwhile, ask for other accounts by name" } else { "" };
+        Err(Problem::not_ready(format!(
+            "in book '{book}', {gap}; {}{others}",
+            gap.remedy(book, keeper, *rules)
+        )))
     }
 
     /// Refuses what was read if the node has begun to rebuild its books meanwhile.
     pub fn check_unchanged(&self, state: &State) -> Result<(), Problem> {
-        if state.api.vault.books.generation() == self.generation { Ok(()) } else { Err(Problem::not_ready(REBUILDING)) }
+        if state.api.vault.books.generation() == self.generation {
+            Ok(())
+        } else {
+            Err(Problem::not_ready(REBUILDING))
+        }
     }
 
-    /// Refuses another's account, and one that is blocked after this block or now. It must not look empty.
+    /// Refuses another's account, and one that is blocked after this block or now. It must not look
+    /// empty.
     pub fn check(&self, id: &BalanceId, height: Option<Height>) -> Result<(), Problem> {
         let (BookView::Accounts(own), false) = (&self.view, self.view.has(id)) else {
             return self.check_known(Some(&id.organisation(&self.keeper)), height);
         };
-        let what = if id.account == OUTSTANDING { "the amounts outstanding" } else { "other accounts" };
+        let what =
+            if id.account == OUTSTANDING { "the amounts outstanding" } else { "other accounts" };
         Err(Problem::forbidden(format!(
-            "book '{}' is private, and this node has only the accounts of {own}; ask its keeper {} for {what}",
+            "book '{}' is private, and this node has only the accounts of {own}; ask its keeper {} \
+             for {what}",
             id.book, self.keeper
         )))
     }
 }
 
 /// The books do not change meanwhile.
-pub fn read<T>(state: &State, read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, StateError>) -> Result<T, Problem> {
+pub fn read<T>(
+    state: &State,
+    read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, StateError>,
+) -> Result<T, Problem> {
     let vault = &state.api.vault;
     let _unchanged = vault.books.hold();
     match vault.bookkeeping(&state.api.ledger.state(), &state.api.members.registry(), read) {
@@ -99,25 +142,35 @@ pub fn read<T>(state: &State, read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, S
     }
 }
 
-fn view_of(books: &Bookkeeping<'_>, own: &Name, book: &Name) -> Result<(BookView, Vec<BlockedAccounts>), StateError> {
+fn view_of(
+    books: &Bookkeeping<'_>,
+    own: &Name,
+    book: &Name,
+) -> Result<(BookView, Vec<BlockedAccounts>), StateError> {
     let view = books.view_for(own, book)?;
     books.blocked(book, &view).map(|blocked| (view, blocked))
 }
 
 /// How many of a keeper's first decisions the node has yet to follow.
 fn behind(books: &Bookkeeping<'_>, keeper: &Name, decisions: u64) -> Result<u64, StateError> {
-    let position = Some(books.position(keeper)?).filter(|position| !books.is_outdated(position)).unwrap_or_default();
+    let position = Some(books.position(keeper)?)
+        .filter(|position| !books.is_outdated(position))
+        .unwrap_or_default();
     Ok(if books.follows(keeper)? { decisions.saturating_sub(position.decisions) } else { 0 })
 }
 
 /// Waits until the node has followed all decisions of a keeper that are committed by now.
 pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Problem> {
-    let (deadline, mut changes, mut known) = (Instant::now() + BOOKS_WAIT, state.api.vault.books.changes(), None);
+    let (deadline, mut changes, mut known) =
+        (Instant::now() + BOOKS_WAIT, state.api.vault.books.changes(), None);
     loop {
         changes.borrow_and_update();
         let (node, name) = (state.clone(), keeper.clone());
         let look = move |books: &Bookkeeping<'_>| {
-            let decisions = known.map_or_else(|| KeeperEntry::read(books.ledger, &name).map(|it| it.decisions), Ok)?;
+            let decisions = known.map_or_else(
+                || KeeperEntry::read(books.ledger, &name).map(|it| it.decisions),
+                Ok,
+            )?;
             Ok((decisions, behind(books, &name, decisions)?))
         };
         let (decisions, left) = blocking(move || read(&node, look)).await?;
@@ -127,7 +180,8 @@ pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Pr
         }
         if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
             return Err(Problem::not_ready(format!(
-                "this node has yet to check {left} decisions of {keeper}, and may be fetching their records; try again"
+                "this node has yet to check {left} decisions of {keeper}, and may be fetching \
+                 their records; try again"
             )));
         }
     }
@@ -142,8 +196,9 @@ pub fn balances(
     let views = RefCell::new(BTreeMap::new());
     move |id| {
         let mut views = views.borrow_mut();
-        let view =
-            views.entry(id.book.clone()).or_insert_with(|| read(state, |books| view_of(books, own, &id.book)).ok());
+        let view = views
+            .entry(id.book.clone())
+            .or_insert_with(|| read(state, |books| view_of(books, own, &id.book)).ok());
         let table = BookTable::at(&state.api.vault.books, moment);
         let known = view.as_ref().filter(|(view, blocked)| view.knows(id, blocked));
         Ok(known.and_then(|_| table.balance(id).ok()))
@@ -158,19 +213,30 @@ pub fn viewer<'a>(state: &'a State, caller: &'a Name) -> &'a Name {
 pub fn statuses(state: &State, caller: &Name, peers: &[Peer]) -> Result<Vec<PrivateBook>, Problem> {
     let own = viewer(state, caller);
     let registry = state.api.members.registry();
-    let private = registry.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
+    let private =
+        registry.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
     let status = |(name, keeper): (Name, Name)| {
         let decisions = KeeperEntry::read(&*state.api.ledger.state(), &keeper)?.decisions;
         let found = read(state, |books| {
             let view = books.view_for(own, &name)?;
-            let behind = behind(books, &keeper, decisions)? + books.count_unchecked(&name, &view)?;
+            let behind =
+                behind(books, &keeper, decisions)? + books.count_unchecked(&name, &view)?;
             Ok((behind, view == BookView::Whole, books.audit(&name)?))
         });
         // The status must answer while damaged books are rebuilt. They then count as wholly behind.
         let (behind, whole, BookAudit { checked, from_extracts, difference, .. }) =
             found.unwrap_or((decisions, false, BookAudit::default()));
         let keeper_connected = keeper_is_connected(&keeper, &state.api.me, peers, &registry);
-        Ok(PrivateBook { name, keeper, keeper_connected, whole, behind, checked, from_extracts, difference })
+        Ok(PrivateBook {
+            name,
+            keeper,
+            keeper_connected,
+            whole,
+            behind,
+            checked,
+            from_extracts,
+            difference,
+        })
     };
     private.map(status).collect()
 }

@@ -1,4 +1,5 @@
-//! What a purge leaves to the caller's organisation. This follows from the chain, so any node tells any member.
+//! What a purge leaves to the caller's organisation. This follows from the chain, so any node tells
+//! any member.
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
@@ -43,19 +44,24 @@ fn page(node: &State, id: Hash, own: &Name, from: u64) -> Result<KeptRevisions, 
     let ledger = &node.api.ledger;
     let (inclusion, bytes) = ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
     let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
-    let [InventoryChange::Purge(purge)] = InventoryChange::of_body(id, &body, inclusion.outcome.is_ok())[..] else {
+    let [InventoryChange::Purge(purge)] =
+        InventoryChange::of_body(id, &body, inclusion.outcome.is_ok())[..]
+    else {
         return Err(Problem::not_found(format!("transaction {id} is not a successful purge")));
     };
     let mut page = KeptRevisions::default();
     let Some(named) = ledger.private_record(&purge.record)? else { return Ok(page) };
     let tag = named.record.keyed.as_ref().and_then(PrivateEdit::tag);
     let Some((scope, tag)) = Scope::of(&named.record).zip(tag) else { return Ok(page) };
-    let Some(value) = ledger.value_at(&Purges::state_key(&scope.record(tag)), inclusion.height)? else {
+    let Some(value) = ledger.value_at(&Purges::state_key(&scope.record(tag)), inclusion.height)?
+    else {
         return Ok(page);
     };
     let purges = Purges::decode(&value).map_err(ReadError::from)?;
     let state = ledger.state();
-    for (read, revision) in TagTable::at(&state, Moment::LATEST).revisions_from(&scope, tag, from).enumerate() {
+    for (read, revision) in
+        TagTable::at(&state, Moment::LATEST).revisions_from(&scope, tag, from).enumerate()
+    {
         let (entry, holders) = revision.map_err(ReadError::from)?;
         if read == PAGE {
             page.next = Some(entry.revision);

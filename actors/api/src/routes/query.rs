@@ -1,5 +1,5 @@
-//! Reads the parameters that [`minidlt_wire::TransactionsQuery`] describes. It does so by hand, because `where` may be
-//! repeated, and a cursor is bound to the parameters as they were written.
+//! Reads the parameters that [`minidlt_wire::TransactionsQuery`] describes. It does so by hand,
+//! because `where` may be repeated, and a cursor is bound to the parameters as they were written.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use minidlt_protocol::{
@@ -50,7 +50,8 @@ impl PagedQuery {
             until: None,
             order: Order::OldestFirst,
         };
-        let (mut limit, mut after, mut field, mut value) = (DEFAULT_PAGE_TRANSACTIONS, None, None, None);
+        let (mut limit, mut after, mut field, mut value) =
+            (DEFAULT_PAGE_TRANSACTIONS, None, None, None);
         for (at, (name, text)) in parameters.iter().enumerate() {
             if name != "where" && parameters[..at].iter().any(|(earlier, _)| earlier == name) {
                 return Err(wrong(name, text, "it is given twice"));
@@ -59,13 +60,19 @@ impl PagedQuery {
                 "where" => question.conditions.push(condition(text)?),
                 "field" => field = Some(text),
                 "value" => value = Some(text),
-                "author" => question.traits.push((Attribute::Author, part::<Identity>(name, text)?.to_string())),
-                "organisation" => {
-                    question.traits.push((Attribute::Organisation, part::<Name>(name, text)?.to_string()))
-                }
+                "author" => question
+                    .traits
+                    .push((Attribute::Author, part::<Identity>(name, text)?.to_string())),
+                "organisation" => question
+                    .traits
+                    .push((Attribute::Organisation, part::<Name>(name, text)?.to_string())),
                 "operation" => question.traits.push((Attribute::Operation, operation(text)?)),
-                "type" => question.traits.push((Attribute::RecordType, part::<Name>(name, text)?.to_string())),
-                "contract" => question.traits.push((Attribute::Contract, part::<Name>(name, text)?.to_string())),
+                "type" => question
+                    .traits
+                    .push((Attribute::RecordType, part::<Name>(name, text)?.to_string())),
+                "contract" => question
+                    .traits
+                    .push((Attribute::Contract, part::<Name>(name, text)?.to_string())),
                 "from" => question.from = Height::new(number(name, text)?),
                 "to" => question.to = Some(Height::new(number(name, text)?)),
                 "since" => question.since = Some(Timestamp::from_millis(number(name, text)?)),
@@ -91,7 +98,9 @@ impl PagedQuery {
         if let Some(TransactionPosition { height, .. }) = begin {
             match question.order {
                 Order::OldestFirst => question.from = question.from.max(height),
-                Order::NewestFirst => question.to = Some(question.to.map_or(height, |to| to.min(height))),
+                Order::NewestFirst => {
+                    question.to = Some(question.to.map_or(height, |to| to.min(height)))
+                }
             }
         }
         Ok(Self { question, limit, begin, digest })
@@ -104,8 +113,8 @@ impl PagedQuery {
     }
 }
 
-const KNOWN: &str = "not known; known are where, field, value, author, organisation, operation, type, contract, from, to, \
-                     since, until, order, limit, after";
+const KNOWN: &str = "not known; known are where, field, value, author, organisation, operation, \
+                     type, contract, from, to, since, until, order, limit, after";
 
 fn number(name: &str, text: &str) -> Result<u64, Problem> {
     text.parse().map_err(|_| wrong(name, text, "a whole number from 0 on is expected"))
@@ -129,21 +138,29 @@ fn operation(text: &str) -> Result<String, Problem> {
     if operations().any(|known| known == text) {
         return Ok(text.to_owned());
     }
-    Err(wrong("operation", text, format_args!("one of {}", operations().collect::<Vec<_>>().join(", "))))
+    Err(wrong(
+        "operation",
+        text,
+        format_args!("one of {}", operations().collect::<Vec<_>>().join(", ")),
+    ))
 }
 
-/// Parses the query of another route. Its conditions are read apart, because `where` may be repeated.
+/// Parses the query of another route. Its conditions are read apart, because `where` may be
+/// repeated.
 pub fn with_conditions<T: DeserializeOwned>(text: &str) -> Result<(T, Vec<Condition>), Problem> {
-    let (conditions, others): (Vec<_>, Vec<_>) = text.split('&').partition(|pair| pair.starts_with("where="));
+    let (conditions, others): (Vec<_>, Vec<_>) =
+        text.split('&').partition(|pair| pair.starts_with("where="));
     let conditions: Vec<(String, String)> = query(&conditions.join("&"))?;
-    let conditions = conditions.iter().map(|(_, text)| condition(text)).collect::<Result<Vec<_>, _>>()?;
+    let conditions =
+        conditions.iter().map(|(_, text)| condition(text)).collect::<Result<Vec<_>, _>>()?;
     check_count(&conditions)?;
     Ok((query(&others.join("&"))?, conditions))
 }
 
 /// Reads conditions by the schema of the type that their query names.
 pub fn apply_type(conditions: &mut [Condition], name: Option<&Name>, registry: &Registry) {
-    if let Some(record_type) = name.and_then(|name| registry.record_types.get(name)).filter(|_| !conditions.is_empty())
+    if let Some(record_type) =
+        name.and_then(|name| registry.record_types.get(name)).filter(|_| !conditions.is_empty())
     {
         apply_formats(conditions, &Formats::of_type(record_type));
     }
@@ -171,7 +188,8 @@ fn wrong_in(parameter: &'static str) -> impl Fn(ConditionError) -> Problem {
 
 /// A digest of all parameters except those of the page.
 pub fn digest(parameters: &[(String, String)]) -> [u8; DIGEST_BYTES] {
-    let mut all: Vec<_> = parameters.iter().filter(|(name, _)| name != "after" && name != "limit").collect();
+    let mut all: Vec<_> =
+        parameters.iter().filter(|(name, _)| name != "after" && name != "limit").collect();
     all.sort_unstable();
     let mut bytes = Vec::new();
     for part in all.into_iter().flat_map(|(name, text)| [name, text]) {
@@ -191,7 +209,9 @@ fn read_cursor(text: &str, digest: &[u8; DIGEST_BYTES]) -> Result<TransactionPos
     });
     match parts {
         Some((CURSOR_VERSION, place, of)) if of == digest => Ok(place),
-        Some((CURSOR_VERSION, ..)) => Err(wrong("after", text, "it belongs to another question: give the same again")),
+        Some((CURSOR_VERSION, ..)) => {
+            Err(wrong("after", text, "it belongs to another question: give the same again"))
+        }
         _ => Err(wrong("after", text, "give the 'next' of the page before")),
     }
 }
@@ -204,8 +224,13 @@ mod tests {
     use super::*;
 
     fn parse(query: &str) -> Result<PagedQuery, Problem> {
-        let pairs = query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('=').unwrap());
-        PagedQuery::parse(&pairs.map(|(name, text)| (name.to_owned(), text.to_owned())).collect::<Vec<_>>())
+        let pairs = query
+            .split('&')
+            .filter(|pair| !pair.is_empty())
+            .map(|pair| pair.split_once('=').unwrap());
+        PagedQuery::parse(
+            &pairs.map(|(name, text)| (name.to_owned(), text.to_owned())).collect::<Vec<_>>(),
+        )
     }
 
     fn text(text: &str) -> Scalar<'static> {
@@ -229,21 +254,33 @@ mod tests {
         assert_eq!(test("where=a:eq:"), equals(&[text("")]));
         assert_eq!(test("field=a&value=x:eq:y"), equals(&[text("x:eq:y")]));
         for long in ["12345678901234567890123", "0.12345678901234567890"] {
-            assert_eq!(test(&format!("where=a:eq:{long}")), equals(&[text(long)]), "no number on the ledger is it");
+            assert_eq!(
+                test(&format!("where=a:eq:{long}")),
+                equals(&[text(long)]),
+                "no number on the ledger is it"
+            );
         }
         assert_eq!(test("where=a:ge:7"), Test::AtLeast { least: key(json!(7)), inclusive: true });
-        assert_eq!(test("where=a:lt:2026-11"), Test::AtMost { most: text("2026-11"), inclusive: false });
-        assert_eq!(test("where=a:gt:true"), Test::AtLeast { least: text("true"), inclusive: false });
+        assert_eq!(
+            test("where=a:lt:2026-11"),
+            Test::AtMost { most: text("2026-11"), inclusive: false }
+        );
+        assert_eq!(
+            test("where=a:gt:true"),
+            Test::AtLeast { least: text("true"), inclusive: false }
+        );
         assert_eq!(test("where=a:le:\"7\""), Test::AtMost { most: text("7"), inclusive: true });
     }
 
-    /// So a page does not count the blocks of earlier pages or later blocks, and does not wait until they are indexed.
+    /// So a page does not count the blocks of earlier pages or later blocks, and does not wait
+    /// until they are indexed.
     #[test]
     fn query_page_covers_only_remaining_blocks() {
         let next = |question: &str, height| {
             let place = TransactionPosition { height: Height::new(height), position: 3 };
             let cursor = parse(question).unwrap().cursor(place);
-            let PagedQuery { question, begin, .. } = parse(&format!("{question}&after={cursor}")).unwrap();
+            let PagedQuery { question, begin, .. } =
+                parse(&format!("{question}&after={cursor}")).unwrap();
             assert_eq!(begin, Some(place));
             (question.from.get(), question.to.map(Height::get))
         };
@@ -256,11 +293,16 @@ mod tests {
     #[test]
     fn query_takes_all_parameters_that_are_described() {
         let described = json!(minidlt_wire::TransactionsQuery::default());
-        let mut known: Vec<&str> = KNOWN.trim_start_matches("not known; known are ").split(", ").collect();
+        let mut known: Vec<&str> =
+            KNOWN.trim_start_matches("not known; known are ").split(", ").collect();
         known.sort_unstable();
         assert_eq!(described.as_object().unwrap().keys().collect::<Vec<_>>(), known);
         for name in known {
-            assert!(parse(&format!("{name}=1")).err().is_none_or(|problem| !problem.to_string().contains(KNOWN)));
+            assert!(
+                parse(&format!("{name}=1"))
+                    .err()
+                    .is_none_or(|problem| !problem.to_string().contains(KNOWN))
+            );
         }
     }
 
@@ -310,7 +352,9 @@ mod tests {
         let cursor = parse("where=a:eq:1&author=x@O&limit=5").unwrap().cursor(place);
         let again = parse(&format!("author=x@O&where=a:eq:1&limit=9&after={cursor}")).unwrap();
         assert_eq!(again.begin, Some(place));
-        for other in ["where=a:eq:2&author=x@O", "where=a:eq:1", "where=a:eq:1&author=x@O&order=desc"] {
+        for other in
+            ["where=a:eq:2&author=x@O", "where=a:eq:1", "where=a:eq:1&author=x@O&order=desc"]
+        {
             let problem = parse(&format!("{other}&after={cursor}")).unwrap_err();
             assert!(problem.to_string().contains("belongs to another question"), "{problem}");
         }

@@ -7,7 +7,9 @@ use minidlt_storage::index::{
     Hit, SearchError,
     query::{Attribute, TransactionQuery},
 };
-use minidlt_wire::{CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT};
+use minidlt_wire::{
+    CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT,
+};
 
 use super::{
     contents::add_names,
@@ -26,7 +28,11 @@ use crate::{
     },
 };
 
-pub async fn list(state: web::Data<State>, By(caller): By, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub async fn list(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
     let (completeness, rest) = Completeness::split(&request)?;
     let parameters: Vec<(String, String)> = query(&rest)?;
     let mut asked = PagedQuery::parse(&parameters)?;
@@ -35,15 +41,18 @@ pub async fn list(state: web::Data<State>, By(caller): By, request: HttpRequest)
     let head = state.api.ledger.head();
     if let Some(begin) = asked.begin.filter(|begin| begin.height > head.height) {
         let (theirs, own) = (begin.height, head.height);
-        let detail =
-            format!("the page before came from a node that has block {theirs}; this one ends with block {own}");
+        let detail = format!(
+            "the page before came from a node that has block {theirs}; this one ends with block \
+             {own}"
+        );
         return Err(Problem::not_ready(detail));
     }
     let TransactionQuery { to, until, .. } = &asked.question;
-    let goes_on = to.is_none_or(|to| to > head.height) && until.is_none_or(|until| until >= head.created);
+    let goes_on =
+        to.is_none_or(|to| to > head.height) && until.is_none_or(|until| until >= head.created);
     let lacks_blocks = goes_on && matches!(*state.api.progress.borrow(), Progress::Behind { .. });
-    // The query waits until the index has reached the current head, so it finds everything that was reported as
-    // committed. The answer is complete without later blocks.
+    // The query waits until the index has reached the current head, so it finds everything that was
+    // reported as committed. The answer is complete without later blocks.
     asked.question.to = Some(state.api.index.reach(asked.question.to, INDEX_WAIT).await);
     let reading = state.clone();
     let access = state.private.access(&caller.identity).ok();
@@ -66,15 +75,23 @@ fn page(
     // Otherwise, the answer would leave out the blocks between, or say that there is nothing more.
     if let Some(begin) = asked.begin.filter(|begin| begin.height > page.to) {
         let (theirs, own) = (begin.height, page.to);
-        let detail = format!("the page before led to block {theirs}; this node's index goes only up to block {own}");
+        let detail = format!(
+            "the page before led to block {theirs}; this node's index goes only up to block {own}"
+        );
         return Err(Problem::not_ready(detail));
     }
     // Records are only stored, so their result is always `Ok` and need not be read from the ledger.
     let is_record = |hit: &Hit| matches!(hit.transaction.body.operation, Operation::Record { .. });
-    let ids: Vec<Hash> = page.hits.iter().filter(|hit| !is_record(hit)).map(|hit| hit.transaction.id).collect();
+    let ids: Vec<Hash> =
+        page.hits.iter().filter(|hit| !is_record(hit)).map(|hit| hit.transaction.id).collect();
     let mut others = state.api.ledger.outcomes(&ids)?.into_iter();
-    let outcome =
-        |hit: Hit| if is_record(&hit) { Some((hit, ExecutionResult::Ok)) } else { Some(hit).zip(others.next()) };
+    let outcome = |hit: Hit| {
+        if is_record(&hit) {
+            Some((hit, ExecutionResult::Ok))
+        } else {
+            Some(hit).zip(others.next())
+        }
+    };
     let (mut transactions, mut next) = (PageItems::default(), page.next);
     for (hit, outcome) in page.hits.into_iter().map_while(outcome) {
         if transactions.is_full() {
@@ -82,7 +99,11 @@ fn page(
             break;
         }
         if let Some(access) = access {
-            let shown = hit.transaction.private_views().into_iter().filter(|one| matches!(one.content, Some(Some(_))));
+            let shown = hit
+                .transaction
+                .private_views()
+                .into_iter()
+                .filter(|one| matches!(one.content, Some(Some(_))));
             shown.for_each(|one| access.log(&one.private_id));
         }
         transactions.push(&encode(&found(state, hit, outcome.readable())?)?);
@@ -101,7 +122,8 @@ fn page(
     transactions.within(&completeness.answer(page, gaps)?)
 }
 
-/// Whether some private records meet the public parts of a query. Any of them may have been shared with the caller.
+/// Whether some private records meet the public parts of a query. Any of them may have been shared
+/// with the caller.
 fn has_private(state: &State, question: &TransactionQuery) -> Result<bool, Problem> {
     let mut question = TransactionQuery { conditions: vec![], ..question.clone() };
     question.traits.push((Attribute::Operation, "private".into()));
@@ -112,24 +134,41 @@ fn has_private(state: &State, question: &TransactionQuery) -> Result<bool, Probl
 fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransaction, Problem> {
     let Hit { place, created, mut transaction, contents: matches } = hit;
     add_names(state, &mut transaction)?;
-    let (id, status, height, position) = (transaction.id, CommittedTag::Tag, place.height, place.position);
+    let (id, status, height, position) =
+        (transaction.id, CommittedTag::Tag, place.height, place.position);
     let revisions = match &transaction.body.operation {
-        Operation::Revise(edits) => made_by_edits(state, &transaction.body, matches.iter().map(|at| &edits[*at]))?,
+        Operation::Revise(edits) => {
+            made_by_edits(state, &transaction.body, matches.iter().map(|at| &edits[*at]))?
+        }
         _ if matches.is_empty() => Vec::new(),
         _ => {
             let all = made_by(state, &transaction.body)?.into_iter().enumerate();
             all.filter(|(at, _)| matches.contains(at)).map(|(_, revision)| revision).collect()
         }
     };
-    Ok(FoundTransaction { id, status, height, position, result, created, matches, revisions, transaction })
+    Ok(FoundTransaction {
+        id,
+        status,
+        height,
+        position,
+        result,
+        created,
+        matches,
+        revisions,
+        transaction,
+    })
 }
 
 impl From<SearchError> for Problem {
     fn from(error: SearchError) -> Self {
         match error {
-            SearchError::NotIndexed(ref fields) => Self::new(ProblemKind::NotIndexed, error.to_string())
-                .with(|problem| problem.fields = Some(fields.clone())),
-            SearchError::Behind { .. } | SearchError::Private(_) => Self::not_ready(error.to_string()),
+            SearchError::NotIndexed(ref fields) => {
+                Self::new(ProblemKind::NotIndexed, error.to_string())
+                    .with(|problem| problem.fields = Some(fields.clone()))
+            }
+            SearchError::Behind { .. } | SearchError::Private(_) => {
+                Self::not_ready(error.to_string())
+            }
             SearchError::TooManyLinks(_) => Self::new(ProblemKind::TooManyLinks, error.to_string()),
             SearchError::Read(error) => error.into(),
             SearchError::Vault(error) => error.into(),

@@ -29,12 +29,16 @@ pub fn from_wire(
 ) -> Result<TransactionBytes, Problem> {
     let minidlt_wire::SignedTransaction { body, signature, endorsements } = given;
     if endorsements.len() > MAX_ENDORSEMENTS {
-        return Err(Problem::bad_request(format!("endorsements: at most {MAX_ENDORSEMENTS} are accepted")));
+        return Err(Problem::bad_request(format!(
+            "endorsements: at most {MAX_ENDORSEMENTS} are accepted"
+        )));
     }
     let body = base64("body", &body)?;
     // What is no body is refused later, with the reason.
     let author = Body::decode(&body).ok().map(|body| body.author);
-    let kind = |signer: Option<&Identity>| signer.and_then(|signer| registry.key_of(signer)).map(|key| key.kind());
+    let kind = |signer: Option<&Identity>| {
+        signer.and_then(|signer| registry.key_of(signer)).map(|key| key.kind())
+    };
     let signature = if is_signed {
         signature_of("signature", &signature, kind(author.as_ref()))?
     } else {
@@ -48,7 +52,8 @@ pub fn from_wire(
     Ok((&signed).into())
 }
 
-/// Lowers the S of signatures that came in CBOR, as [`from_json`] does. What is no transaction is refused later.
+/// Lowers the S of signatures that came in CBOR, as [`from_json`] does. What is no transaction is
+/// refused later.
 pub fn lowered(bytes: TransactionBytes, registry: &Registry) -> TransactionBytes {
     let Ok((signed, body)) = open(bytes.as_slice()) else { return bytes };
     let mut draft = Draft { signed, body, id: Hash::ZERO, content: None, batch: vec![] };
@@ -60,16 +65,21 @@ pub fn signature_of(member: &str, text: &str, kind: Option<KeyKind>) -> Result<S
     let (bytes, kind) = (base64(member, text)?, kind.unwrap_or_default());
     Signature::normalise(kind, &bytes).map_err(|_| {
         let forms = if kind == KeyKind::Ed25519 { "64 bytes" } else { "64 bytes (R, S) or DER" };
-        Problem::bad_request(format!("{member}: it is not a signature of {kind}, which has {forms}"))
+        Problem::bad_request(format!(
+            "{member}: it is not a signature of {kind}, which has {forms}"
+        ))
     })
 }
 
-/// Decodes standard base64, with or without padding. Ignores white space, since the program `base64` breaks lines.
+/// Decodes standard base64, with or without padding. Ignores white space, since the program
+/// `base64` breaks lines.
 fn base64(member: &str, text: &str) -> Result<Vec<u8>, Problem> {
     const LENIENT: GeneralPurpose = GeneralPurpose::new(
         &alphabet::STANDARD,
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
     );
     let digits: Vec<u8> = text.bytes().filter(|byte| !byte.is_ascii_whitespace()).collect();
-    LENIENT.decode(digits).map_err(|error| Problem::bad_request(format!("{member} is not base64: {error}")))
+    LENIENT
+        .decode(digits)
+        .map_err(|error| Problem::bad_request(format!("{member} is not base64: {error}")))
 }

@@ -1,4 +1,5 @@
-//! Statements. They have no bound on their size, so each piece is made when the caller has taken the one before.
+//! Statements. They have no bound on their size, so each piece is made when the caller has taken
+//! the one before.
 
 use std::io;
 
@@ -28,7 +29,8 @@ use minidlt_storage::{
     vault::Visibility,
 };
 use minidlt_wire::{
-    BalanceProofQuery, OCTETS, ProblemKind, RecordStatementQuery, StatementQuery, limits::SCANNED_MOVEMENTS,
+    BalanceProofQuery, OCTETS, ProblemKind, RecordStatementQuery, StatementQuery,
+    limits::SCANNED_MOVEMENTS,
 };
 
 use super::{
@@ -60,11 +62,15 @@ pub async fn of_period(
     check_time("until", until)?;
     let (record_type, caller): (Name, _) = (part("name", &name)?, &caller.identity);
     let organisation = organisation.unwrap_or_else(|| caller.organisation.clone());
-    let (account, disclose) =
-        (Account { record_type: record_type.clone(), organisation }, names::of_parameter(disclose.as_deref()));
+    let (account, disclose) = (
+        Account { record_type: record_type.clone(), organisation },
+        names::of_parameter(disclose.as_deref()),
+    );
     let view = View::new(&state, caller, !disclose.is_empty())?;
-    respond(view, caller, &record_type, move |view| Ok(Writer::period(&*view, account, (since, until), &disclose)?))
-        .await
+    respond(view, caller, &record_type, move |view| {
+        Ok(Writer::period(&*view, account, (since, until), &disclose)?)
+    })
+    .await
 }
 
 pub async fn of_record(
@@ -74,10 +80,24 @@ pub async fn of_record(
     Query(RecordStatementQuery { holders, disclose, private }): Query<RecordStatementQuery>,
 ) -> Result<HttpResponse, Problem> {
     let caller = &caller.identity;
-    let target = Target::new(path.into_inner(), caller)?.held_by(&state, caller, holders.as_deref(), private)?;
+    let target = Target::new(path.into_inner(), caller)?.held_by(
+        &state,
+        caller,
+        holders.as_deref(),
+        private,
+    )?;
     let (view, record_type) = (View::new(&state, caller, false)?, target.record_type.clone());
-    if state.api.members.registry().record_types.get(&record_type).is_some_and(|found| found.keyed.is_none()) {
-        return Err(Problem::bad_request(format!("records of type '{record_type}' have no key; ask for a period")));
+    if state
+        .api
+        .members
+        .registry()
+        .record_types
+        .get(&record_type)
+        .is_some_and(|found| found.keyed.is_none())
+    {
+        return Err(Problem::bad_request(format!(
+            "records of type '{record_type}' have no key; ask for a period"
+        )));
     }
     let who = caller.clone();
     respond(view, caller, &record_type, move |view| {
@@ -105,7 +125,10 @@ pub async fn of_balance(
     let (book, caller): (Name, _) = (part("book", &book)?, &caller.identity);
     let (view, span) = (View::new(&state, caller, false)?, query.span(&book));
     let Some(private) = BookAccess::of(&state, caller, &book).await? else {
-        return respond(view, caller, &book, move |view| Ok(Writer::balance_on(&*view, span, value_date)?)).await;
+        return respond(view, caller, &book, move |view| {
+            Ok(Writer::balance_on(&*view, span, value_date)?)
+        })
+        .await;
     };
     private.check(&span.id(), None)?;
     let (opening, head) = open(&state, &private.keeper, span.id()).await?;
@@ -115,18 +138,23 @@ pub async fn of_balance(
     .await
 }
 
-/// The way to a private balance, and a head whose state has its root. The node keeps no earlier trees, so a decision
-/// in between takes another attempt.
-async fn open(state: &web::Data<State>, keeper: &Name, id: BalanceId) -> Result<(BalanceOpening, Head), Problem> {
+/// The way to a private balance, and a head whose state has its root. The node keeps no earlier
+/// trees, so a decision in between takes another attempt.
+async fn open(
+    state: &web::Data<State>,
+    keeper: &Name,
+    id: BalanceId,
+) -> Result<(BalanceOpening, Head), Problem> {
     for _ in 0..OPENING_ATTEMPTS {
-        let (head, node, keeper, id) = (state.api.ledger.head(), state.clone(), keeper.clone(), id.clone());
+        let (head, node, keeper, id) =
+            (state.api.ledger.head(), state.clone(), keeper.clone(), id.clone());
         caught_up(state, &keeper).await?;
         let (opening, decision) = blocking(move || {
             let (reader, organisation) = (&node.api.vault.books, &id.organisation(&keeper));
             if read(&node, |books| books.awaits_root(&id.book, organisation))? {
                 return Err(Problem::busy(format!(
-                    "the accounts of {organisation} were restated; they can be proven again once {keeper} has accepted \
-                     another record that {organisation} holds in this book"
+                    "the accounts of {organisation} were restated; they can be proven again once \
+                     {keeper} has accepted another record that {organisation} holds in this book"
                 )));
             }
             let _unchanged = reader.hold();
@@ -144,11 +172,18 @@ async fn open(state: &web::Data<State>, keeper: &Name, id: BalanceId) -> Result<
 
 fn unused(id: &BalanceId) -> String {
     let control = match Control::of_asset(&id.asset) {
-        None => return format!("there was no movement of {id}, and a private book proves only what was moved"),
+        None => {
+            return format!(
+                "there was no movement of {id}, and a private book proves only what was moved"
+            );
+        }
         Some((_, Some(asset))) => format!("a credit limit for {asset}"),
         Some((_, None)) => "a freeze".into(),
     };
-    format!("{} never had {control} in book '{}', and a private book cannot prove that", id.account, id.book)
+    format!(
+        "{} never had {control} in book '{}', and a private book cannot prove that",
+        id.account, id.book
+    )
 }
 
 async fn respond(
@@ -165,17 +200,28 @@ async fn respond(
     while !is_prepared {
         let (mut writer, view, turn) = work;
         (is_prepared, work) =
-            blocking(move || Ok((writer.prepare(&view, SCANNED_MOVEMENTS)?, (writer, view, turn)))).await?;
+            blocking(move || Ok((writer.prepare(&view, SCANNED_MOVEMENTS)?, (writer, view, turn))))
+                .await?;
     }
-    let pieces = stream::try_unfold((work, Throttle::default()), async |((mut writer, view, turn), mut throttle)| {
-        let made = blocking(move || Ok((writer.next(&view, PIECE_BYTES)?, (writer, view, turn))));
-        let (piece, work) = made.await.map_err(|problem| io::Error::other(problem.to_string()))?;
-        throttle.after(piece.len()).await;
-        Ok::<_, io::Error>((!piece.is_empty()).then_some((Bytes::from(piece), (work, throttle))))
-    });
+    let pieces = stream::try_unfold(
+        (work, Throttle::default()),
+        async |((mut writer, view, turn), mut throttle)| {
+            let made =
+                blocking(move || Ok((writer.next(&view, PIECE_BYTES)?, (writer, view, turn))));
+            let (piece, work) =
+                made.await.map_err(|problem| io::Error::other(problem.to_string()))?;
+            throttle.after(piece.len()).await;
+            Ok::<_, io::Error>(
+                (!piece.is_empty()).then_some((Bytes::from(piece), (work, throttle))),
+            )
+        },
+    );
     Ok(HttpResponse::Ok()
         .content_type(OCTETS)
-        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.statement\"")))
+        .insert_header((
+            header::CONTENT_DISPOSITION,
+            format!("attachment; filename=\"{name}.statement\""),
+        ))
         .streaming(pieces))
 }
 
@@ -220,13 +266,28 @@ impl Source for View {
         if self.before.is_some() { &self.node.api.vault.books } else { &self.tables }
     }
 
-    fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError> {
-        self.node.api.ledger.transaction_at(ChangePosition { height, position: position.into() }).map_err(unread)
+    fn transaction(
+        &self,
+        height: Height,
+        position: u32,
+    ) -> Result<Option<TransactionBytes>, StateError> {
+        self.node
+            .api
+            .ledger
+            .transaction_at(ChangePosition { height, position: position.into() })
+            .map_err(unread)
     }
 
-    fn content(&self, id: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError> {
+    fn content(
+        &self,
+        id: &Hash,
+        private: &PrivateRecord,
+    ) -> Result<Option<PrivateContent>, StateError> {
         let Some(access) = &self.access else { return Ok(None) };
-        let Visibility::Content(content) = access.view().content(id, private).map_err(unread)? else { return Ok(None) };
+        let Visibility::Content(content) = access.view().content(id, private).map_err(unread)?
+        else {
+            return Ok(None);
+        };
         access.log(id);
         Ok(Some(*content))
     }
@@ -236,11 +297,14 @@ impl From<WriteError> for Problem {
     fn from(error: WriteError) -> Self {
         let kind = match error {
             WriteError::State(error) => return ReadError::from(error).into(),
-            WriteError::NoBlock | WriteError::AfterHead(_) | WriteError::OtherRoot => ProblemKind::NothingCertified,
-            WriteError::Unknown(_) | WriteError::NoTally(_) => ProblemKind::NotFound,
-            WriteError::BeforeTally(..) | WriteError::Empty | WriteError::Fields | WriteError::Span(_) => {
-                ProblemKind::BadRequest
+            WriteError::NoBlock | WriteError::AfterHead(_) | WriteError::OtherRoot => {
+                ProblemKind::NothingCertified
             }
+            WriteError::Unknown(_) | WriteError::NoTally(_) => ProblemKind::NotFound,
+            WriteError::BeforeTally(..)
+            | WriteError::Empty
+            | WriteError::Fields
+            | WriteError::Span(_) => ProblemKind::BadRequest,
         };
         Self::new(kind, error.to_string())
     }

@@ -19,8 +19,8 @@ use minidlt_services::{
 };
 use minidlt_storage::{fork, index::Progress};
 use minidlt_wire::{
-    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Indexes, NetworkName, NextExpiry, Peer, PeerState,
-    RecordedEvidence, RulesStatus, Status, Validity,
+    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Indexes, NetworkName,
+    NextExpiry, Peer, PeerState, RecordedEvidence, RulesStatus, Status, Validity,
 };
 
 use super::private_books;
@@ -39,7 +39,11 @@ pub async fn get(state: web::Data<State>, By(caller): By) -> Result<HttpResponse
     )?;
     let asked = state.clone();
     let (evidence, books, peers) = blocking(move || {
-        Ok((evidence(&asked)?, private_books::statuses(&asked, &caller.identity.organisation, &peers)?, peers))
+        Ok((
+            evidence(&asked)?,
+            private_books::statuses(&asked, &caller.identity.organisation, &peers)?,
+            peers,
+        ))
     })
     .await?;
     let head = api.ledger.head();
@@ -58,7 +62,12 @@ pub async fn get(state: web::Data<State>, By(caller): By) -> Result<HttpResponse
             waits_for: Some(consensus.waits_for),
         },
         voting: sync.voting,
-        fork: sync.fork.map(|fork::Fork { ours, theirs, shown_by, seen }| Fork { ours, theirs, shown_by, seen }),
+        fork: sync.fork.map(|fork::Fork { ours, theirs, shown_by, seen }| Fork {
+            ours,
+            theirs,
+            shown_by,
+            seen,
+        }),
         predecessor: state.origin.clone(),
         recoveries: state.lineage.recoveries().to_vec(),
         height: head.height,
@@ -113,9 +122,12 @@ fn rules(state: &State) -> RulesStatus {
     let (registry, latest) = (members.registry(), RulesVersion::LATEST);
     let waits_for = members.validators_without(latest, me);
     let is_behind = |node: &Identity| {
-        node != me && !waits_for.contains(node) && members.programs().known_by(node).is_some_and(|knows| knows < latest)
+        node != me
+            && !waits_for.contains(node)
+            && members.programs().known_by(node).is_some_and(|knows| knows < latest)
     };
-    let nodes = registry.nodes.values().filter(|node| node.standing.is_active()).map(Node::identity);
+    let nodes =
+        registry.nodes.values().filter(|node| node.standing.is_active()).map(Node::identity);
     RulesStatus {
         version: registry.rules,
         known: latest,
@@ -126,7 +138,8 @@ fn rules(state: &State) -> RulesStatus {
 }
 
 fn indexes(progress: &Progress) -> Indexes {
-    let state = |is_being_made| if is_being_made { IndexState::BeingMade } else { IndexState::Ready };
+    let state =
+        |is_being_made| if is_being_made { IndexState::BeingMade } else { IndexState::Ready };
     let fields = progress.fields.iter().map(|index| IndexedField {
         field: index.field.clone(),
         height: index.height,
@@ -141,7 +154,11 @@ fn evidence(state: &State) -> Result<Vec<RecordedEvidence>, Problem> {
     let mut list = Vec::new();
     for voter in state.api.members.validators().as_slice() {
         let records = state.api.ledger.evidence(&voter.identity)?;
-        list.extend(records.into_iter().map(|record| RecordedEvidence { voter: voter.identity.clone(), record }));
+        list.extend(
+            records
+                .into_iter()
+                .map(|record| RecordedEvidence { voter: voter.identity.clone(), record }),
+        );
     }
     Ok(list)
 }

@@ -16,8 +16,8 @@ use minidlt_services::messages::{
 };
 use minidlt_storage::ledger::reader::Inclusion;
 use minidlt_wire::{
-    ClockSkew, CommittedStatus, CommittedTag, DumpReason, DumpedStatus, DumpedTag, PendingStatus, PendingTag,
-    ProblemKind, RejectedStatus, RejectedTag, SUPERSEDED_HEADER,
+    ClockSkew, CommittedStatus, CommittedTag, DumpReason, DumpedStatus, DumpedTag, PendingStatus,
+    PendingTag, ProblemKind, RejectedStatus, RejectedTag, SUPERSEDED_HEADER,
 };
 
 use super::{
@@ -61,36 +61,52 @@ pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
             (DumpReason::AcceptanceMissing, &**missing, because)
         }
         Cause::Clock { ahead_millis, proposer } => {
-            let since = proposer.as_ref().map(|one| format!(" since a block of {one}")).unwrap_or_default();
+            let since =
+                proposer.as_ref().map(|one| format!(" since a block of {one}")).unwrap_or_default();
             let because = format!(
-                "nobody's acceptance was missing: the ledger's time is {} s ahead of this node's clock{since}, so one of \
-                 the two clocks is wrong",
+                "nobody's acceptance was missing: the ledger's time is {} s ahead of this node's \
+                 clock{since}, so one of the two clocks is wrong",
                 ahead_millis / 1_000
             );
             (DumpReason::NobodyMissing, nobody, because)
         }
         Cause::Keeper(keeper) => {
-            let because =
-                format!("{keeper}, the keeper of its books, did not decide it; submit it again when that is back");
+            let because = format!(
+                "{keeper}, the keeper of its books, did not decide it; submit it again when that \
+                 is back"
+            );
             (DumpReason::AcceptanceMissing, nobody, because)
         }
         Cause::NobodyMissing => {
-            let because = "nobody's acceptance was missing: its life was too short for what was waiting before it";
+            let because = "nobody's acceptance was missing: its life was too short for what was \
+                           waiting before it";
             (DumpReason::NobodyMissing, nobody, because.to_owned())
         }
         Cause::NotSeen => {
-            let because = "this node took no part in the agreement of that time and cannot tell who was missing";
+            let because = "this node took no part in the agreement of that time and cannot tell \
+                           who was missing";
             (DumpReason::NotSeen, nobody, because.to_owned())
         }
     };
-    let detail = format!("no block created up to {} held it, so none ever will; {because}", rfc3339(expires));
+    let detail = format!(
+        "no block created up to {} held it, so none ever will; {because}",
+        rfc3339(expires)
+    );
     let clock = match cause {
         Cause::Clock { ahead_millis, proposer } => {
             Some(ClockSkew { ahead_ms: *ahead_millis, proposer: proposer.clone() })
         }
         _ => None,
     };
-    DumpedStatus { id, status: DumpedTag::Tag, expires, reason, missing: missing.to_vec(), detail, clock }
+    DumpedStatus {
+        id,
+        status: DumpedTag::Tag,
+        expires,
+        reason,
+        missing: missing.to_vec(),
+        detail,
+        clock,
+    }
 }
 
 pub fn rejected(id: Hash, reason: &Refusal) -> RejectedStatus {
@@ -103,34 +119,49 @@ pub fn rejected(id: Hash, reason: &Refusal) -> RejectedStatus {
     }
 }
 
-pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String>) -> Result<HttpResponse, Problem> {
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<String>,
+) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
     if let Some(answer) = on_ledger(&state, id, &caller.identity).await? {
         return Ok(answer);
     }
     match state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
         PoolStatus::Pending(transaction) => {
-            let consensus = state.ask("consensus", &state.api.consensus, GetConsensusStatus).await?;
+            let consensus =
+                state.ask("consensus", &state.api.consensus, GetConsensusStatus).await?;
             let network = state.network;
             in_turn(&state.shown, &caller.identity, move || {
                 let transaction = Some(Box::new(view(&network, &transaction.bytes)?));
-                encode(&PendingStatus { missing: Some(consensus.missing), transaction, ..pending(id) })
+                encode(&PendingStatus {
+                    missing: Some(consensus.missing),
+                    transaction,
+                    ..pending(id)
+                })
             })
             .await
         }
-        PoolStatus::Expired { expires, cause } => Ok(HttpResponse::Ok().json(dumped(id, expires, &cause))),
+        PoolStatus::Expired { expires, cause } => {
+            Ok(HttpResponse::Ok().json(dumped(id, expires, &cause)))
+        }
         PoolStatus::Rejected(reason) => Ok(HttpResponse::Ok().json(rejected(id, &reason))),
         // It may have been committed between the two lookups.
         PoolStatus::Unknown => match on_ledger(&state, id, &caller.identity).await? {
             Some(answer) => Ok(answer),
-            None => {
-                Err(Problem::not_found(format!("transaction {id} is neither on the ledger nor waiting at this node")))
-            }
+            None => Err(Problem::not_found(format!(
+                "transaction {id} is neither on the ledger nor waiting at this node"
+            ))),
         },
     }
 }
 
-async fn on_ledger(state: &web::Data<State>, id: Hash, caller: &Identity) -> Result<Option<HttpResponse>, Problem> {
+async fn on_ledger(
+    state: &web::Data<State>,
+    id: Hash,
+    caller: &Identity,
+) -> Result<Option<HttpResponse>, Problem> {
     let (reading, access) = (state.clone(), state.private.access(caller).ok());
     let made = made_in_turn(&state.shown, caller, move || {
         let id = transaction_of(&reading, id)?;
@@ -140,9 +171,14 @@ async fn on_ledger(state: &web::Data<State>, id: Hash, caller: &Identity) -> Res
             access.add_contents(slice::from_mut(&mut transaction), MAX_BULK_TRANSACTION_BYTES)?;
             super::contents::add_names(&reading, &mut transaction)?;
         }
-        let revisions = if located.outcome.is_ok() { made_by(&reading, &transaction.body)? } else { vec![] };
-        encode(&CommittedStatus { revisions, transaction: Some(Box::new(transaction)), ..committed(id, located) })
-            .map(Some)
+        let revisions =
+            if located.outcome.is_ok() { made_by(&reading, &transaction.body)? } else { vec![] };
+        encode(&CommittedStatus {
+            revisions,
+            transaction: Some(Box::new(transaction)),
+            ..committed(id, located)
+        })
+        .map(Some)
     });
     Ok(made.await?.map(json_text))
 }
@@ -170,8 +206,8 @@ pub async fn receipt(
         Err(match ledger.locate(&id)? {
             Some(Inclusion { height, .. }) => {
                 let detail = format!(
-                    "the transaction is committed in block {height}; its receipt needs the block after that, which \
-                     certifies its result"
+                    "the transaction is committed in block {height}; its receipt needs the block \
+                     after that, which certifies its result"
                 );
                 Problem::new(ProblemKind::ReceiptNotReady, detail).at(height)
             }
@@ -185,5 +221,8 @@ pub async fn receipt(
     if superseded > 0 {
         response.insert_header((SUPERSEDED_HEADER, superseded));
     }
-    Ok(response.content_type("application/json").insert_header((header::CONTENT_DISPOSITION, name)).body(text))
+    Ok(response
+        .content_type("application/json")
+        .insert_header((header::CONTENT_DISPOSITION, name))
+        .body(text))
 }

@@ -1,5 +1,5 @@
-//! Waits until transactions are committed. A new head wakes it, there is no polling. One deadline limits the whole
-//! wait.
+//! Waits until transactions are committed. A new head wakes it, there is no polling. One deadline
+//! limits the whole wait.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -19,7 +19,9 @@ const DEFAULT_WAIT: Duration = Duration::from_secs(5);
 pub fn is_simulation(query: &SubmitQuery) -> Result<bool, Problem> {
     match query {
         SubmitQuery { simulate: true, wait: None, timeout: None } => Ok(true),
-        SubmitQuery { simulate: true, .. } => Err(Problem::bad_request("simulate=true with wait: there is no commit")),
+        SubmitQuery { simulate: true, .. } => {
+            Err(Problem::bad_request("simulate=true with wait: there is no commit"))
+        }
         SubmitQuery { simulate: false, .. } => Ok(false),
     }
 }
@@ -32,10 +34,15 @@ pub fn time(query: &SubmitQuery, longest: Duration) -> Result<Option<Duration>, 
         (Some("committed"), None) => Ok(Some(DEFAULT_WAIT.min(longest))),
         (Some("committed"), Some(text)) => match duration(text) {
             Some(time) if time <= longest => Ok(Some(time)),
-            Some(_) => Err(Problem::bad_request(format!("timeout={text}: at most {} s", longest.as_secs()))),
+            Some(_) => Err(Problem::bad_request(format!(
+                "timeout={text}: at most {} s",
+                longest.as_secs()
+            ))),
             None => Err(Problem::bad_request(format!("timeout={text}: say it like 5s or 500ms"))),
         },
-        (Some(other), _) => Err(Problem::bad_request(format!("wait={other}: only 'committed' can be waited for"))),
+        (Some(other), _) => {
+            Err(Problem::bad_request(format!("wait={other}: only 'committed' can be waited for")))
+        }
     }
 }
 
@@ -49,11 +56,16 @@ fn duration(text: &str) -> Option<Duration> {
 type Places = BTreeMap<Hash, Inclusion>;
 
 /// Waits up to `time` until all transactions are committed. Returns the places of those that are.
-pub async fn committed(state: &web::Data<State>, ids: Vec<Hash>, time: Duration) -> Result<Places, Problem> {
+pub async fn committed(
+    state: &web::Data<State>,
+    ids: Vec<Hash>,
+    time: Duration,
+) -> Result<Places, Problem> {
     until_found(state, ids, time, |_, id| Ok(id)).await
 }
 
-/// Waits a moment for a transaction or a private record, of whose commit another node may have told the caller.
+/// Waits a moment for a transaction or a private record, of whose commit another node may have told
+/// the caller.
 pub async fn known(state: &web::Data<State>, id: Hash) -> Result<(), Problem> {
     until_found(state, vec![id], COMMITTED_WAIT, transaction_of).await.map(drop)
 }
@@ -64,8 +76,13 @@ pub async fn block(state: &State, height: Height) {
     drop(tokio::time::timeout(COMMITTED_WAIT, heads.wait_for(|head| head.height >= height)).await);
 }
 
-/// The caller's right to see private records. Waits a moment if the transaction is not committed here yet.
-pub async fn access(state: &web::Data<State>, caller: &Identity, id: Hash) -> Result<Access, Problem> {
+/// The caller's right to see private records. Waits a moment if the transaction is not committed
+/// here yet.
+pub async fn access(
+    state: &web::Data<State>,
+    caller: &Identity,
+    id: Hash,
+) -> Result<Access, Problem> {
     let access = state.private.access(caller)?;
     known(state, id).await?;
     Ok(access)
@@ -91,7 +108,8 @@ async fn until_found(
     let (mut found, mut missing) = (Places::new(), ids);
     let mut heads = state.api.ledger.heads();
     while !missing.is_empty() {
-        // Mark the head as seen before the lookup, so that a block committed meanwhile wakes this task again.
+        // Mark the head as seen before the lookup, so that a block committed meanwhile wakes this
+        // task again.
         heads.borrow_and_update();
         let node = state.clone();
         (found, missing) = blocking(move || look(&node, found, missing, resolve)).await?;
@@ -110,8 +128,8 @@ async fn until_found(
 /// How long a proof waits for the block that certifies the last one.
 const CERTIFIED_WAIT: Duration = Duration::from_secs(2);
 
-/// Waits until the present state can be proven. A header certifies the state before its own block, so after a change, this
-/// takes one block more.
+/// Waits until the present state can be proven. A header certifies the state before its own block,
+/// so after a change, this takes one block more.
 pub async fn certified(state: &web::Data<State>) {
     let mut heads = state.api.ledger.heads();
     let version = heads.borrow_and_update().state_version;
@@ -122,17 +140,24 @@ pub async fn certified(state: &web::Data<State>) {
     }
 }
 
-/// Looks up each missing transaction once. Returns all that were found so far, and those still missing.
+/// Looks up each missing transaction once. Returns all that were found so far, and those still
+/// missing.
 fn look(
     state: &State,
     mut found: Places,
     missing: Vec<Hash>,
     resolve: Resolver,
 ) -> Result<(Places, Vec<Hash>), Problem> {
-    // A block is in the database a moment before it is the head. Until then, the next request would not see its effects.
+    // A block is in the database a moment before it is the head. Until then, the next request would
+    // not see its effects.
     let (head, mut still_missing) = (state.api.ledger.head().height, Vec::new());
     for id in missing {
-        match state.api.ledger.locate(&resolve(state, id)?)?.filter(|located| located.height <= head) {
+        match state
+            .api
+            .ledger
+            .locate(&resolve(state, id)?)?
+            .filter(|located| located.height <= head)
+        {
             Some(located) => drop(found.insert(id, located)),
             None => still_missing.push(id),
         }

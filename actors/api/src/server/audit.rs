@@ -7,5 +7,9 @@ use minidlt_protocol::types::Identity;
 use minidlt_services::audit;
 
 pub fn note(caller: &Identity, used: fmt::Arguments<'_>) {
-    audit::log(module_path!(), &[("caller", Value::from_display(caller))], format_args!("{caller} {used}"));
+    audit::log(
+        module_path!(),
+        &[("caller", Value::from_display(caller))],
+        format_args!("{caller} {used}"),
+    );
 }

@@ -1,5 +1,6 @@
-//! Authentication and authorisation. The TLS certificate names the member, and the CA of its organisation must have
-//! issued it; or else the caller has signed in ([`super::sign_in`]). What the member may do is decided only by the registry.
+//! Authentication and authorisation. The TLS certificate names the member, and the CA of its
+//! organisation must have issued it; or else the caller has signed in ([`super::sign_in`]). What
+//! the member may do is decided only by the registry.
 
 use std::{
     any::Any,
@@ -47,9 +48,13 @@ pub struct Client {
 }
 
 impl Client {
-    /// The roles that the member has now. A certificate that was stolen is worth nothing when its CA was replaced, so it
-    /// is checked again when other CAs are trusted. It may have expired since: a connection outlasts that.
-    fn roles(&self, api @ Api { tls, members, me, .. }: &Api) -> Result<BTreeSet<Role>, CallerRefusal> {
+    /// The roles that the member has now. A certificate that was stolen is worth nothing when its
+    /// CA was replaced, so it is checked again when other CAs are trusted. It may have expired
+    /// since: a connection outlasts that.
+    fn roles(
+        &self,
+        api @ Api { tls, members, me, .. }: &Api,
+    ) -> Result<BTreeSet<Role>, CallerRefusal> {
         let trusted = tls.now().authority.clone();
         let mut checked_by = self.checked_by.lock().unwrap_or_else(PoisonError::into_inner);
         if !Arc::ptr_eq(&checked_by, &trusted) {
@@ -122,20 +127,33 @@ pub fn refusal(state: &State, request: &ServiceRequest, reason: &CallerRefusal) 
     match reason {
         _ if request.path() == "/" && request.method() == Method::GET => {
             let sign_in = state.sign_in.as_ref().map(|sign_in| sign_in.settings.url.as_str());
-            help::page((*reason != TlsRefusal::NoCertificate.into()).then(|| reason.to_string()), sign_in)
+            help::page(
+                (*reason != TlsRefusal::NoCertificate.into()).then(|| reason.to_string()),
+                sign_in,
+            )
         }
         // So that others without a certificate find a free place.
-        CallerRefusal::Certificate(TlsRefusal::NoCertificate) => closing(&Problem::certificate_required()),
+        CallerRefusal::Certificate(TlsRefusal::NoCertificate) => {
+            closing(&Problem::certificate_required())
+        }
         // The blocks that this node still lacks may say otherwise, and other nodes have them.
         reason
-            if !matches!(reason, CallerRefusal::Revoked(_) | CallerRefusal::Certificate(TlsRefusal::Revoked(_)))
-                && *state.api.progress.borrow() != Progress::CaughtUp =>
+            if !matches!(
+                reason,
+                CallerRefusal::Revoked(_) | CallerRefusal::Certificate(TlsRefusal::Revoked(_))
+            ) && *state.api.progress.borrow() != Progress::CaughtUp =>
         {
-            closing(&Problem::not_ready(format!("{reason}, by the blocks that this node has so far; try another node")))
+            closing(&Problem::not_ready(format!(
+                "{reason}, by the blocks that this node has so far; try another node"
+            )))
         }
-        // Who was refused from the start stays so on this connection, but may be enrolled, resumed or renewed later.
-        reason if connected(request.request()).is_err() => closing(&Problem::forbidden(reason.to_string())),
-        // Who was trusted before may have another certificate by now, which it can show only on a new connection.
+        // Who was refused from the start stays so on this connection, but may be enrolled, resumed
+        // or renewed later.
+        reason if connected(request.request()).is_err() => {
+            closing(&Problem::forbidden(reason.to_string()))
+        }
+        // Who was trusted before may have another certificate by now, which it can show only on a
+        // new connection.
         reason if reason.is_of_ca() => closing(&Problem::not_ready(reason.to_string())),
         reason => Problem::forbidden(reason.to_string()).error_response(),
     }
@@ -169,15 +187,17 @@ impl Caller {
         match &self.proof {
             Proof::Certificate(client) => {
                 let reason = client.roles(&state.api).err()?;
-                Some(if reason.is_of_ca() { "its certificate is not trusted any more" } else { INACTIVE })
+                Some(if reason.is_of_ca() {
+                    "its certificate is not trusted any more"
+                } else {
+                    INACTIVE
+                })
             }
             Proof::Ticket(ticket) => {
                 let registry = state.api.members.registry();
-                if state
-                    .sign_in
-                    .as_ref()
-                    .is_some_and(|all| all.user(ticket, &registry).is_ok_and(|user| user == self.identity))
-                {
+                if state.sign_in.as_ref().is_some_and(|all| {
+                    all.user(ticket, &registry).is_ok_and(|user| user == self.identity)
+                }) {
                     return None;
                 }
                 Some(if roles(&self.identity, &state.api.me.organisation, &registry).is_ok() {
@@ -189,34 +209,52 @@ impl Caller {
         }
     }
 
-    /// Refuses a change that is not signed in itself, unless the caller has a certificate or its key confirms it. So
-    /// whoever captures a session or the provider only reads.
+    /// Refuses a change that is not signed in itself, unless the caller has a certificate or its
+    /// key confirms it. So whoever captures a session or the provider only reads.
     pub fn confirms(&self, state: &State, request: &HttpRequest) -> Result<(), Problem> {
-        let (Proof::Ticket(_), Some(sign_in)) = (&self.proof, &state.sign_in) else { return Ok(()) };
+        let (Proof::Ticket(_), Some(sign_in)) = (&self.proof, &state.sign_in) else {
+            return Ok(());
+        };
         let key = sign_in.key_of(&sign_in.name_of(&self.identity), &state.api.members.registry());
-        sign_in.confirm(request, &state.network, &self.identity, &key.ok_or_else(|| Problem::internal("no such user"))?)
+        sign_in.confirm(
+            request,
+            &state.network,
+            &self.identity,
+            &key.ok_or_else(|| Problem::internal("no such user"))?,
+        )
     }
 
     pub fn require(&self, role: Role) -> Result<(), Problem> {
         if self.roles.contains(&role) {
             return Ok(());
         }
-        Err(Problem::forbidden(format!("{} has not the role '{role}' that this needs", self.identity)))
+        Err(Problem::forbidden(format!(
+            "{} has not the role '{role}' that this needs",
+            self.identity
+        )))
     }
 
     /// Refuses who may not stop this node, copy its ledger, and so on.
     pub fn administers(&self, node: &Api) -> Result<(), Problem> {
         self.require(Role::Admin)?;
         if matches!(self.proof, Proof::Ticket(_)) {
-            return Err(Problem::forbidden("administering a node needs a certificate; use the address of its API"));
+            return Err(Problem::forbidden(
+                "administering a node needs a certificate; use the address of its API",
+            ));
         }
         let own = &node.me.organisation;
         // Whom one host has admitted must not stop the nodes of all.
-        let votes = || node.members.registry().voters().any(|one| *one == self.identity.organisation);
-        if (node.administrators == Administrators::All && votes()) || self.identity.organisation == *own {
+        let votes =
+            || node.members.registry().voters().any(|one| *one == self.identity.organisation);
+        if (node.administrators == Administrators::All && votes())
+            || self.identity.organisation == *own
+        {
             return Ok(());
         }
-        Err(Problem::forbidden(format!("{} is not an administrator of {own}, which runs this node", self.identity)))
+        Err(Problem::forbidden(format!(
+            "{} is not an administrator of {own}, which runs this node",
+            self.identity
+        )))
     }
 }
 

@@ -1,4 +1,5 @@
-//! Reading the body of a request, with bounds on its size, on the time it takes, and on the memory for all bodies.
+//! Reading the body of a request, with bounds on its size, on the time it takes, and on the memory
+//! for all bodies.
 
 use actix_web::{
     HttpRequest,
@@ -21,7 +22,8 @@ pub struct Body<'a> {
     _room: Memory<'a>,
 }
 
-/// The memory that is reserved for one body: from the total, and from the shares of its caller and of its organisation.
+/// The memory that is reserved for one body: from the total, and from the shares of its caller and
+/// of its organisation.
 struct Memory<'a> {
     state: &'a State,
     caller: &'a Identity,
@@ -42,7 +44,8 @@ pub async fn read<'a>(
         return Err(Problem::body_too_large(limit));
     }
     let time = state.api.limits.body_time;
-    let late = || Problem::request_timeout(format!("the body did not come within {} s", time.as_secs()));
+    let late =
+        || Problem::request_timeout(format!("the body did not come within {} s", time.as_secs()));
     let room = Memory::none(state, caller)?;
     tokio::time::timeout(time, collect(room, payload, limit)).await.map_err(|_| late())?
 }
@@ -50,22 +53,29 @@ pub async fn read<'a>(
 fn told_length(request: &HttpRequest) -> Result<Option<usize>, Problem> {
     let Some(value) = request.headers().get(header::CONTENT_LENGTH) else { return Ok(None) };
     let length = value.to_str().ok().and_then(|text| text.parse().ok());
-    length.map(Some).ok_or_else(|| Problem::bad_request("the header Content-Length is not a length"))
+    length
+        .map(Some)
+        .ok_or_else(|| Problem::bad_request("the header Content-Length is not a length"))
 }
 
-/// Reserves memory only for bytes that have arrived. So a caller cannot take memory from others by declaring a large
-/// length.
-async fn collect(mut room: Memory<'_>, mut payload: Payload, limit: usize) -> Result<Body<'_>, Problem> {
+/// Reserves memory only for bytes that have arrived. So a caller cannot take memory from others by
+/// declaring a large length.
+async fn collect(
+    mut room: Memory<'_>,
+    mut payload: Payload,
+    limit: usize,
+) -> Result<Body<'_>, Problem> {
     let mut bytes = BytesMut::new();
     while let Some(chunk) = payload.next().await {
-        let chunk = chunk.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?;
+        let chunk =
+            chunk.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?;
         let length = bytes.len() + chunk.len();
         if length > limit {
             return Err(Problem::body_too_large(limit));
         }
         let kibibytes = length.div_ceil(1024) - bytes.len().div_ceil(1024);
-        // Only a body without any memory waits for some. If others waited, too, they could all wait for each other
-        // (deadlock).
+        // Only a body without any memory waits for some. If others waited, too, they could all wait
+        // for each other (deadlock).
         room.grow(kibibytes, bytes.is_empty()).await?;
         bytes.extend_from_slice(&chunk);
     }
@@ -89,7 +99,10 @@ impl<'a> Memory<'a> {
         let State { bodies: Limit { callers: bodies, .. }, api, .. } = self.state;
         if !self.of_share.grow(kibibytes) {
             let share = bodies.quotas.quota();
-            return Err(Problem::caller_share_full(self.caller, format_args!("{share} KiB of bodies")));
+            return Err(Problem::caller_share_full(
+                self.caller,
+                format_args!("{share} KiB of bodies"),
+            ));
         }
         let permits = u32::try_from(kibibytes).map_err(|_| full())?;
         let of_organisation = &mut self.of_organisation;
@@ -101,7 +114,10 @@ impl<'a> Memory<'a> {
             });
             room.await.ok().and_then(Result::ok)
         } else {
-            of_organisation.grow(kibibytes).then(|| bodies.whole.try_acquire_many(permits).ok()).flatten()
+            of_organisation
+                .grow(kibibytes)
+                .then(|| bodies.whole.try_acquire_many(permits).ok())
+                .flatten()
         };
         self.of_whole.merge(more.ok_or_else(full)?);
         Ok(())

@@ -1,12 +1,14 @@
-//! What callers may keep of an answer, and for how long (RFC 9111). A caller that has kept one names its tag, and gets
-//! 304 without a body if the answer is still the same. All answers that are not made here must not be stored: they change,
-//! and may have private contents, which can be destroyed later.
+//! What callers may keep of an answer, and for how long (RFC 9111). A caller that has kept one
+//! names its tag, and gets 304 without a body if the answer is still the same. All answers that are
+//! not made here must not be stored: they change, and may have private contents, which can be
+//! destroyed later.
 
 use actix_web::{
     HttpRequest, HttpResponse,
     body::MessageBody,
     http::header::{
-        self, CacheControl, CacheDirective, ETag, EntityTag, Header as _, HeaderMap, HeaderValue, IfNoneMatch,
+        self, CacheControl, CacheDirective, ETag, EntityTag, Header as _, HeaderMap, HeaderValue,
+        IfNoneMatch,
     },
 };
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
@@ -41,7 +43,12 @@ pub fn nowhere_by_default(headers: &mut HeaderMap) {
     }
 }
 
-fn tagged<T>(request: &HttpRequest, kind: &'static str, content: T, directives: Vec<CacheDirective>) -> HttpResponse
+fn tagged<T>(
+    request: &HttpRequest,
+    kind: &'static str,
+    content: T,
+    directives: Vec<CacheDirective>,
+) -> HttpResponse
 where
     T: AsRef<[u8]> + MessageBody + 'static,
 {

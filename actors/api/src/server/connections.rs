@@ -1,9 +1,9 @@
-//! Limits the connections of each source. Otherwise one host could keep all connections open, and nobody else could
-//! send a request.
+//! Limits the connections of each source. Otherwise one host could keep all connections open, and
+//! nobody else could send a request.
 //!
-//! Connections are counted after the TLS handshake, because actix-web does not report them earlier. A connection on
-//! which nothing is sent is closed when the time for the handshake is over. Against a host that opens thousands of
-//! them, use a firewall.
+//! Connections are counted after the TLS handshake, because actix-web does not report them earlier.
+//! A connection on which nothing is sent is closed when the time for the handshake is over. Against
+//! a host that opens thousands of them, use a firewall.
 
 use std::{
     net::{IpAddr, Shutdown},
@@ -21,11 +21,11 @@ use socket2::{SockRef, TcpKeepalive};
 
 use crate::State;
 
-/// Counted in `requests_refused`: one host has its whole share of connections. Its program opens too many, or many
-/// users are behind one address: spread them over several nodes.
+/// Counted in `requests_refused`: one host has its whole share of connections. Its program opens
+/// too many, or many users are behind one address: spread them over several nodes.
 const SOURCE_SHARE_FULL: &str = "source-share-full";
-/// Counted in `requests_refused`: callers without a certificate have their whole share of connections. Find out who
-/// they are. A firewall keeps them away.
+/// Counted in `requests_refused`: callers without a certificate have their whole share of
+/// connections. Find out who they are. A firewall keeps them away.
 const STRANGERS_SHARE_FULL: &str = "strangers-share-full";
 
 pub struct Connections {
@@ -52,19 +52,27 @@ impl Connections {
     }
 }
 
-/// Limits how long sent bytes may stay unacknowledged. actix-http has no such limit: a peer that stops reading would keep
-/// its connection and its buffers for ever.
+/// Limits how long sent bytes may stay unacknowledged. actix-http has no such limit: a peer that
+/// stops reading would keep its connection and its buffers for ever.
 pub fn limit_writing(state: &State, stream: &TcpStream) {
     let (time, socket) = (state.api.limits.write_time, SockRef::from(stream));
     let keep_alive = TcpKeepalive::new().with_time(time).with_interval(time);
-    if let Err(error) = socket.set_tcp_user_timeout(Some(time)).and_then(|()| socket.set_tcp_keepalive(&keep_alive)) {
+    if let Err(error) =
+        socket.set_tcp_user_timeout(Some(time)).and_then(|()| socket.set_tcp_keepalive(&keep_alive))
+    {
         log::warn!(error:%; "API: a connection goes without a write time limit: {error}");
     }
 }
 
-/// Called for each connection after its handshake. Closes it and returns `false` if its source already has its share.
-/// The place in the share is stored with the connection, and so released when it ends.
-pub fn admit_source(state: &State, sources: &Arc<Quotas<Source>>, stream: &TcpStream, data: &mut Extensions) -> bool {
+/// Called for each connection after its handshake. Closes it and returns `false` if its source
+/// already has its share. The place in the share is stored with the connection, and so released
+/// when it ends.
+pub fn admit_source(
+    state: &State,
+    sources: &Arc<Quotas<Source>>,
+    stream: &TcpStream,
+    data: &mut Extensions,
+) -> bool {
     // A connection without a peer address has already ended.
     let Ok(peer) = stream.peer_addr() else { return true };
     if let Some(place) = sources.take(&peer.ip().into(), 1) {
@@ -111,11 +119,14 @@ fn place_or_close<T: 'static>(
 impl State {
     fn tell_refused(&self, from: IpAddr, share: usize) {
         metrics::count(&self.api.metrics.requests_refused, SOURCE_SHARE_FULL);
-        if let Some(more) = self.connections.log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
+        if let Some(more) =
+            self.connections.log.lock().unwrap_or_else(PoisonError::into_inner).allow()
+        {
             let source = Source::from(from);
             log::warn!(
                 address:% = from, held_back = more;
-                "API: no connection with {source}: it has {share}, the most that one source may have{more}"
+                "API: no connection with {source}: it has {share}, the most that one source may \
+                 have{more}"
             );
         }
     }

@@ -1,4 +1,5 @@
-//! The form in which a caller wants its answer: large integers as text, and large answers compressed.
+//! The form in which a caller wants its answer: large integers as text, and large answers
+//! compressed.
 
 use std::{io::Write as _, sync::Arc};
 
@@ -33,17 +34,22 @@ pub struct Format {
 }
 
 impl Format {
-    /// What the caller asks for. The parameter is taken out of the query, because the handlers refuse what they do not
-    /// know.
+    /// What the caller asks for. The parameter is taken out of the query, because the handlers
+    /// refuse what they do not know.
     pub fn asked(request: &mut ServiceRequest) -> Result<Self, Problem> {
         let integers = take_integers(request)?;
         request.extensions_mut().insert(integers);
         Ok(Self { integers, is_compressed: takes_gzip(request.request()) })
     }
 
-    /// Gives a JSON answer this form. Others stay as they are, and so do files, which must be saved unchanged. `room` is
-    /// the caller's share that the answer uses. The work keeps it, because it continues if the caller disconnects.
-    pub async fn given<R>(self, response: ServiceResponse<BoxBody>, room: &Arc<R>) -> ServiceResponse<BoxBody>
+    /// Gives a JSON answer this form. Others stay as they are, and so do files, which must be saved
+    /// unchanged. `room` is the caller's share that the answer uses. The work keeps it, because it
+    /// continues if the caller disconnects.
+    pub async fn given<R>(
+        self,
+        response: ServiceResponse<BoxBody>,
+        room: &Arc<R>,
+    ) -> ServiceResponse<BoxBody>
     where
         R: Send + Sync + 'static,
     {
@@ -65,7 +71,12 @@ impl Format {
         ServiceResponse::new(request, response)
     }
 
-    async fn formed<R>(self, mut text: Bytes, headers: &mut HeaderMap, room: &Arc<R>) -> Result<Bytes, Problem>
+    async fn formed<R>(
+        self,
+        mut text: Bytes,
+        headers: &mut HeaderMap,
+        room: &Arc<R>,
+    ) -> Result<Bytes, Problem>
     where
         R: Send + Sync + 'static,
     {
@@ -94,19 +105,23 @@ impl Format {
 /// Whether the caller prefers a compressed answer.
 pub fn takes_gzip(request: &HttpRequest) -> bool {
     let accepted = AcceptEncoding::parse(request).ok();
-    let chosen = accepted.and_then(|accepted| accepted.negotiate([Encoding::gzip(), Encoding::identity()].iter()));
+    let chosen = accepted
+        .and_then(|accepted| accepted.negotiate([Encoding::gzip(), Encoding::identity()].iter()));
     chosen == Some(Encoding::gzip())
 }
 
 fn with_integers_as_text(text: &[u8]) -> Result<Bytes, Problem> {
-    let text = str::from_utf8(text).map_err(|error| Problem::internal(format!("the response is not text: {error}")))?;
+    let text = str::from_utf8(text)
+        .map_err(|error| Problem::internal(format!("the response is not text: {error}")))?;
     Ok(integers::as_text(text).into())
 }
 
 fn compressed(text: &[u8]) -> Result<Bytes, Problem> {
     let mut encoder = GzEncoder::new(Vec::with_capacity(text.len() / 4), Compression::fast());
     let written = encoder.write_all(text).and_then(|()| encoder.finish());
-    written.map(Bytes::from).map_err(|error| Problem::internal(format!("the answer cannot be compressed: {error}")))
+    written
+        .map(Bytes::from)
+        .map_err(|error| Problem::internal(format!("the answer cannot be compressed: {error}")))
 }
 
 /// Takes the parameter out of the query.
@@ -129,7 +144,11 @@ fn take_integers(request: &mut ServiceRequest) -> Result<Integers, Problem> {
         Some(TEXT) => {}
         Some(other) => return Err(wrong(INTEGERS, other, "write integers=text, or leave it out")),
     }
-    let place = if rest.is_empty() { request.path().to_owned() } else { format!("{}?{rest}", request.path()) };
+    let place = if rest.is_empty() {
+        request.path().to_owned()
+    } else {
+        format!("{}?{rest}", request.path())
+    };
     let mut parts = request.uri().clone().into_parts();
     parts.path_and_query = place.parse().ok();
     let uri = Uri::from_parts(parts).map_err(|error| Problem::bad_request(error.to_string()))?;

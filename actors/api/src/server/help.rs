@@ -1,4 +1,5 @@
-//! Pages for those who do not get in. They need no certificate, so they say nothing about the ledger.
+//! Pages for those who do not get in. They need no certificate, so they say nothing about the
+//! ledger.
 
 use actix_web::{
     HttpResponse, ResponseError as _,
@@ -11,15 +12,22 @@ const PAGE: &str = include_str!("help.html");
 
 /// The page at `/` for a caller whose certificate was refused for this reason, or who showed none.
 pub fn page(reason: Option<String>, sign_in: Option<&str>) -> HttpResponse {
-    let other = sign_in.map(|url| format!(" Without one, sign in at {}.", link(url, url))).unwrap_or_default();
-    with_page(HttpResponse::Ok().force_close().finish(), PAGE.replace("{reason}", &(told(reason) + &other)))
+    let other = sign_in
+        .map(|url| format!(" Without one, sign in at {}.", link(url, url)))
+        .unwrap_or_default();
+    with_page(
+        HttpResponse::Ok().force_close().finish(),
+        PAGE.replace("{reason}", &(told(reason) + &other)),
+    )
 }
 
 /// A problem for somebody who was signing in at `url`.
 pub fn refusal(problem: &Problem, url: &str) -> HttpResponse {
     let (head, _) = PAGE.split_once("<h1>").expect("a heading");
     let (detail, back) = (escaped(&problem.body.detail), link(url, "Back to the sign-in"));
-    let body = format!("<main><h1>You are not signed in</h1><p class=\"why\">{detail}.</p><p>{back}</p></main>");
+    let body = format!(
+        "<main><h1>You are not signed in</h1><p class=\"why\">{detail}.</p><p>{back}</p></main>"
+    );
     with_page(problem.error_response(), [head, &body].concat())
 }
 
@@ -45,12 +53,14 @@ fn escaped(text: &str) -> String {
 
 fn told(reason: Option<String>) -> String {
     let Some(reason) = reason else {
-        return "The node knows them by the certificate in their browser, and yours showed none.".into();
+        return "The node knows them by the certificate in their browser, and yours showed none."
+            .into();
     };
     // Somebody else may have chosen what a certificate says.
     let reason = escaped(&reason);
     format!(
-        "Your browser showed a certificate, but the node refused it: <strong>{reason}</strong>. Ask an administrator of \
-         your organisation whether you are still enrolled. If you have a newer certificate, import it."
+        "Your browser showed a certificate, but the node refused it: <strong>{reason}</strong>. \
+         Ask an administrator of your organisation whether you are still enrolled. If you have a \
+         newer certificate, import it."
     )
 }

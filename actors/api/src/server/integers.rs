@@ -1,5 +1,6 @@
-//! Large integers as text, for callers whose language would change them: JavaScript has none beyond 2^53 - 1 among its
-//! numbers, and rounds them without a word. A caller asks for that with `integers=text`, on any path.
+//! Large integers as text, for callers whose language would change them: JavaScript has none beyond
+//! 2^53 - 1 among its numbers, and rounds them without a word. A caller asks for that with
+//! `integers=text`, on any path.
 
 use actix_web::{HttpMessage as _, HttpRequest};
 use minidlt_parse::exact::number_spans;
@@ -19,10 +20,12 @@ impl Integers {
     }
 }
 
-/// The largest integer such that it and all smaller ones are numbers in JavaScript (`Number.MAX_SAFE_INTEGER`).
+/// The largest integer such that it and all smaller ones are numbers in JavaScript
+/// (`Number.MAX_SAFE_INTEGER`).
 const MOST: &[u8] = b"9007199254740991";
 
-/// Puts the integers of a JSON text that are larger into quotes. All else stays as it is, byte for byte.
+/// Puts the integers of a JSON text that are larger into quotes. All else stays as it is, byte for
+/// byte.
 pub fn as_text(json: &str) -> String {
     let bytes = json.as_bytes();
     let mut text = String::with_capacity(json.len() + json.len() / 16);
@@ -47,7 +50,10 @@ mod tests {
     #[test]
     fn only_integers_that_javascript_would_change_become_text() {
         let cases = [
-            (r#"{"a":9007199254740991,"b":9007199254740992}"#, r#"{"a":9007199254740991,"b":"9007199254740992"}"#),
+            (
+                r#"{"a":9007199254740991,"b":9007199254740992}"#,
+                r#"{"a":9007199254740991,"b":"9007199254740992"}"#,
+            ),
             ("[-9007199254740991,-9007199254740992]", r#"[-9007199254740991,"-9007199254740992"]"#),
             ("18446744073709551615", r#""18446744073709551615""#),
             ("[1e300,12345678901234567890.5,1]", "[1e300,12345678901234567890.5,1]"),

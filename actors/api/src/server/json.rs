@@ -1,4 +1,5 @@
-//! Answers as JSON text. A record is never turned into a `Value` on its way: that can take 100 times its size.
+//! Answers as JSON text. A record is never turned into a `Value` on its way: that can take 100
+//! times its size.
 
 use actix_web::HttpResponse;
 use minidlt_wire::{JSON, limits::PAGE_BYTES};
@@ -18,7 +19,8 @@ pub fn json_text(text: String) -> HttpResponse {
     HttpResponse::Ok().content_type(JSON).body(text)
 }
 
-/// The items of a page. Each is encoded when it is added, so that the page can end when it is large enough.
+/// The items of a page. Each is encoded when it is added, so that the page can end when it is large
+/// enough.
 #[derive(Default)]
 pub struct PageItems(String);
 
@@ -34,10 +36,12 @@ impl PageItems {
         self.0.push_str(json);
     }
 
-    /// The whole page. The items go into its first list, which must be empty and stand before any text.
+    /// The whole page. The items go into its first list, which must be empty and stand before any
+    /// text.
     pub fn within(mut self, page: &impl Serialize) -> Result<String, Problem> {
         let page = encode(page)?;
-        let (before, after) = page.split_once("[]").ok_or_else(|| Problem::internal("the page has no list"))?;
+        let (before, after) =
+            page.split_once("[]").ok_or_else(|| Problem::internal("the page has no list"))?;
         self.0.insert_str(0, &format!("{before}["));
         self.0.extend(["]", after]);
         Ok(self.0)

@@ -14,7 +14,10 @@ use thiserror::Error;
 pub enum CallerRefusal {
     #[error(transparent)]
     Certificate(#[from] TlsRefusal),
-    #[error("{0} is suspended on this ledger; an admin of {organisation} can resume it", organisation = .0.organisation)]
+    #[error(
+        "{0} is suspended on this ledger; an admin of {organisation} can resume it",
+        organisation = .0.organisation
+    )]
     Suspended(Identity),
     #[error("{0} is revoked on this ledger, for ever")]
     Revoked(Identity),
@@ -26,19 +29,26 @@ impl CallerRefusal {
         matches!(
             self,
             Self::Certificate(
-                TlsRefusal::OtherAuthority { .. } | TlsRefusal::UnknownOrganisation(_) | TlsRefusal::Revoked(_)
+                TlsRefusal::OtherAuthority { .. }
+                    | TlsRefusal::UnknownOrganisation(_)
+                    | TlsRefusal::Revoked(_)
             )
         )
     }
 }
 
 /// The roles of a member who may use a node of `host`.
-pub fn roles(identity: &Identity, host: &Name, registry: &Registry) -> Result<BTreeSet<Role>, CallerRefusal> {
+pub fn roles(
+    identity: &Identity,
+    host: &Name,
+    registry: &Registry,
+) -> Result<BTreeSet<Role>, CallerRefusal> {
     if let Some(user) = registry.reader_at(identity, host) {
         return Ok(user.roles.clone());
     }
     let user = registry.users.get(identity);
-    let standing = user.map(|user| user.standing).or_else(|| Some(registry.nodes.get(identity)?.standing));
+    let standing =
+        user.map(|user| user.standing).or_else(|| Some(registry.nodes.get(identity)?.standing));
     match standing {
         Some(MemberStatus::Active) => Ok(BTreeSet::new()),
         Some(MemberStatus::Suspended) => Err(CallerRefusal::Suspended(identity.clone())),

@@ -1,7 +1,8 @@
 //! What each request passes on its way to a handler, and each answer on its way back.
 //!
-//! These are two middlewares and not one for each step, since every middleware costs each request some microseconds.
-//! Between them is [`cors::cross_origin`], so that the pages of named applications can read a refusal by the inner one.
+//! These are two middlewares and not one for each step, since every middleware costs each request
+//! some microseconds. Between them is [`cors::cross_origin`], so that the pages of named
+//! applications can read a refusal by the inner one.
 
 use std::{
     pin::Pin,
@@ -66,8 +67,12 @@ pub async fn inner(
     let is_submission = request.method() == Method::POST && request.path() == "/v1/transactions";
     let response = quota::within_share(&state, &caller.identity, request, next).await?;
     Ok(match &caller.proof {
-        Proof::Certificate(client) if !is_submission && response.status() != StatusCode::SWITCHING_PROTOCOLS => {
-            response.map_body(|_, body| BoxBody::new(RevocableBody { body, client: client.clone(), state }))
+        Proof::Certificate(client)
+            if !is_submission && response.status() != StatusCode::SWITCHING_PROTOCOLS =>
+        {
+            response.map_body(|_, body| {
+                BoxBody::new(RevocableBody { body, client: client.clone(), state })
+            })
         }
         _ => response,
     })
@@ -87,7 +92,10 @@ impl MessageBody for RevocableBody {
         self.body.size()
     }
 
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<web::Bytes, Self::Error>>> {
+    fn poll_next(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<web::Bytes, Self::Error>>> {
         self.client.check_revocation(&self.state.api)?;
         Pin::new(&mut self.body).poll_next(context)
     }

@@ -1,6 +1,6 @@
-//! Parses parameters and JSON of callers. An error names the place, shows the value, and says what is expected. Parsing
-//! libraries tell only one of the three. So input that a library has refused is deserialised again, by [`Part`], to
-//! find the rest.
+//! Parses parameters and JSON of callers. An error names the place, shows the value, and says what
+//! is expected. Parsing libraries tell only one of the three. So input that a library has refused
+//! is deserialised again, by [`Part`], to find the rest.
 
 use std::{
     borrow::Cow,
@@ -19,7 +19,8 @@ use minidlt_wire::limits::SMALL_BODY_BYTES;
 use serde::{
     Deserializer,
     de::{
-        self, DeserializeOwned, DeserializeSeed, Error as _, Expected, MapAccess, SeqAccess, Unexpected, Visitor,
+        self, DeserializeOwned, DeserializeSeed, Error as _, Expected, MapAccess, SeqAccess,
+        Unexpected, Visitor,
         value::{BorrowedStrDeserializer, MapAccessDeserializer},
     },
     forward_to_deserialize_any,
@@ -47,7 +48,8 @@ impl<T: DeserializeOwned> FromRequest for Query<T> {
 pub fn query<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
     let read = web::Query::<T>::from_query(text).map(web::Query::into_inner);
     read.map_err(|error| {
-        let pairs = web::Query::<Vec<(String, String)>>::from_query(text).map(web::Query::into_inner);
+        let pairs =
+            web::Query::<Vec<(String, String)>>::from_query(text).map(web::Query::into_inner);
         let mut given = Map::new();
         for (name, value) in pairs.unwrap_or_default() {
             if given.contains_key(&name) {
@@ -66,11 +68,14 @@ pub fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
         if !error.is_data() {
             return Problem::bad_request(format!("the body is not JSON: {error}"));
         }
-        // Parsed JSON can need 100 times its size. The library's own reason may repeat all of a long value.
+        // Parsed JSON can need 100 times its size. The library's own reason may repeat all of a
+        // long value.
         if bytes.len() > SMALL_BODY_BYTES {
             let (line, column) = (error.line(), error.column());
             let why = "a member is missing, is not known here, or has another type than expected";
-            return Problem::bad_request(format!("the body, up to line {line}, column {column}: {why}"));
+            return Problem::bad_request(format!(
+                "the body, up to line {line}, column {column}: {why}"
+            ));
         }
         match serde_json::from_slice(bytes) {
             Ok(given) => explained::<T>(&given, "", false, &error),
@@ -90,7 +95,11 @@ pub fn part<T: FromStr<Err: Display>>(name: &str, text: &str) -> Result<T, Probl
 }
 
 /// The size of a page: the parameter `limit`, or else the usual size.
-pub fn page_limit<T: Copy + Display + From<u8> + Ord>(limit: Option<T>, usual: T, most: T) -> Result<T, Problem> {
+pub fn page_limit<T: Copy + Display + From<u8> + Ord>(
+    limit: Option<T>,
+    usual: T,
+    most: T,
+) -> Result<T, Problem> {
     match limit.unwrap_or(usual) {
         limit if (T::from(1)..=most).contains(&limit) => Ok(limit),
         limit => Err(Problem::bad_request(format!("limit={limit}: from 1 to {most}"))),
@@ -115,8 +124,14 @@ fn clipped(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// The error for a value that was refused with `error`. That text is used if no better reason is found.
-fn explained<T: DeserializeOwned>(value: &Value, at: &str, is_text: bool, error: &dyn Display) -> Problem {
+/// The error for a value that was refused with `error`. That text is used if no better reason is
+/// found.
+fn explained<T: DeserializeOwned>(
+    value: &Value,
+    at: &str,
+    is_text: bool,
+    error: &dyn Display,
+) -> Problem {
     match (Part { value, is_text }).read(at, PhantomData::<T>) {
         Err(ValueError { at, found: Some(found), why }) if is_text => wrong(&at, &found, why),
         Err(ValueError { at, found, why }) => {
@@ -133,8 +148,8 @@ fn explained<T: DeserializeOwned>(value: &Value, at: &str, is_text: bool, error:
 #[derive(Debug, thiserror::Error)]
 #[error("{why}")]
 struct ValueError {
-    /// The place of the value: names, and positions in lists. It is built only while an error is returned, so correct
-    /// input costs nothing.
+    /// The place of the value: names, and positions in lists. It is built only while an error is
+    /// returned, so correct input costs nothing.
     at: String,
     /// The value. `None` if a member is unknown or missing: the reason names it.
     found: Option<String>,
@@ -198,14 +213,19 @@ impl<'de> Part<'de> {
             if wrong.at.is_empty() && wrong.found.as_deref() == Some("") {
                 wrong.found = Some(self.shown());
             }
-            let between = if wrong.at.is_empty() || name.is_empty() || wrong.at.starts_with('[') { "" } else { "." };
+            let between = if wrong.at.is_empty() || name.is_empty() || wrong.at.starts_with('[') {
+                ""
+            } else {
+                "."
+            };
             wrong.at = format!("{}{between}{}", clipped(name), wrong.at);
             wrong
         })
     }
 
     fn shown(self) -> String {
-        // Somebody may have put a private key where a public one belongs. It must not get into logs.
+        // Somebody may have put a private key where a public one belongs. It must not get into
+        // logs.
         if matches!(self.value, Value::String(text) if may_be_secret(text)) {
             return "the value".into();
         }
@@ -225,7 +245,9 @@ impl<'de> Part<'de> {
                 _ => visitor.visit_f64(number.as_f64().unwrap_or(f64::NAN)),
             },
             Value::String(text) => visitor.visit_borrowed_str(text),
-            Value::Array(items) => visitor.visit_seq(Items { left: items.iter().enumerate(), is_text: self.is_text }),
+            Value::Array(items) => {
+                visitor.visit_seq(Items { left: items.iter().enumerate(), is_text: self.is_text })
+            }
             Value::Object(members) => visitor.visit_map(Members::of(members, self.is_text)),
         }
     }
@@ -249,7 +271,10 @@ struct Items<'de> {
 impl<'de> SeqAccess<'de> for Items<'de> {
     type Error = ValueError;
 
-    fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, ValueError> {
+    fn next_element_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, ValueError> {
         let Some((at, value)) = self.left.next() else { return Ok(None) };
         Part { value, is_text: self.is_text }.read(&format!("[{at}]"), seed).map(Some)
     }
@@ -271,14 +296,21 @@ impl<'de> Members<'de> {
 impl<'de> MapAccess<'de> for Members<'de> {
     type Error = ValueError;
 
-    fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, ValueError> {
+    fn next_key_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, ValueError> {
         self.next = self.left.next().map(|(name, value)| (name.as_str(), value));
         let Some((name, _)) = self.next else { return Ok(None) };
         seed.deserialize(BorrowedStrDeserializer::new(name)).map(Some)
     }
 
-    fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, ValueError> {
-        let (name, value) = self.next.take().ok_or_else(|| ValueError::custom("a value without a name"))?;
+    fn next_value_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<S::Value, ValueError> {
+        let (name, value) =
+            self.next.take().ok_or_else(|| ValueError::custom("a value without a name"))?;
         Part { value, is_text: self.is_text }.read(name, seed)
     }
 }
@@ -302,7 +334,11 @@ impl<'de> Deserializer<'de> for Part<'de> {
         if self.value.is_null() { visitor.visit_none() } else { visitor.visit_some(self) }
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, ValueError> {
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, ValueError> {
         visitor.visit_newtype_struct(self)
     }
 
@@ -355,27 +391,46 @@ mod tests {
             ("_limit=-1", "_limit=-1: a whole number from 0 on is expected"),
             ("_limit=", "_limit=: a whole number from 0 on is expected"),
             ("_height=1.5", "_height=1.5: a whole number from 0 on is expected"),
-            ("_from=18446744073709551616", "_from=18446744073709551616: a whole number from 0 on is expected"),
+            (
+                "_from=18446744073709551616",
+                "_from=18446744073709551616: a whole number from 0 on is expected",
+            ),
             ("_proof=maybe&_limit=1", "_proof=maybe: true or false is expected"),
             ("_proof=1", "_proof=1: true or false is expected"),
             ("_limit=1&_limit=2", "_limit=2: it is given twice"),
             ("form=3", "form is not known here; known are _from, _limit, _proof, _height"),
         ] {
-            assert_eq!(query::<Page>(given).unwrap_err().to_string(), format!("bad-request: {said}"), "{given}");
+            assert_eq!(
+                query::<Page>(given).unwrap_err().to_string(),
+                format!("bad-request: {said}"),
+                "{given}"
+            );
         }
         assert!(query::<Page>("_limit=7&_proof=true&_height=0").is_ok());
     }
 
     #[test]
     fn body_error_names_the_path_of_the_member() {
-        let user = |roles| json!({"user": {"name": "a", "organisation": "b"}, "public_key": "", "roles": roles});
+        let user = |roles| {
+            json!({
+                "user": {"name": "a", "organisation": "b"},
+                "public_key": "",
+                "roles": roles,
+            })
+        };
         for (given, said) in [
             (json!([]), "change: []: one of enrol_user, change_user, "),
             (json!({"burn": 1}), r#"change: {"burn":1}: one of enrol_user, "#),
-            (json!({"set_policy": {"name": "a b"}}), r#"change.set_policy.name: "a b" is not a name: "#),
+            (
+                json!({"set_policy": {"name": "a b"}}),
+                r#"change.set_policy.name: "a b" is not a name: "#,
+            ),
             (json!({"set_policy": {"name": 7}}), "change.set_policy.name: 7: text is expected"),
             (json!({"set_policy": {"name": "a"}}), "change.set_policy: policy is missing"),
-            (json!({"set_policy": {"name": "a", "x": 1}}), "change.set_policy: x is not known here; known are name, "),
+            (
+                json!({"set_policy": {"name": "a", "x": 1}}),
+                "change.set_policy: x is not known here; known are name, ",
+            ),
             (
                 json!({"set_policy": {"name": "a", "policy": {"any": 1}}}),
                 r#"change.set_policy.policy: {"any":1}: a policy is {"organisation": NAME, "role": ROLE}, "#,
@@ -387,13 +442,19 @@ mod tests {
         }
         let long = json!({"disable": {"name": "x".repeat(1_000)}});
         let problem = member::<ContractChange>("contract", &long).unwrap_err().to_string();
-        assert!(problem.starts_with("bad-request: contract.disable.name: ") && problem.len() < 400, "{problem}");
+        assert!(
+            problem.starts_with("bad-request: contract.disable.name: ") && problem.len() < 400,
+            "{problem}"
+        );
     }
 
     #[test]
     fn body_error_shows_where_json_is_malformed() {
         let said = |body: &str| json::<Page>(body.as_bytes()).unwrap_err().to_string();
-        assert_eq!(said("{"), "bad-request: the body is not JSON: EOF while parsing an object at line 1 column 1");
+        assert_eq!(
+            said("{"),
+            "bad-request: the body is not JSON: EOF while parsing an object at line 1 column 1"
+        );
         assert_eq!(said("7"), "bad-request: 7: an object is expected");
         assert!(said(r#"{"_limit": 1, "_limit": 2}"#).contains("duplicate field `_limit`"));
     }
@@ -405,10 +466,13 @@ mod tests {
         let large = format!("{{\n\"x\": [{}]}}", vec![nested; 2_000].join(","));
         let problem = json::<Page>(large.as_bytes()).unwrap_err().to_string();
         assert!(
-            problem.starts_with("bad-request: the body, up to line 2, column 3: a member is missing, "),
+            problem.starts_with(
+                "bad-request: the body, up to line 2, column 3: a member is missing, "
+            ),
             "{problem}"
         );
-        let cut = json::<Page>(" ".repeat(SMALL_BODY_BYTES + 1).as_bytes()).unwrap_err().to_string();
+        let cut =
+            json::<Page>(" ".repeat(SMALL_BODY_BYTES + 1).as_bytes()).unwrap_err().to_string();
         assert!(cut.starts_with("bad-request: the body is not JSON: EOF "), "{cut}");
     }
 }

@@ -1,4 +1,5 @@
-//! Errors of the API as responses. `minidlt_wire` has their kinds; here are their texts, which tell people what to do.
+//! Errors of the API as responses. `minidlt_wire` has their kinds; here are their texts, which tell
+//! people what to do.
 
 use std::fmt;
 
@@ -29,8 +30,8 @@ use crate::State;
 /// Most peers that an error names with the reasons why they did not endorse a transaction.
 const ENDORSERS_NAMED: usize = 8;
 /// What a page may use, for those whose browser was refused when it asked.
-const PREFLIGHT: &str = "pages may use the methods GET, HEAD, POST and PUT, and the headers Accept, Content-Type and \
-                             If-None-Match";
+const PREFLIGHT: &str = "pages may use the methods GET, HEAD, POST and PUT, and the headers \
+                         Accept, Content-Type and If-None-Match";
 
 /// An error response.
 #[derive(Debug)]
@@ -42,7 +43,11 @@ pub struct Problem {
 
 impl Problem {
     pub fn new(kind: Kind, detail: impl Into<String>) -> Self {
-        Self { kind, retry_after_s: kind.retry_after_s(), body: wire::Problem::new(kind, detail.into()).into() }
+        Self {
+            kind,
+            retry_after_s: kind.retry_after_s(),
+            body: wire::Problem::new(kind, detail.into()).into(),
+        }
     }
 
     /// Sets members that only some kinds have.
@@ -98,12 +103,15 @@ impl Problem {
     }
 
     pub fn unsupported_media_type(found: &str, accepted: &str) -> Self {
-        Self::new(Kind::UnsupportedMediaType, format!("the content type is {found:?}; accepted here: {accepted}"))
+        Self::new(
+            Kind::UnsupportedMediaType,
+            format!("the content type is {found:?}; accepted here: {accepted}"),
+        )
     }
 
     pub fn certificate_required() -> Self {
-        let detail = "this needs a member's client certificate, and none was shown; show that of your user, tls.crt with \
-                      tls.key, or import its tls.p12 into the browser";
+        let detail = "this needs a member's client certificate, and none was shown; show that of \
+                      your user, tls.crt with tls.key, or import its tls.p12 into the browser";
         Self::new(Kind::CertificateRequired, detail)
     }
 
@@ -112,12 +120,15 @@ impl Problem {
     }
 
     pub fn no_such_block(height: Height, head: Height) -> Self {
-        Self::not_found(format!("there is no block {height} yet; the head is block {head}")).at(head)
+        Self::not_found(format!("there is no block {height} yet; the head is block {head}"))
+            .at(head)
     }
 
     /// Only the ledger was looked at.
     pub fn not_committed(id: &Hash) -> Self {
-        Self::not_found(format!("transaction {id} is not on the ledger; /v1/transactions/{id} shows if it is pending"))
+        Self::not_found(format!(
+            "transaction {id} is not on the ledger; /v1/transactions/{id} shows if it is pending"
+        ))
     }
 
     pub fn method_not_allowed(method: &Method, path: &str) -> Self {
@@ -129,16 +140,23 @@ impl Problem {
 
     /// The caller itself uses its whole share, which is `what`. Others are still served.
     pub fn caller_share_full(caller: &Identity, what: impl fmt::Display) -> Self {
-        let detail =
-            format!("{caller} has its own share of this node in use, {what}; try again when some of it is done");
+        let detail = format!(
+            "{caller} has its own share of this node in use, {what}; try again when some of it is \
+             done"
+        );
         Self::new(Kind::CallerShareFull, detail)
     }
 
     /// Like [`Self::caller_share_full`], for event streams, which last long.
     pub fn caller_has_its_streams(caller: &Identity, share: usize) -> Self {
-        let (problem, like) =
-            (Self::caller_share_full(caller, format_args!("{share} streams of events")), Kind::TooManySubscribers);
-        Self { retry_after_s: like.retry_after_s(), ..problem.with(|problem| problem.status = like.status()) }
+        let (problem, like) = (
+            Self::caller_share_full(caller, format_args!("{share} streams of events")),
+            Kind::TooManySubscribers,
+        );
+        Self {
+            retry_after_s: like.retry_after_s(),
+            ..problem.with(|problem| problem.status = like.status())
+        }
     }
 
     pub fn too_many_subscribers(why: impl fmt::Display) -> Self {
@@ -146,24 +164,32 @@ impl Problem {
     }
 
     pub fn nothing_certified() -> Self {
-        let detail = "there is no block yet, and so no header that certifies the state; submit a transaction, and ask \
-                      again when it is committed; until then the genesis file defines the state";
+        let detail = "there is no block yet, and so no header that certifies the state; submit a \
+                      transaction, and ask again when it is committed; until then the genesis file \
+                      defines the state";
         Self::new(Kind::NothingCertified, detail)
     }
 
     /// A refused transaction.
     pub fn refused(refusal: &Refusal) -> Self {
-        let problem = Self::new(Kind::of(refusal), refusal.to_string()).with(|it| it.errors = refusal.details());
+        let problem = Self::new(Kind::of(refusal), refusal.to_string())
+            .with(|it| it.errors = refusal.details());
         match refusal {
-            Refusal::Private(PrivateRefused::Attachments(names)) => problem.with(|one| one.missing = names.clone()),
+            Refusal::Private(PrivateRefused::Attachments(names)) => {
+                problem.with(|one| one.missing = names.clone())
+            }
             _ => problem,
         }
     }
 
-    /// Like [`Self::refused`], with the answers of the peers that were asked to endorse the transaction.
+    /// Like [`Self::refused`], with the answers of the peers that were asked to endorse the
+    /// transaction.
     pub fn not_taken(NotTaken { refusal, said }: &NotTaken) -> Self {
         if let Some(one) = said.iter().find(|one| one.reason.kind == PrivateRefused::ATTACHMENTS) {
-            return Self::new(Kind::AttachmentsOnTheirWay, format!("{} does not have all of them yet", one.peer));
+            return Self::new(
+                Kind::AttachmentsOnTheirWay,
+                format!("{} does not have all of them yet", one.peer),
+            );
         }
         // Trying again helps only if no other organisation has refused.
         if let Some(late) = said.iter().find(|answer| answer.reason.kind == "not-ready")
@@ -174,8 +200,12 @@ impl Problem {
         let mut problem = Self::refused(refusal);
         if !said.is_empty() {
             let said = said.iter().take(ENDORSERS_NAMED);
-            let named = said.clone().map(|one| format!("{}: {}", one.peer, one.reason.reason)).collect::<Vec<_>>();
-            problem.body.detail += &format!(". Of those who could endorse it, {}", named.join("; "));
+            let named = said
+                .clone()
+                .map(|one| format!("{}: {}", one.peer, one.reason.reason))
+                .collect::<Vec<_>>();
+            problem.body.detail +=
+                &format!(". Of those who could endorse it, {}", named.join("; "));
             problem.body.endorsers = said.map(Into::into).collect();
         }
         problem
@@ -187,8 +217,12 @@ impl Problem {
             StatusCode::NOT_FOUND => Self::no_such_path(path),
             StatusCode::BAD_REQUEST if method == Method::OPTIONS => Self::bad_request(PREFLIGHT),
             StatusCode::METHOD_NOT_ALLOWED => Self::method_not_allowed(method, path),
-            StatusCode::PAYLOAD_TOO_LARGE => Self::payload_too_large("the body is larger than accepted here"),
-            StatusCode::REQUEST_TIMEOUT => Self::request_timeout("the request did not come in time"),
+            StatusCode::PAYLOAD_TOO_LARGE => {
+                Self::payload_too_large("the body is larger than accepted here")
+            }
+            StatusCode::REQUEST_TIMEOUT => {
+                Self::request_timeout("the request did not come in time")
+            }
             status if status.is_client_error() => {
                 Self::bad_request(status.canonical_reason().unwrap_or("it cannot be answered"))
             }
@@ -256,7 +290,10 @@ impl From<AccessRefusal> for Problem {
 
 impl From<Absence> for Problem {
     fn from(absence: Absence) -> Self {
-        Self::new(if absence.is_final() { Kind::NotFound } else { Kind::NotReady }, absence.to_string())
+        Self::new(
+            if absence.is_final() { Kind::NotFound } else { Kind::NotReady },
+            absence.to_string(),
+        )
     }
 }
 
@@ -313,7 +350,8 @@ fn explain(response: ServiceResponse) -> ServiceResponse {
     }
     let allow = response.headers().get(header::ALLOW).cloned();
     let request = response.request();
-    let mut problem = Problem::of_status(response.status(), request.path(), request.method()).error_response();
+    let mut problem =
+        Problem::of_status(response.status(), request.path(), request.method()).error_response();
     if let Some(allow) = allow {
         problem.headers_mut().insert(header::ALLOW, allow);
     }

@@ -1,10 +1,10 @@
-//! Quotas of the API. One caller may use at most a quarter of each limit, so that it cannot keep other members from
-//! their node. The identity in the certificate tells callers apart. All callers of another organisation together may use
-//! three quarters of what the others leave free. A caller beyond its share is refused, and learns why; the others are still
-//! served.
+//! Quotas of the API. One caller may use at most a quarter of each limit, so that it cannot keep
+//! other members from their node. The identity in the certificate tells callers apart. All callers
+//! of another organisation together may use three quarters of what the others leave free. A caller
+//! beyond its share is refused, and learns why; the others are still served.
 //!
-//! A request and a large response count until the response has been sent, not only until it is made: if the caller does
-//! not read, the response stays in memory.
+//! A request and a large response count until the response has been sent, not only until it is
+//! made: if the caller does not read, the response stays in memory.
 
 use std::{
     pin::Pin,
@@ -62,13 +62,14 @@ impl Limit {
             quota::Full::Whole => Full::Whole,
             quota::Full::Quota => Full::Caller,
         })?;
-        let of_organisation = self.organisations.take(&caller.organisation, amount).ok_or(Full::Organisation)?;
+        let of_organisation =
+            self.organisations.take(&caller.organisation, amount).ok_or(Full::Organisation)?;
         Ok(Reservation { _of_caller: of_caller, _of_organisation: of_organisation })
     }
 }
 
-/// Takes `amount` for a caller. If that is too much, the problem says so: `full` if all callers together have reached
-/// the limit, otherwise whose share of what is in use, in `unit`.
+/// Takes `amount` for a caller. If that is too much, the problem says so: `full` if all callers
+/// together have reached the limit, otherwise whose share of what is in use, in `unit`.
 pub fn take(
     bound: &Limit,
     caller: &Identity,
@@ -78,21 +79,34 @@ pub fn take(
 ) -> Result<Reservation, Problem> {
     bound.take(caller, amount).map_err(|reached| match reached {
         Full::Whole => Problem::too_many_requests(full()),
-        Full::Organisation => Problem::too_many_requests(organisation_full(&caller.organisation, unit)),
-        Full::Caller => Problem::caller_share_full(caller, format_args!("{} {unit}", bound.callers.quotas.quota())),
+        Full::Organisation => {
+            Problem::too_many_requests(organisation_full(&caller.organisation, unit))
+        }
+        Full::Caller => Problem::caller_share_full(
+            caller,
+            format_args!("{} {unit}", bound.callers.quotas.quota()),
+        ),
     })
 }
 
 /// Why a caller is refused who has something left of its own share.
 pub fn organisation_full(organisation: &Name, unit: &str) -> String {
-    format!("the users of {organisation} together have as many {unit} as one organisation may have at this node now")
+    format!(
+        "the users of {organisation} together have as many {unit} as one organisation may have at \
+         this node now"
+    )
 }
 
-/// Memory for a response, reserved before the request has any effect. The handler attaches it to the response.
+/// Memory for a response, reserved before the request has any effect. The handler attaches it to
+/// the response.
 pub struct AnswerMemory(Reservation);
 
 /// Reserves memory for a response of about `bytes` bytes. `None` if the response is small.
-pub fn reserve(state: &State, caller: &Identity, bytes: usize) -> Result<Option<AnswerMemory>, Problem> {
+pub fn reserve(
+    state: &State,
+    caller: &Identity,
+    bytes: usize,
+) -> Result<Option<AnswerMemory>, Problem> {
     Ok(room_for(state, caller, BodySize::Sized(bytes as u64))?.map(AnswerMemory))
 }
 
@@ -121,7 +135,8 @@ pub async fn within_share(
     }
     let size = response.response().body().size();
     Ok(match room_for(state, caller, size) {
-        // The room is for the answer as it was made. It is never much larger in the form that the caller wants.
+        // The room is for the answer as it was made. It is never much larger in the form that the
+        // caller wants.
         Ok(room) => {
             let held = Arc::new((place, room));
             until_sent(form.given(response, &held).await, held)
@@ -130,9 +145,13 @@ pub async fn within_share(
     })
 }
 
-/// Reserves memory for a response. Small and streamed responses need none. A response larger than a share takes the
-/// whole share, so that it can be sent at all.
-fn room_for(state: &State, caller: &Identity, size: BodySize) -> Result<Option<Reservation>, Problem> {
+/// Reserves memory for a response. Small and streamed responses need none. A response larger than a
+/// share takes the whole share, so that it can be sent at all.
+fn room_for(
+    state: &State,
+    caller: &Identity,
+    size: BodySize,
+) -> Result<Option<Reservation>, Problem> {
     let BodySize::Sized(bytes) = size else { return Ok(None) };
     if bytes <= SMALL_ANSWER_BYTES {
         return Ok(None);
@@ -143,9 +162,12 @@ fn room_for(state: &State, caller: &Identity, size: BodySize) -> Result<Option<R
     take(&state.answers, caller, kibibytes, full, "KiB of answers not read yet").map(Some)
 }
 
-/// Holds `place` until the response has been sent or the connection is gone. A connection that switches protocols is
-/// not a request any more: event streams have their own limit.
-fn until_sent<T: Unpin + 'static>(response: ServiceResponse<BoxBody>, place: T) -> ServiceResponse<BoxBody> {
+/// Holds `place` until the response has been sent or the connection is gone. A connection that
+/// switches protocols is not a request any more: event streams have their own limit.
+fn until_sent<T: Unpin + 'static>(
+    response: ServiceResponse<BoxBody>,
+    place: T,
+) -> ServiceResponse<BoxBody> {
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
         return response;
     }
@@ -164,7 +186,10 @@ impl<T: Unpin> MessageBody for BodyWithReservation<T> {
         self.body.size()
     }
 
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Bytes, Self::Error>>> {
+    fn poll_next(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Bytes, Self::Error>>> {
         Pin::new(&mut self.body).poll_next(context)
     }
 }

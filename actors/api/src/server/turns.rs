@@ -1,7 +1,7 @@
-//! Limits how much large work is done at the same time: sending old or large blocks, making pages and receipts, showing
-//! transactions, answering queries, running contracts. Each such task holds a large text in memory, a frame until its
-//! reader has taken it. So there are only a few turns, and one caller can have only its share of them, however slowly it
-//! reads.
+//! Limits how much large work is done at the same time: sending old or large blocks, making pages
+//! and receipts, showing transactions, answering queries, running contracts. Each such task holds a
+//! large text in memory, a frame until its reader has taken it. So there are only a few turns, and
+//! one caller can have only its share of them, however slowly it reads.
 
 use std::{
     collections::BTreeMap,
@@ -28,7 +28,11 @@ pub struct Turns {
 
 impl Turns {
     pub fn new(whole: usize) -> Self {
-        Self { whole: Arc::new(Semaphore::new(whole)), share: quota_of(whole), callers: Mutex::default() }
+        Self {
+            whole: Arc::new(Semaphore::new(whole)),
+            share: quota_of(whole),
+            callers: Mutex::default(),
+        }
     }
 
     /// The turns of a caller. All its requests and streams share them.
@@ -48,8 +52,8 @@ impl Turns {
         self.turn(self.of(caller)).await.ok_or_else(|| Problem::not_ready("the node is stopping"))
     }
 
-    /// Waits for a turn: first among the caller's own, then among all. `None` only if a semaphore was closed, which
-    /// never happens.
+    /// Waits for a turn: first among the caller's own, then among all. `None` only if a semaphore
+    /// was closed, which never happens.
     pub async fn turn(&self, own: Arc<Semaphore>) -> Option<Turn> {
         Some([own.acquire_owned().await.ok()?, self.whole.clone().acquire_owned().await.ok()?])
     }

@@ -6,7 +6,8 @@ use minidlt_protocol::{
     genesis::TypeDefinition,
     keyed::Edit,
     private::{
-        Attachment, ContentId, PrivateContent, PrivateContents, PrivateEdit, PrivateRecord, WithContent, private_id,
+        Attachment, ContentId, PrivateContent, PrivateContents, PrivateEdit, PrivateRecord,
+        WithContent, private_id,
     },
     transaction::{Body, Content, Operation, SignedTransaction},
     types::{Hash, Name, RulesVersion, Timestamp},
@@ -27,18 +28,31 @@ fn names(list: &[&str]) -> Vec<Name> {
     list.iter().map(|name| name.parse().unwrap()).collect()
 }
 
-/// Two invoices of Org01, each with a file. With a bank, their second revisions, in which Org02 joins.
+/// Two invoices of Org01, each with a file. With a bank, their second revisions, in which Org02
+/// joins.
 fn invoices(bank: Option<&str>) -> (Operation, Vec<PrivateContent>) {
     let rows = (0..2).map(|number: u8| {
-        let file = Attachment { name: "a.pdf".into(), bytes: 4, sha256: Hash::from_bytes(sha256(b"file")) };
-        let fields = Content::from_json(&json!({"number": number, "seller": "Org01", "bank": bank.unwrap_or("")}));
-        let content = PrivateContent::new(identity(TRADER), [number; 32], fields).with_attachments(vec![file]);
-        let (mut record, tag) =
-            (PrivateRecord::new(content.root().unwrap(), names(&["Org01"])), Hash::from_bytes([number; 32]));
-        (record.record_type, record.keyed) = ("invoice".parse().ok(), Some(PrivateEdit::Create { tag }));
+        let file = Attachment {
+            name: "a.pdf".into(),
+            bytes: 4,
+            sha256: Hash::from_bytes(sha256(b"file")),
+        };
+        let fields = Content::from_json(
+            &json!({"number": number, "seller": "Org01", "bank": bank.unwrap_or("")}),
+        );
+        let content = PrivateContent::new(identity(TRADER), [number; 32], fields)
+            .with_attachments(vec![file]);
+        let (mut record, tag) = (
+            PrivateRecord::new(content.root().unwrap(), names(&["Org01"])),
+            Hash::from_bytes([number; 32]),
+        );
+        (record.record_type, record.keyed) =
+            ("invoice".parse().ok(), Some(PrivateEdit::Create { tag }));
         if bank.is_some() {
-            (record.keyed, record.joining) = (Some(PrivateEdit::Amend { tag, replaces: 1 }), names(&["Org02"]));
-            (record.first_holders, record.holders) = (names(&["Org01"]), names(&["Org01", "Org02"]));
+            (record.keyed, record.joining) =
+                (Some(PrivateEdit::Amend { tag, replaces: 1 }), names(&["Org02"]));
+            (record.first_holders, record.holders) =
+                (names(&["Org01"]), names(&["Org01", "Org02"]));
         }
         (record, content)
     });
@@ -51,27 +65,46 @@ async fn start() -> (Ledger, Hash) {
     let mut network = Network::new();
     let keyed = json!({"key": ["number"], "private": {"holders": ["/seller", "/bank"]}});
     let (schema, keyed) = (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
-    let invoice = TypeDefinition { schema, policy: None, keyed, indexes: vec![], checks: vec![], tally: false };
+    let invoice = TypeDefinition {
+        schema,
+        policy: None,
+        keyed,
+        indexes: vec![],
+        checks: vec![],
+        tally: false,
+    };
     network.genesis.rules = RulesVersion::FOURTH;
     network.genesis.record_types = [("invoice".parse().unwrap(), invoice)].into();
     let (mut ledger, (operation, contents)) = (Ledger::of(network), invoices(None));
     let batch: Hash = ledger.commit(vec![(TRADER, operation)])[0].parse().unwrap();
     for (content, index) in contents.into_iter().zip(0..) {
-        let id = ContentId { record: private_id(&batch, Some(index)), root: content.root().unwrap() };
+        let id =
+            ContentId { record: private_id(&batch, Some(index)), root: content.root().unwrap() };
         let (by, expires) = (identity(TRADER).organisation, Timestamp::from_millis(u64::MAX));
         ledger.node.vault.keep(&[New { id, by, expires, content }]).unwrap();
         let path = format!("/v1/transactions/{}/attachments/a.pdf", id.record);
-        let answer = ledger.node.call(TRADER, Method::PUT, &path, "application/octet-stream", "file").await;
+        let answer =
+            ledger.node.call(TRADER, Method::PUT, &path, "application/octet-stream", "file").await;
         assert_eq!(answer.status.as_u16(), 204, "{}", answer.text);
     }
     (ledger, batch)
 }
 
-async fn post(node: &Node, path: &str, (operation, contents): (Operation, Vec<PrivateContent>)) -> Answer {
-    let signed = SignedTransaction::sign(&Body { operation, ..node.network.body(TRADER, 9) }, &key_of(TRADER));
+async fn post(
+    node: &Node,
+    path: &str,
+    (operation, contents): (Operation, Vec<PrivateContent>),
+) -> Answer {
+    let signed = SignedTransaction::sign(
+        &Body { operation, ..node.network.body(TRADER, 9) },
+        &key_of(TRADER),
+    );
     let bytes = match contents.is_empty() {
         true => codec::encode(&signed),
-        false => codec::encode(&WithContent { transaction: (&signed).into(), content: PrivateContents(contents) }),
+        false => codec::encode(&WithContent {
+            transaction: (&signed).into(),
+            content: PrivateContents(contents),
+        }),
     };
     node.call(TRADER, Method::POST, path, "application/cbor", bytes).await
 }
@@ -79,10 +112,15 @@ async fn post(node: &Node, path: &str, (operation, contents): (Operation, Vec<Pr
 #[actix_web::test]
 async fn record_of_a_batch_is_read_by_its_private_id() {
     let (ledger, batch) = start().await;
-    let get = async |id: Hash, rest: &str| ledger.node.get(TRADER, &format!("/v1/transactions/{id}{rest}")).await;
+    let get = async |id: Hash, rest: &str| {
+        ledger.node.get(TRADER, &format!("/v1/transactions/{id}{rest}")).await
+    };
     let second = private_id(&batch, Some(1));
     let shown = get(second, "/private").await.json();
-    assert_eq!(json!([shown["key"], shown["owner"], shown["transaction"]]), json!(["1", "Org01", batch]));
+    assert_eq!(
+        json!([shown["key"], shown["owner"], shown["transaction"]]),
+        json!(["1", "Org01", batch])
+    );
     let whole = get(second, "").await.json();
     let row = &whole["transaction"]["private"][1];
     assert_eq!(json!([row["key"], row["owner"], whole["id"]]), json!(["1", "Org01", batch]));
@@ -109,13 +147,20 @@ async fn proposed_batch_carries_its_attachments_until_it_is_withdrawn() {
 async fn wrong_holders_and_public_records_of_a_private_type_are_refused() {
     let (ledger, _) = start().await;
     let node = &ledger.node;
-    assert_eq!(post(node, "/v1/proposals", invoices(Some("Org01"))).await.problem(), "wrong-holders");
-    let edit = Edit::create("invoice".parse().unwrap(), Content::from_json(&json!({"number": 7, "seller": "Org01"})));
+    assert_eq!(
+        post(node, "/v1/proposals", invoices(Some("Org01"))).await.problem(),
+        "wrong-holders"
+    );
+    let edit = Edit::create(
+        "invoice".parse().unwrap(),
+        Content::from_json(&json!({"number": 7, "seller": "Org01"})),
+    );
     for route in ROUTES {
         let public = (Operation::Revise(vec![edit.clone()]), vec![]);
         assert_eq!(post(node, route, public).await.problem(), "type-is-private", "{route}");
     }
     let body = json!({ "revise": [edit] }).to_string();
-    let prepared = node.call(TRADER, Method::POST, "/v1/transactions/prepare", "application/json", body).await;
+    let prepared =
+        node.call(TRADER, Method::POST, "/v1/transactions/prepare", "application/json", body).await;
     assert_eq!(prepared.problem(), "type-is-private");
 }

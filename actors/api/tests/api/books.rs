@@ -21,14 +21,19 @@ async fn balances_and_movements_are_paged_now_and_in_the_past() {
         vec![moving("pay", "Org01/desk", "EUR", "10"), moving("pay", "Org02", "EUR", "20")],
         vec![moving("hold", "Org02", "EUR", "30")],
         // Assets that a search for EUR must skip, before and after it.
-        (0..240).map(|n| moving("issue", "Org01", &format!("{}{n}", ["A", "Z"][n % 2]), "1")).collect(),
+        (0..240)
+            .map(|n| moving("issue", "Org01", &format!("{}{n}", ["A", "Z"][n % 2]), "1"))
+            .collect(),
         vec![moving("pay", "Org02", "A0", "1")],
     ] {
         ledger.commit(vec![(TRADER, Operation::Revise(edits))]);
     }
     assert_eq!(ledger.found("/v1/books").await["books"][0]["name"], "cash");
     assert_eq!(ledger.found("/v1/books/cash").await["value"]["decimals"], 2);
-    assert_eq!(ledger.found("/v1/books/cash/balances").await["balances"].as_array().unwrap().len(), 243);
+    assert_eq!(
+        ledger.found("/v1/books/cash/balances").await["balances"].as_array().unwrap().len(),
+        243
+    );
     for (query, available) in [
         ("asset=EUR", json!(["40.5", "10", "20"])),
         ("asset=EUR&account=Org01", json!(["40.5", "10"])),
@@ -44,7 +49,10 @@ async fn balances_and_movements_are_paged_now_and_in_the_past() {
     }
 
     let path = "/v1/books/cash/movements?account=Org01&asset=EUR";
-    assert_eq!(all(&ledger, path, "movements", "/after/balance").await, json!(["100.5", "90.5", "70.5", "70.5"]));
+    assert_eq!(
+        all(&ledger, path, "movements", "/after/balance").await,
+        json!(["100.5", "90.5", "70.5", "70.5"])
+    );
     let second = ledger.found("/v1/blocks/2").await["created"].clone();
     for (period, expected) in [
         (format!("since={second}&until={second}"), json!(["100.5", 2, "70.5"])),
@@ -53,7 +61,11 @@ async fn balances_and_movements_are_paged_now_and_in_the_past() {
     ] {
         let page = ledger.found(&format!("{path}&{period}")).await;
         let count = page["movements"].as_array().unwrap().len();
-        assert_eq!(json!([page["opening"]["balance"], count, page["closing"]["balance"]]), expected, "{period}");
+        assert_eq!(
+            json!([page["opening"]["balance"], count, page["closing"]["balance"]]),
+            expected,
+            "{period}"
+        );
     }
 
     for (path, status, said) in [
@@ -67,6 +79,10 @@ async fn balances_and_movements_are_paged_now_and_in_the_past() {
         ("cash/movements?asset=EUR&since=2&until=1", 400, "since is after until"),
     ] {
         let answer = ledger.get(&format!("/v1/books/{path}")).await;
-        assert!(answer.status.as_u16() == status && answer.text.contains(said), "{path}: {}", answer.text);
+        assert!(
+            answer.status.as_u16() == status && answer.text.contains(said),
+            "{path}: {}",
+            answer.text
+        );
     }
 }

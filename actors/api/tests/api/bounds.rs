@@ -21,7 +21,8 @@ const CBOR: &str = "application/cbor";
 async fn waiters_are_bounded_before_anything_is_submitted() {
     let node = Node::with(Limits { waiters: 1, ..Limits::default() });
     let [first, second] = [1, 2].map(|nonce| codec::encode(&node.network.signed(TRADER, nonce)));
-    let waits = node.call(TRADER, Method::POST, "/v1/transactions?wait=committed&timeout=2s", CBOR, first);
+    let waits =
+        node.call(TRADER, Method::POST, "/v1/transactions?wait=committed&timeout=2s", CBOR, first);
     let refused = async {
         tokio::time::sleep(Duration::from_millis(500)).await;
         node.call(TRADER, Method::POST, "/v1/transactions?wait=committed", CBOR, second).await
@@ -36,7 +37,8 @@ async fn waiters_are_bounded_before_anything_is_submitted() {
 async fn requests_under_way_are_bounded() {
     let node = Node::with(Limits { requests: 1, ..Limits::default() });
     let body = codec::encode(&node.network.signed(TRADER, 1));
-    let waits = node.call(TRADER, Method::POST, "/v1/transactions?wait=committed&timeout=2s", CBOR, body);
+    let waits =
+        node.call(TRADER, Method::POST, "/v1/transactions?wait=committed&timeout=2s", CBOR, body);
     let refused = async {
         tokio::time::sleep(Duration::from_millis(500)).await;
         node.get(TRADER, "/v1/users").await
@@ -48,14 +50,25 @@ async fn requests_under_way_are_bounded() {
 #[actix_web::test]
 async fn a_body_that_does_not_come_is_not_waited_for() {
     let node = Node::with(Limits { body_time: Duration::from_millis(300), ..Limits::default() });
-    let head = format!("POST {PATH} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {CBOR}\r\nContent-Length: 9\r\n\r\n");
+    let head = format!(
+        "POST {PATH} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {CBOR}\r\nContent-Length: 9\r\n\
+         \r\n"
+    );
     let answer = node.talk(TRADER, head).await;
-    assert!(answer.starts_with("HTTP/1.1 408 ") && answer.contains("urn:minidlt:problem:request-timeout"), "{answer}");
+    assert!(
+        answer.starts_with("HTTP/1.1 408 ")
+            && answer.contains("urn:minidlt:problem:request-timeout"),
+        "{answer}"
+    );
 }
 
 #[actix_web::test]
 async fn bodies_take_no_more_room_than_there_is() {
-    let limits = Limits { bodies_bytes: 1 << 20, body_time: Duration::from_millis(600), ..Limits::default() };
+    let limits = Limits {
+        bodies_bytes: 1 << 20,
+        body_time: Duration::from_millis(600),
+        ..Limits::default()
+    };
     let node = Node::with(limits);
     let none = node.call(TRADER, Method::POST, PATH, CBOR, vec![0; 2 << 20]).await;
     assert_eq!((none.status.as_u16(), none.problem().as_str()), (429, "too-many-requests"));
@@ -87,13 +100,16 @@ async fn connections_wait_to_be_accepted() {
 async fn chunked(node: &Node, query: &str, nonce: u64) -> Answer {
     let body = Bytes::from(codec::encode(&node.network.signed(TRADER, nonce)));
     let request = node.client(TRADER).post(node.url(&format!("{PATH}{query}"))).content_type(CBOR);
-    Answer::read(request.send_stream(stream::iter([Ok::<_, Infallible>(body)])).await.unwrap()).await
+    Answer::read(request.send_stream(stream::iter([Ok::<_, Infallible>(body)])).await.unwrap())
+        .await
 }
 
 #[actix_web::test]
 async fn bodies_take_room_for_what_came_and_none_while_a_commit_is_waited_for() {
-    // There is memory for eight small bodies. A ninth one fits only if the waiting requests have released theirs.
-    let limits = Limits { bodies_bytes: 8 << 10, body_time: Duration::from_secs(2), ..Limits::default() };
+    // There is memory for eight small bodies. A ninth one fits only if the waiting requests have
+    // released theirs.
+    let limits =
+        Limits { bodies_bytes: 8 << 10, body_time: Duration::from_secs(2), ..Limits::default() };
     let node = Node::with(limits);
     let waits = join_all((1..=8).map(|nonce| chunked(&node, "?wait=committed&timeout=4s", nonce)));
     let ninth = async {

@@ -30,7 +30,9 @@ pub trait Socket:
 }
 
 impl<T> Socket for T where
-    T: Stream<Item = Result<Frame, WsProtocolError>> + Sink<Message, Error = WsProtocolError> + Unpin
+    T: Stream<Item = Result<Frame, WsProtocolError>>
+        + Sink<Message, Error = WsProtocolError>
+        + Unpin
 {
 }
 
@@ -42,8 +44,13 @@ pub async fn try_watch(node: &Node, query: &str) -> Result<impl Socket + use<>, 
     try_watch_as(TRADER, node, query).await
 }
 
-async fn try_watch_as(who: &str, node: &Node, query: &str) -> Result<impl Socket + use<>, WsClientError> {
-    let request = client(node, who).ws(node.url(&format!("/v1/events{query}"))).max_frame_size(64 << 20);
+async fn try_watch_as(
+    who: &str,
+    node: &Node,
+    query: &str,
+) -> Result<impl Socket + use<>, WsClientError> {
+    let request =
+        client(node, who).ws(node.url(&format!("/v1/events{query}"))).max_frame_size(64 << 20);
     request.connect().await.map(|(_, socket)| socket)
 }
 
@@ -96,7 +103,10 @@ async fn replay_then_live_without_gap_or_repeat() {
     tokio::join!(commits, reads);
     for height in 29..=60 {
         let block = block(&mut ids).await;
-        assert_eq!((&block["height"], block["ids"].as_array().map(Vec::len)), (&json!(height), Some(1)));
+        assert_eq!(
+            (&block["height"], block["ids"].as_array().map(Vec::len)),
+            (&json!(height), Some(1))
+        );
         assert!(block.get("content").is_none());
     }
     for height in 31..=60 {
@@ -117,11 +127,13 @@ async fn pings_are_answered_and_other_frames_are_not_welcome() {
 #[actix_web::test]
 async fn a_slow_reader_is_closed_with_the_height_to_resume_from() {
     let node = Node::start();
-    // Each block has more than half a MiB. Together they are larger than the buffers of the sockets.
+    // Each block has more than half a MiB. Together they are larger than the buffers of the
+    // sockets.
     let filler = Content::from_json(&json!("x".repeat(600_000)));
     for nonce in 0..40 {
         let mut body = node.network.body(TRADER, nonce);
-        body.operation = Operation::records(vec![filler.clone(), Content::from_json(&json!(nonce))]);
+        body.operation =
+            Operation::records(vec![filler.clone(), Content::from_json(&json!(nonce))]);
         let bytes: TransactionBytes = (&SignedTransaction::sign(&body, &key_of(TRADER))).into();
         node.chain.commit(vec![bytes]);
     }
@@ -146,10 +158,14 @@ async fn a_slow_reader_is_closed_with_the_height_to_resume_from() {
     };
     assert!(expected < 41, "it was slow");
     assert_eq!(reason.code, CloseCode::Policy);
-    // The frame that was not taken in time may still have arrived. So resuming can repeat a block, but never misses
-    // one.
-    let resume = [expected - 1, expected].map(|height| format!("too slow; resume with from={height}"));
-    assert!(resume.contains(&reason.description.clone().unwrap()), "{reason:?}, {expected} expected next");
+    // The frame that was not taken in time may still have arrived. So resuming can repeat a block,
+    // but never misses one.
+    let resume =
+        [expected - 1, expected].map(|height| format!("too slow; resume with from={height}"));
+    assert!(
+        resume.contains(&reason.description.clone().unwrap()),
+        "{reason:?}, {expected} expected next"
+    );
 }
 
 #[actix_web::test]
@@ -159,10 +175,13 @@ async fn stream_of_a_suspended_reader_ends() {
     node.chain.commit(vec![(&node.network.signed(TRADER, 0)).into()]);
     assert_eq!(block(&mut socket).await["height"], json!(1));
     node.registries.send_modify(|registry| {
-        Arc::make_mut(registry).users.get_mut(&identity(TRADER)).unwrap().standing = MemberStatus::Suspended;
+        Arc::make_mut(registry).users.get_mut(&identity(TRADER)).unwrap().standing =
+            MemberStatus::Suspended;
     });
     node.chain.commit(vec![(&node.network.signed(ADMIN, 1)).into()]);
-    let Frame::Close(Some(reason)) = frame(&mut socket).await else { panic!("the block of after it is not sent") };
+    let Frame::Close(Some(reason)) = frame(&mut socket).await else {
+        panic!("the block of after it is not sent")
+    };
     let said = "no active member any more; resume with from=2";
     assert_eq!((reason.code, reason.description.as_deref()), (CloseCode::Policy, Some(said)));
 }

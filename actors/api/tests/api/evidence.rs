@@ -30,9 +30,14 @@ async fn prepared_in_any_order_submitted_and_shown() {
     let prepared = prepare(&node, TRADER, &asked).await.json();
     let id: Hash = prepared["digest"].as_str().unwrap().parse().unwrap();
     let signature = key_of(TRADER).sign(&said(&id));
-    let submitted = json!({ "body": prepared["body"], "signature": STANDARD.encode(signature.as_bytes()) });
-    let taken = node.call(TRADER, Method::POST, "/v1/transactions", JSON, submitted.to_string()).await;
-    assert_eq!((taken.status.as_u16(), taken.json()), (202, json!({ "id": id, "status": "pending" })));
+    let submitted =
+        json!({ "body": prepared["body"], "signature": STANDARD.encode(signature.as_bytes()) });
+    let taken =
+        node.call(TRADER, Method::POST, "/v1/transactions", JSON, submitted.to_string()).await;
+    assert_eq!(
+        (taken.status.as_u16(), taken.json()),
+        (202, json!({ "id": id, "status": "pending" }))
+    );
     let shown = node.get(TRADER, &format!("/v1/transactions/{id}")).await.json();
     let operation = json!({ "evidence": votes(&node, [None, Some(7)]) });
     assert_eq!(shown["transaction"]["operation"], operation);
@@ -41,7 +46,8 @@ async fn prepared_in_any_order_submitted_and_shown() {
 
     let body = STANDARD.decode(prepared["body"].as_str().unwrap()).unwrap();
     node.chain.commit(vec![(&SignedTransaction::new(body, signature)).into()]);
-    let expected = json!([{ "voter": voter, "height": 1, "round": 0, "kind": "prevote", "transaction": id }]);
+    let expected =
+        json!([{ "voter": voter, "height": 1, "round": 0, "kind": "prevote", "transaction": id }]);
     assert_eq!(node.get(ADMIN, "/v1/status").await.json()["evidence"], expected);
     let block = node.get(ADMIN, "/v1/blocks/1").await.json();
     assert_eq!(block["content"][0]["operation"], operation);
@@ -52,12 +58,19 @@ async fn what_proves_nothing_is_not_prepared() {
     let node = Node::start();
     let refused = async |who: &str, evidence: &Value| {
         let answer = prepare(&node, who, &json!({ "evidence": evidence })).await;
-        (answer.status.as_u16(), answer.problem(), answer.json()["detail"].as_str().unwrap().to_owned())
+        (
+            answer.status.as_u16(),
+            answer.problem(),
+            answer.json()["detail"].as_str().unwrap().to_owned(),
+        )
     };
     let honest = votes(&node, [None, Some(7)]);
     let (status, kind, detail) = refused(TRADER, &votes(&node, [None, None])).await;
     assert_eq!((status, kind.as_str()), (422, "bad-evidence"), "{detail}");
-    assert!(detail.contains("the prevote of node3@Org02 at height 1, round 0 stands there twice"), "{detail}");
+    assert!(
+        detail.contains("the prevote of node3@Org02 at height 1, round 0 stands there twice"),
+        "{detail}"
+    );
 
     let mut forged = honest.clone();
     forged["votes"]["second"]["vote"]["block"] = json!("00".repeat(32));
@@ -69,8 +82,14 @@ async fn what_proves_nothing_is_not_prepared() {
     unsaid["votes"]["x".repeat(100_000)] = json!(1);
     let (status, kind, detail) = refused(TRADER, &unsaid).await;
     assert_eq!((status, kind.as_str()), (400, "bad-request"));
-    assert!(detail.starts_with("evidence") && detail.len() < 300, "{} bytes: {detail}", detail.len());
-    for wrong in [json!(null), json!([]), json!({ "votes": {} }), json!({ "vote": honest["votes"] })] {
+    assert!(
+        detail.starts_with("evidence") && detail.len() < 300,
+        "{} bytes: {detail}",
+        detail.len()
+    );
+    for wrong in
+        [json!(null), json!([]), json!({ "votes": {} }), json!({ "vote": honest["votes"] })]
+    {
         assert_eq!(refused(TRADER, &wrong).await.1, "bad-request", "{wrong}");
     }
     assert_eq!(refused(ELSEWHERE, &honest).await.1, "gateway-not-permitted");

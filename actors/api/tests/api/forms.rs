@@ -25,17 +25,32 @@ async fn blocks_are_kept_and_asked_about_by_their_tag() {
     let hash = get(&node, "/v1/blocks/1", &[]).await.json()["hash"].as_str().unwrap().to_owned();
     let first = get(&node, &format!("/v1/blocks/{hash}"), &[]).await;
     let tag = first.header("etag");
-    assert_eq!(get(&node, "/v1/blocks", &[]).await.header("cache-control"), "no-store", "a page of them can change");
+    assert_eq!(
+        get(&node, "/v1/blocks", &[]).await.header("cache-control"),
+        "no-store",
+        "a page of them can change"
+    );
     assert!(tag.starts_with("W/\""), "{tag}");
     assert_eq!(first.header("cache-control"), "private, max-age=86400, immutable");
     let same = get(&node, "/v1/blocks/1", &[("if-none-match", tag)]).await;
-    assert_eq!((same.status, same.text.as_str(), same.header("etag")), (StatusCode::NOT_MODIFIED, "", tag));
-    assert_eq!(same.header("cache-control"), "private, no-cache", "another chain may have another block there");
-    let several = get(&node, "/v1/blocks/1", &[("if-none-match", &format!("\"other\", {tag}"))]).await;
+    assert_eq!(
+        (same.status, same.text.as_str(), same.header("etag")),
+        (StatusCode::NOT_MODIFIED, "", tag)
+    );
+    assert_eq!(
+        same.header("cache-control"),
+        "private, no-cache",
+        "another chain may have another block there"
+    );
+    let several =
+        get(&node, "/v1/blocks/1", &[("if-none-match", &format!("\"other\", {tag}"))]).await;
     assert_eq!(several.status, StatusCode::NOT_MODIFIED);
 
     let latest = get(&node, "/v1/blocks/latest", &[("if-none-match", tag)]).await;
-    assert_eq!((latest.status, latest.header("cache-control")), (StatusCode::NOT_MODIFIED, "private, no-cache"));
+    assert_eq!(
+        (latest.status, latest.header("cache-control")),
+        (StatusCode::NOT_MODIFIED, "private, no-cache")
+    );
     node.chain.commit(vec![(&node.network.signed(TRADER, 2)).into()]);
     let latest = get(&node, "/v1/blocks/latest", &[("if-none-match", tag)]).await;
     assert_eq!((latest.status, &latest.json()["height"]), (StatusCode::OK, &json!(2)));
@@ -48,9 +63,15 @@ async fn large_integers_are_text_for_those_who_ask() {
     let nonce = |block: &Value| block["content"][0]["nonce"].clone();
     let path = "/v1/blocks/1";
     assert_eq!(nonce(&get(&node, path, &[]).await.json()), u64::MAX);
-    for query in ["?integers=text", "?certificate=true&integers=text", "?integers=text&certificate=true"] {
+    for query in
+        ["?integers=text", "?certificate=true&integers=text", "?integers=text&certificate=true"]
+    {
         let block = get(&node, &format!("{path}{query}"), &[]).await.json();
-        assert_eq!((&nonce(&block), &block["height"]), (&json!(u64::MAX.to_string()), &json!(1)), "{query}");
+        assert_eq!(
+            (&nonce(&block), &block["height"]),
+            (&json!(u64::MAX.to_string()), &json!(1)),
+            "{query}"
+        );
         assert_eq!(block.get("certificate").is_some(), query.contains("certificate"), "{query}");
     }
     let refused = get(&node, "/v1/blocks/1?integers=hex", &[]).await;
@@ -67,8 +88,13 @@ async fn large_answers_are_compressed_for_those_who_ask() {
     assert_eq!(plain.header("content-encoding"), "");
     assert!(plain.header("vary").starts_with("accept-encoding"), "{}", plain.header("vary"));
     for accepted in ["gzip", "gzip, deflate, br, zstd", "br;q=1.0, gzip;q=0.8, *;q=0.1"] {
-        let mut answer =
-            node.client(TRADER).get(node.url(path)).insert_header(("accept-encoding", accepted)).send().await.unwrap();
+        let mut answer = node
+            .client(TRADER)
+            .get(node.url(path))
+            .insert_header(("accept-encoding", accepted))
+            .send()
+            .await
+            .unwrap();
         assert_eq!(answer.headers().get("content-encoding").unwrap(), "gzip", "{accepted}");
         let body = answer.body().await.unwrap();
         assert!(body.len() * 4 < plain.text.len(), "{accepted}: {} bytes", body.len());
@@ -93,9 +119,12 @@ async fn packed_files_of_the_console_are_compressed_only_for_those_who_ask() {
     for path in ["/console/verifier.wasm", "/console/reader.wasm"] {
         let fetch = async |headers: &[(&str, &str)]| {
             let request = node.client(TRADER).get(node.url(path));
-            let request = headers.iter().fold(request, |request, header| request.insert_header(*header));
+            let request =
+                headers.iter().fold(request, |request, header| request.insert_header(*header));
             let mut answer = request.send().await.unwrap();
-            let header = |name| answer.headers().get(name).map_or("", |value| value.to_str().unwrap()).to_owned();
+            let header = |name| {
+                answer.headers().get(name).map_or("", |value| value.to_str().unwrap()).to_owned()
+            };
             assert!(header("vary").starts_with("accept-encoding"), "{path} {headers:?}");
             let (encoding, tag) = (header("content-encoding"), header("etag"));
             (answer.status(), encoding, tag, answer.body().limit(64 << 20).await.unwrap())
@@ -106,12 +135,21 @@ async fn packed_files_of_the_console_are_compressed_only_for_those_who_ask() {
         GzDecoder::new(&packed[..]).read_to_end(&mut module).unwrap();
         assert!(module.starts_with(b"\0asm"), "{path}");
         // The tag of the packed form does not stand for the other.
-        for asked in
-            [("if-none-match", packed_tag.as_str()), ("accept-encoding", "br"), ("accept-encoding", "gzip;q=0")]
-        {
+        for asked in [
+            ("if-none-match", packed_tag.as_str()),
+            ("accept-encoding", "br"),
+            ("accept-encoding", "gzip;q=0"),
+        ] {
             let (status, encoding, tag, plain) = fetch(&[asked]).await;
-            assert!(status == StatusCode::OK && encoding.is_empty() && plain == module, "{path} {asked:?}");
-            assert_eq!(fetch(&[("if-none-match", &tag)]).await.0, StatusCode::NOT_MODIFIED, "{path}");
+            assert!(
+                status == StatusCode::OK && encoding.is_empty() && plain == module,
+                "{path} {asked:?}"
+            );
+            assert_eq!(
+                fetch(&[("if-none-match", &tag)]).await.0,
+                StatusCode::NOT_MODIFIED,
+                "{path}"
+            );
         }
         let again = fetch(&[("accept-encoding", "gzip"), ("if-none-match", &packed_tag)]).await;
         assert_eq!(again.0, StatusCode::NOT_MODIFIED, "{path}");

@@ -17,7 +17,8 @@ use super::{
 
 /// The head of a response without its date, and the body.
 fn parts(answer: &str) -> (Vec<&str>, &str) {
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{answer:?} has no head"));
+    let (head, body) =
+        answer.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{answer:?} has no head"));
     (head.lines().filter(|line| !line.starts_with("date: ")).collect(), body)
 }
 
@@ -28,20 +29,34 @@ fn assert_head_is_that_of_get(path: &str, [get, head]: &[String; 2]) {
 }
 
 fn requests(path: &str) -> [String; 2] {
-    ["GET", "HEAD"].map(|method| format!("{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"))
+    ["GET", "HEAD"].map(|method| {
+        format!("{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+    })
 }
 
 #[actix_web::test]
 async fn head_answers_as_get_does_without_the_body() {
     let node = Node::start();
-    for path in ["/v1/users", "/v1/blocks/0", "/v1/openapi.json", "/v1/blocks/7", "/v1/events", "/v2/nothing"] {
+    for path in [
+        "/v1/users",
+        "/v1/blocks/0",
+        "/v1/openapi.json",
+        "/v1/blocks/7",
+        "/v1/events",
+        "/v2/nothing",
+    ] {
         let [get, head] = requests(path);
-        assert_head_is_that_of_get(path, &[node.talk(TRADER, get).await, node.talk(TRADER, head).await]);
+        assert_head_is_that_of_get(
+            path,
+            &[node.talk(TRADER, get).await, node.talk(TRADER, head).await],
+        );
     }
-    let running = health::start(node.health(), std::net::TcpListener::bind("127.0.0.1:0").unwrap()).unwrap();
+    let running =
+        health::start(node.health(), std::net::TcpListener::bind("127.0.0.1:0").unwrap()).unwrap();
     let address = running.address;
     for path in ["/healthz", "/readyz", "/metrics"] {
-        let answers = requests(path).map(|request| move || talk(TcpStream::connect(address).unwrap(), &request));
+        let answers = requests(path)
+            .map(|request| move || talk(TcpStream::connect(address).unwrap(), &request));
         let answers = block(move || answers.map(|answer| answer())).await.unwrap();
         assert_head_is_that_of_get(path, &answers);
     }
@@ -59,9 +74,17 @@ async fn what_a_path_takes_is_told() {
     ];
     for (path, allow) in paths {
         let options = node.call(TRADER, Method::OPTIONS, path, "", "").await;
-        assert_eq!((options.status, options.header("allow")), (StatusCode::NO_CONTENT, allow), "{path}");
+        assert_eq!(
+            (options.status, options.header("allow")),
+            (StatusCode::NO_CONTENT, allow),
+            "{path}"
+        );
         let other = node.call(TRADER, Method::DELETE, path, "", "").await;
-        assert_eq!((other.problem().as_str(), other.header("allow")), ("method-not-allowed", allow), "{path}");
+        assert_eq!(
+            (other.problem().as_str(), other.header("allow")),
+            ("method-not-allowed", allow),
+            "{path}"
+        );
     }
 }
 
@@ -72,7 +95,8 @@ async fn a_page_of_another_site_gets_nowhere_with_its_readers_certificate() {
     let (own, other) = (origin(&node.url("")), origin("https://other.example"));
     let client = node.client(ADMIN);
 
-    let form = client.post(node.url("/v1/admin/stop")).content_type("application/x-www-form-urlencoded");
+    let form =
+        client.post(node.url("/v1/admin/stop")).content_type("application/x-www-form-urlencoded");
     let form = Answer::read(form.insert_header(other.clone()).send().await.unwrap()).await;
     assert_eq!((form.status.as_u16(), form.problem().as_str()), (403, "forbidden"));
     let stopped = tokio::time::timeout(std::time::Duration::ZERO, node.stop.notified()).await;
@@ -82,7 +106,10 @@ async fn a_page_of_another_site_gets_nowhere_with_its_readers_certificate() {
         let opened = client.ws(node.url("/v1/events")).header(name, origin).connect().await;
         opened.map(|(answer, _)| answer.status())
     };
-    assert!(matches!(watch(other).await, Err(WsClientError::InvalidResponseStatus(StatusCode::FORBIDDEN))));
+    assert!(matches!(
+        watch(other).await,
+        Err(WsClientError::InvalidResponseStatus(StatusCode::FORBIDDEN))
+    ));
     assert_eq!(watch(own.clone()).await.unwrap(), StatusCode::SWITCHING_PROTOCOLS);
 
     // Through a forwarded port, the node has another name, which its own pages then have, too.
@@ -95,7 +122,8 @@ async fn a_page_of_another_site_gets_nowhere_with_its_readers_certificate() {
 async fn pages_of_a_named_application_may_use_the_api() {
     let node = Node::start();
     let asked = async |client: &awc::Client, method: Method, origin: &'static str| {
-        let request = client.request(method, node.url("/v1/users")).insert_header(("origin", origin));
+        let request =
+            client.request(method, node.url("/v1/users")).insert_header(("origin", origin));
         let request = request.insert_header(("access-control-request-method", "GET"));
         Answer::read(request.send().await.unwrap()).await
     };
@@ -114,13 +142,27 @@ async fn pages_of_a_named_application_may_use_the_api() {
         ("certificate-required", APP)
     );
 
-    let form = member.post(node.url("/v1/transactions")).insert_header(("origin", APP)).content_type("text/plain");
+    let form = member
+        .post(node.url("/v1/transactions"))
+        .insert_header(("origin", APP))
+        .content_type("text/plain");
     let form = Answer::read(form.send().await.unwrap()).await;
-    assert_eq!((form.problem().as_str(), form.header("access-control-allow-origin")), ("unsupported-media-type", APP));
+    assert_eq!(
+        (form.problem().as_str(), form.header("access-control-allow-origin")),
+        ("unsupported-media-type", APP)
+    );
     let other_method = stranger.options(node.url("/v1/users")).insert_header(("origin", APP));
-    let other_method = other_method.insert_header(("access-control-request-method", "DELETE")).send().await.unwrap();
+    let other_method = other_method
+        .insert_header(("access-control-request-method", "DELETE"))
+        .send()
+        .await
+        .unwrap();
     let refused = Answer::read(other_method).await;
-    assert!(refused.text.contains("pages may use the methods GET, HEAD, POST and PUT"), "{}", refused.text);
+    assert!(
+        refused.text.contains("pages may use the methods GET, HEAD, POST and PUT"),
+        "{}",
+        refused.text
+    );
 
     const OTHER: &str = "https://other.example";
     for method in [Method::OPTIONS, Method::GET] {
@@ -135,7 +177,10 @@ async fn pages_of_a_named_application_may_use_the_api() {
 async fn help_needs_no_certificate() {
     let node = Node::start();
     let page = Answer::read(node.client_with(None).get(node.url("/")).send().await.unwrap()).await;
-    assert_eq!((page.status, page.header("content-type")), (StatusCode::OK, "text/html; charset=utf-8"));
+    assert_eq!(
+        (page.status, page.header("content-type")),
+        (StatusCode::OK, "text/html; charset=utf-8")
+    );
     assert!(page.text.contains("tls.p12"), "{}", page.text);
     assert!(!page.text.contains("Org01"), "it tells nothing about the ledger");
 }
@@ -143,9 +188,14 @@ async fn help_needs_no_certificate() {
 #[actix_web::test]
 async fn members_get_the_console_and_who_they_are() {
     let node = Node::start();
-    let fetch = async |path: &str| Answer::read(node.client(TRADER).get(node.url(path)).send().await.unwrap()).await;
+    let fetch = async |path: &str| {
+        Answer::read(node.client(TRADER).get(node.url(path)).send().await.unwrap()).await
+    };
     let page = fetch("/").await;
-    assert_eq!((page.status, page.header("content-type")), (StatusCode::OK, "text/html; charset=utf-8"));
+    assert_eq!(
+        (page.status, page.header("content-type")),
+        (StatusCode::OK, "text/html; charset=utf-8")
+    );
     let policy = page.header("content-security-policy");
     assert!(policy.contains("default-src 'none'") && !policy.contains("unsafe-inline"), "{policy}");
     for file in ["/console/app.js", "/console/app.css"] {
@@ -164,7 +214,9 @@ async fn members_get_the_console_and_who_they_are() {
 async fn programs_may_send_json_under_the_type_that_is_their_default() {
     let node = Node::start();
     for kind in ["application/x-www-form-urlencoded", "text/plain; charset=utf-8", ""] {
-        let sent = node.call(ADMIN, Method::POST, "/v1/admin/message", kind, r#"{"text":"maintenance at 5"}"#).await;
+        let sent = node
+            .call(ADMIN, Method::POST, "/v1/admin/message", kind, r#"{"text":"maintenance at 5"}"#)
+            .await;
         assert_eq!(sent.status, StatusCode::ACCEPTED, "{kind}: {}", sent.text);
     }
 }

@@ -1,4 +1,5 @@
-//! Tests the API over real TLS connections, with a chain in memory and a fake actor for the rest of the node.
+//! Tests the API over real TLS connections, with a chain in memory and a fake actor for the rest of
+//! the node.
 
 mod batches;
 mod books;

@@ -28,18 +28,34 @@ async fn only_a_certificate_of_ones_own_organisation_counts() {
     let cases = [
         ("a user", node.network.paper(TRADER, "Org01"), Some(200)),
         ("a node", node.network.paper("node1@Org02", "Org02"), Some(200)),
-        ("another organisation's authority speaking for this one", node.network.paper(ADMIN, "Org02"), Some(403)),
+        (
+            "another organisation's authority speaking for this one",
+            node.network.paper(ADMIN, "Org02"),
+            Some(403),
+        ),
         ("nobody enrolled", node.network.paper("nobody@Org01", "Org01"), Some(403)),
-        ("an unknown organisation", Paper::issue("x", "Org09", Some(&node.network.authorities["Org01"])), Some(403)),
-        ("a name that is none", Paper::issue("a b", "Org01", Some(&node.network.authorities["Org01"])), Some(403)),
+        (
+            "an unknown organisation",
+            Paper::issue("x", "Org09", Some(&node.network.authorities["Org01"])),
+            Some(403),
+        ),
+        (
+            "a name that is none",
+            Paper::issue("a b", "Org01", Some(&node.network.authorities["Org01"])),
+            Some(403),
+        ),
         ("an authority nobody enrolled", Paper::issue("admin", "Org01", Some(&stranger)), None),
     ];
     for (name, paper, expected) in cases {
         let answer = node.client_with(Some(&paper)).get(node.url("/v1/users")).send().await;
         assert_eq!(answer.ok().map(|answer| answer.status().as_u16()), expected, "{name}");
     }
-    let unknown = Answer::read(node.client_with(None).get(node.url("/v1/users")).send().await.unwrap()).await;
-    assert_eq!((unknown.status.as_u16(), unknown.problem().as_str()), (401, "certificate-required"));
+    let unknown =
+        Answer::read(node.client_with(None).get(node.url("/v1/users")).send().await.unwrap()).await;
+    assert_eq!(
+        (unknown.status.as_u16(), unknown.problem().as_str()),
+        (401, "certificate-required")
+    );
     assert_eq!(unknown.header("www-authenticate"), "Certificate");
 }
 
@@ -53,7 +69,8 @@ async fn node_that_lacks_blocks_sends_strangers_to_another() {
     };
     assert_eq!(ask().await.status, 403);
     let behind = |fake: &mut Fake| {
-        fake.progress.send_replace(Progress::Behind { height: Height::new(3), others: Height::new(895) });
+        fake.progress
+            .send_replace(Progress::Behind { height: Height::new(3), others: Height::new(895) });
     };
     node.fake.send(Change(behind)).await.unwrap();
     let answer = ask().await;
@@ -69,8 +86,9 @@ async fn tls_below_1_3_is_refused() {
         let mut connector = node.connector(Some(&paper));
         connector.set_max_proto_version(Some(version)).unwrap();
         let connector = connector.build();
-        let connected =
-            actix_web::web::block(move || connector.connect("localhost", TcpStream::connect(address).unwrap()).is_ok());
+        let connected = actix_web::web::block(move || {
+            connector.connect("localhost", TcpStream::connect(address).unwrap()).is_ok()
+        });
         assert_eq!(connected.await.unwrap(), works, "{version:?}");
     }
 }
@@ -78,21 +96,29 @@ async fn tls_below_1_3_is_refused() {
 #[actix_web::test]
 async fn administrators_rule_the_node() {
     let node = Node::start();
-    let post = |path: &'static str, body: &'static str| node.call(ADMIN, Method::POST, path, "", body);
+    let post =
+        |path: &'static str, body: &'static str| node.call(ADMIN, Method::POST, path, "", body);
 
     let sent = post("/v1/admin/message", r#"{"text":"maintenance at 5"}"#).await;
     assert_eq!(sent.status, 202, "{}", sent.text);
     let to_sign: Vec<SignMessage> = node.to_sign.lock().unwrap().drain(..).collect();
     let expected = Content::Text(format!("{ADMIN}: maintenance at 5"));
-    assert!(matches!(&to_sign[..], [sign_message] if sign_message.content == expected), "{to_sign:?}");
+    assert!(
+        matches!(&to_sign[..], [sign_message] if sign_message.content == expected),
+        "{to_sign:?}"
+    );
 
-    let level = node.call(ADMIN, Method::PUT, "/v1/admin/log-level", "", r#"{"level":"warn"}"#).await;
+    let level =
+        node.call(ADMIN, Method::PUT, "/v1/admin/log-level", "", r#"{"level":"warn"}"#).await;
     assert_eq!((level.status.as_u16(), level.json()), (200, json!({ "level": "warn" })));
     assert_eq!(log::max_level(), log::LevelFilter::Warn);
     assert_eq!(node.get(ADMIN, "/v1/admin/log-level").await.json(), json!({ "level": "warn" }));
 
     let found = post("/v1/admin/verify", "").await.json();
-    assert_eq!(found, json!({ "ok": false, "height": 3, "first_bad": { "height": 2, "reason": "its hash" } }));
+    assert_eq!(
+        found,
+        json!({ "ok": false, "height": 3, "first_bad": { "height": 2, "reason": "its hash" } })
+    );
 
     let head = node.chain.commit(vec![]);
     let same = post("/v1/admin/compare", r#"{"height":1}"#).await.json();
@@ -106,7 +132,10 @@ async fn administrators_rule_the_node() {
     let path = made["path"].as_str().unwrap();
     assert!(path.ends_with("backups/monday") && std::path::Path::new(path).is_dir(), "{made}");
     let again = backup().await;
-    assert_eq!((again.status.as_u16(), &again.json()["type"]), (409, &json!("urn:minidlt:problem:backup-exists")));
+    assert_eq!(
+        (again.status.as_u16(), &again.json()["type"]),
+        (409, &json!("urn:minidlt:problem:backup-exists"))
+    );
 
     let stopping = tokio::time::timeout(std::time::Duration::from_secs(5), node.stop.notified());
     assert_eq!(post("/v1/admin/stop", "").await.status, 202);
@@ -124,9 +153,15 @@ async fn members_see_the_node_the_registry_and_the_blocks() {
     assert_eq!(status["node"], json!(identity(ME)));
     assert_eq!(status["network"], json!({ "name": "test", "id": node.network.genesis.id() }));
     assert_eq!(status["consensus"]["mode"], "bft");
-    assert_eq!((&status["consensus"]["active"], &status["consensus"]["missing"]), (&json!(false), &json!([])));
+    assert_eq!(
+        (&status["consensus"]["active"], &status["consensus"]["missing"]),
+        (&json!(false), &json!([]))
+    );
     assert_eq!((&status["height"], &status["head"]), (&json!(2), &json!(node.chain.head().hash)));
-    assert_eq!((&status["voting"], &status["fork"]), (&json!({ "state": "voting", "from": 1 }), &json!(null)));
+    assert_eq!(
+        (&status["voting"], &status["fork"]),
+        (&json!({ "state": "voting", "from": 1 }), &json!(null))
+    );
     assert_eq!(status["peers"][0]["name"], "node1");
     assert_eq!(status["peers"][2]["state"], "disconnected");
 
@@ -141,14 +176,21 @@ async fn members_see_the_node_the_registry_and_the_blocks() {
     }
 
     let page = node.get(TRADER, "/v1/blocks?limit=2").await.json();
-    let heights: Vec<_> = page["blocks"].as_array().unwrap().iter().map(|block| block["height"].clone()).collect();
+    let heights: Vec<_> =
+        page["blocks"].as_array().unwrap().iter().map(|block| block["height"].clone()).collect();
     assert_eq!((heights, &page["next"]), (vec![json!(0), json!(1)], &json!(2)));
     assert_eq!(node.get(TRADER, "/v1/blocks?from=2").await.json()["next"], json!(null));
-    assert_eq!(node.get(TRADER, "/v1/blocks?from=9").await.json(), json!({ "blocks": [], "next": null }));
+    assert_eq!(
+        node.get(TRADER, "/v1/blocks?from=9").await.json(),
+        json!({ "blocks": [], "next": null })
+    );
 
     let by_height = node.get(TRADER, "/v1/blocks/1").await;
     let block = by_height.json();
-    assert_eq!((&block["hash"], &block["previous"]), (&json!(head.hash), &json!(node.network.genesis.id())));
+    assert_eq!(
+        (&block["hash"], &block["previous"]),
+        (&json!(head.hash), &json!(node.network.genesis.id()))
+    );
     assert_eq!(block["content"][0]["operation"]["record"]["contents"][0], json!({ "nonce": 5 }));
     assert_eq!(node.get(TRADER, &format!("/v1/blocks/{}", head.hash)).await.text, by_height.text);
     assert_eq!(node.get(TRADER, "/v1/blocks/latest").await.json()["height"], json!(2));
@@ -156,7 +198,10 @@ async fn members_see_the_node_the_registry_and_the_blocks() {
     assert_eq!(certified["certificate"]["block"], json!(head.hash));
     let genesis = node.get(TRADER, "/v1/blocks/0").await.json();
     assert_eq!(genesis["genesis"]["network"], "test");
-    assert_eq!(node.get(TRADER, &format!("/v1/blocks/{}", node.network.genesis.id())).await.json(), genesis);
+    assert_eq!(
+        node.get(TRADER, &format!("/v1/blocks/{}", node.network.genesis.id())).await.json(),
+        genesis
+    );
     assert_eq!(node.get(TRADER, "/v1/openapi.json").await.json()["openapi"], "3.1.0");
 }
 
@@ -174,7 +219,10 @@ async fn health_is_told_on_the_loopback_alone() {
     assert_eq!(get("/healthz").await.text, "ok");
     // Three of four validators are connected, which is a quorum in the mode `bft`.
     let ready = get("/readyz").await;
-    assert_eq!((ready.status.as_u16(), ready.json()), (200, json!({ "ready": true, "reasons": [] })));
+    assert_eq!(
+        (ready.status.as_u16(), ready.json()),
+        (200, json!({ "ready": true, "reasons": [] }))
+    );
     let unready = async |change: fn(&mut Fake)| {
         node.fake.send(Change(change)).await.unwrap();
         let answer = get("/readyz").await;
@@ -183,10 +231,14 @@ async fn health_is_told_on_the_loopback_alone() {
     };
     let mut organisations = node.network.genesis.organisations.clone();
     organisations[0].ca =
-        String::from_utf8(Paper::issue("Org01 CA", "Org01", None).certificate.to_pem().unwrap()).unwrap();
+        String::from_utf8(Paper::issue("Org01 CA", "Org01", None).certificate.to_pem().unwrap())
+            .unwrap();
     node.tls.set_authority(&organisations).unwrap();
     let (reason, started) = unready(|_| {}).await;
-    assert!(started && reason.starts_with("this node's certificate is not valid: the CA of Org01"), "{reason}");
+    assert!(
+        started && reason.starts_with("this node's certificate is not valid: the CA of Org01"),
+        "{reason}"
+    );
     let (reason, started) = unready(|fake| {
         fake.began = Some(clock::now().minus_millis(20_000));
     })
@@ -199,13 +251,21 @@ async fn health_is_told_on_the_loopback_alone() {
     .await;
     assert_eq!((&*reason, started), ("abstaining: the record of its votes was lost", true));
     let (reason, started) = unready(|fake| {
-        fake.progress.send_replace(Progress::Behind { height: Height::new(820), others: Height::new(895) });
+        fake.progress
+            .send_replace(Progress::Behind { height: Height::new(820), others: Height::new(895) });
     })
     .await;
-    assert_eq!((&*reason, started), ("catching up: this node has block 820, and others have block 895", true));
+    assert_eq!(
+        (&*reason, started),
+        ("catching up: this node has block 820, and others have block 895", true)
+    );
     node.metrics.height.set(Height::new(7).get() as i64);
     let metrics = get("/metrics").await;
-    assert!(metrics.text.contains("minidlt_height 7") && metrics.text.ends_with("# EOF\n"), "{}", metrics.text);
+    assert!(
+        metrics.text.contains("minidlt_height 7") && metrics.text.ends_with("# EOF\n"),
+        "{}",
+        metrics.text
+    );
     running.stop().await;
 }
 
@@ -221,7 +281,9 @@ async fn the_status_shows_how_long_certificates_last_and_new_ones_count_from_the
     assert!(shown["former_ca"].is_null(), "{shown}");
 
     let mut organisations = node.network.genesis.organisations.clone();
-    let Some(own) = organisations.iter_mut().find(|organisation| organisation.name.as_str() == "Org01") else {
+    let Some(own) =
+        organisations.iter_mut().find(|organisation| organisation.name.as_str() == "Org01")
+    else {
         panic!("Org01 is there")
     };
     let next = Paper::issue("Org01 CA", "Org01", None);
@@ -231,8 +293,16 @@ async fn the_status_shows_how_long_certificates_last_and_new_ones_count_from_the
     let renewed = Paper::issue("trader", "Org01", Some(&next));
     let client = node.client_with(Some(&renewed));
     let answer = Answer::read(client.get(node.url("/v1/status")).send().await.unwrap()).await;
-    assert!(answer.json()["certificates"]["former_ca"]["expires"].as_u64().unwrap() > 0, "{}", answer.text);
-    assert_eq!(node.get(TRADER, "/v1/status").await.status, 200, "the former one's are believed still");
+    assert!(
+        answer.json()["certificates"]["former_ca"]["expires"].as_u64().unwrap() > 0,
+        "{}",
+        answer.text
+    );
+    assert_eq!(
+        node.get(TRADER, "/v1/status").await.status,
+        200,
+        "the former one's are believed still"
+    );
 }
 
 /// Whoever has stolen its key may have connected before.
@@ -248,12 +318,19 @@ async fn certificate_of_a_dropped_ca_counts_no_more_on_open_connections() {
     node.tls.set_authority(&organisations).unwrap();
     assert_eq!(ask().await.status, 200, "the same CA is trusted still");
     let next = Paper::issue("Org01 CA", "Org01", None);
-    let own = organisations.iter_mut().find(|organisation| organisation.name.as_str() == "Org01").unwrap();
+    let own = organisations
+        .iter_mut()
+        .find(|organisation| organisation.name.as_str() == "Org01")
+        .unwrap();
     own.ca = String::from_utf8(next.certificate.to_pem().unwrap()).unwrap();
     node.tls.set_authority(&organisations).unwrap();
     let refused = ask().await;
     assert_eq!((refused.status.as_u16(), refused.problem().as_str()), (503, "not-ready"));
-    assert!(refused.text.contains("the CA of Org01 does not vouch for the certificate"), "{}", refused.text);
+    assert!(
+        refused.text.contains("the CA of Org01 does not vouch for the certificate"),
+        "{}",
+        refused.text
+    );
     node.chain.commit(vec![]);
     let (_, reason) = closed(&mut stream).await;
     assert_eq!(reason, "its certificate is not trusted any more; resume with from=1");
@@ -266,10 +343,14 @@ async fn suspended_node_is_told_so_by_its_readiness() {
     node.fake.send(Change(|fake| fake.turned_away = true)).await.unwrap();
     let reason = async || node.health().readiness.check().await.unwrap_err().to_string();
     let unsure = reason().await;
-    assert!(unsure.starts_with("1 of 4 validators connected, 3 needed; not connected: node1@Org02, "), "{unsure}");
+    assert!(
+        unsure.starts_with("1 of 4 validators connected, 3 needed; not connected: node1@Org02, "),
+        "{unsure}"
+    );
     assert!(unsure.contains("minidlt node show node0@Org01 --node URL"), "{unsure}");
     node.registries.send_modify(|registry| {
-        Arc::make_mut(registry).nodes.get_mut(&identity(ME)).unwrap().standing = MemberStatus::Suspended;
+        Arc::make_mut(registry).nodes.get_mut(&identity(ME)).unwrap().standing =
+            MemberStatus::Suspended;
     });
     let sure = reason().await;
     assert!(sure.contains("this node is suspended on the ledger"), "{sure}");
@@ -279,7 +360,10 @@ async fn suspended_node_is_told_so_by_its_readiness() {
 async fn user_that_is_suspended_or_revoked_is_told_so() {
     let node = Node::start();
     for (standing, expected) in [
-        (MemberStatus::Suspended, "trader@Org01 is suspended on this ledger; an admin of Org01 can resume it"),
+        (
+            MemberStatus::Suspended,
+            "trader@Org01 is suspended on this ledger; an admin of Org01 can resume it",
+        ),
         (MemberStatus::Revoked, "trader@Org01 is revoked on this ledger, for ever"),
     ] {
         node.registries.send_modify(|registry| {

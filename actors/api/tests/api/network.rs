@@ -1,5 +1,5 @@
-//! A small network without processes: two organisations with their CAs, nodes, users, certificates, and a chain in
-//! memory.
+//! A small network without processes: two organisations with their CAs, nodes, users, certificates,
+//! and a chain in memory.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,9 +25,15 @@ use minidlt_protocol::{
     registry::{EntryKey, Node, NodeRole, Organisation, Policy, Registry, Role, User},
     state::{ExecutionResult, Memory, StateRow, genesis_head, prove, range, value},
     state_proof::{Base64, ProvenEntry, STATE_PROOF_VERSION, StateProof},
-    transaction::{Body, Content, Effect, Operation, SignedTransaction, Transaction, TransactionBytes, id_of, open},
+    transaction::{
+        Body, Content, Effect, Operation, SignedTransaction, Transaction, TransactionBytes, id_of,
+        open,
+    },
     types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
-    vote::{Certificate, CommitSignature, ConsensusMode, Phase, SignedVote, Validator, ValidatorSet, Vote},
+    vote::{
+        Certificate, CommitSignature, ConsensusMode, Phase, SignedVote, Validator, ValidatorSet,
+        Vote,
+    },
 };
 use minidlt_services::tls::Credentials;
 use minidlt_storage::{
@@ -71,14 +77,20 @@ impl Paper {
         builder.set_version(2).unwrap();
         let mut serial = [0; 8];
         openssl::rand::rand_bytes(&mut serial).unwrap();
-        builder.set_serial_number(&BigNum::from_slice(&serial).unwrap().to_asn1_integer().unwrap()).unwrap();
+        builder
+            .set_serial_number(&BigNum::from_slice(&serial).unwrap().to_asn1_integer().unwrap())
+            .unwrap();
         builder.set_subject_name(&subject).unwrap();
-        builder.set_issuer_name(issuer.map_or(&*subject, |issuer| issuer.certificate.subject_name())).unwrap();
+        builder
+            .set_issuer_name(issuer.map_or(&*subject, |issuer| issuer.certificate.subject_name()))
+            .unwrap();
         builder.set_pubkey(&key).unwrap();
         builder.set_not_before(&Asn1Time::days_from_now(0).unwrap()).unwrap();
         builder.set_not_after(&Asn1Time::days_from_now(2).unwrap()).unwrap();
         match issuer {
-            None => builder.append_extension(BasicConstraints::new().critical().ca().build().unwrap()).unwrap(),
+            None => builder
+                .append_extension(BasicConstraints::new().critical().ca().build().unwrap())
+                .unwrap(),
             Some(_) => {
                 let mut names = SubjectAlternativeName::new();
                 names.dns("localhost").ip("127.0.0.1");
@@ -139,17 +151,29 @@ pub fn key_of(user: &str) -> SecretKey {
 
 impl Network {
     pub fn new() -> Self {
-        let authorities: BTreeMap<_, _> =
-            ["Org01", "Org02"].into_iter().map(|name| (name, Paper::issue("ca", name, None))).collect();
+        let authorities: BTreeMap<_, _> = ["Org01", "Org02"]
+            .into_iter()
+            .map(|name| (name, Paper::issue("ca", name, None)))
+            .collect();
         let node = |at: u8| {
             let roles = BTreeSet::from([NodeRole::Peer, NodeRole::Orderer]);
             let address = format!("localhost:{}", 3402 + 10 * u16::from(at));
-            Node::new(identity(&format!("node{at}@Org0{}", 1 + at % 2)), secret(at + 1).public_key(), roles, address)
+            Node::new(
+                identity(&format!("node{at}@Org0{}", 1 + at % 2)),
+                secret(at + 1).public_key(),
+                roles,
+                address,
+            )
         };
         let nodes: Vec<Node> = (0..4).map(node).collect();
         let user = |who: &str, roles: &[Role], gateways: &[Node]| {
             let gateways = gateways.iter().map(Node::identity).collect();
-            User::new(identity(who), key_of(who).public_key(), roles.iter().copied().collect(), gateways)
+            User::new(
+                identity(who),
+                key_of(who).public_key(),
+                roles.iter().copied().collect(),
+                gateways,
+            )
         };
         let users = vec![
             user(TRADER, &[Role::Submitter], &nodes),
@@ -157,7 +181,8 @@ impl Network {
             user(ELSEWHERE, &[Role::Submitter], &nodes[1..2]),
             user(ADMIN2, &[Role::Admin], &nodes),
         ];
-        let organisation = |(name, paper): (&&str, &Paper)| Organisation::new(name.parse().unwrap(), paper.pem());
+        let organisation =
+            |(name, paper): (&&str, &Paper)| Organisation::new(name.parse().unwrap(), paper.pem());
         let genesis = Genesis {
             network: "test".parse().unwrap(),
             created: Timestamp::from_millis(1),
@@ -187,7 +212,8 @@ impl Network {
     }
 
     pub fn body(&self, author: &str, nonce: u64) -> Body {
-        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_millis();
+        let now =
+            std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_millis();
         let created = Timestamp::from_millis(now as u64);
         Body {
             network: self.genesis.id(),
@@ -195,25 +221,37 @@ impl Network {
             created,
             expires: created.plus_millis(60_000),
             nonce,
-            operation: Operation::records(vec![Content::from_json(&serde_json::json!({ "nonce": nonce }))]),
+            operation: Operation::records(vec![Content::from_json(
+                &serde_json::json!({ "nonce": nonce }),
+            )]),
         }
     }
 
     /// A prevote of a node at height 1.
     pub fn prevote(&self, node: u8, block: Option<u8>) -> SignedVote {
         let block = block.map(|byte| Hash::from_bytes([byte; 32]));
-        let vote = Vote { phase: Phase::Prevote, height: Height::new(1), round: Round::ZERO, block };
+        let vote =
+            Vote { phase: Phase::Prevote, height: Height::new(1), round: Round::ZERO, block };
         let voter = self.genesis.nodes[usize::from(node)].identity();
-        SignedVote { voter, signature: secret(node + 1).sign(&vote.statement(&self.genesis.id())), vote }
+        SignedVote {
+            voter,
+            signature: secret(node + 1).sign(&vote.statement(&self.genesis.id())),
+            vote,
+        }
     }
 
     /// A certificate for a block, signed by all validators.
     pub fn certify(&self, height: Height, block: Hash, validators: &ValidatorSet) -> Certificate {
-        let mut certificate = Certificate { height, round: Round::ZERO, block, signatures: Vec::new() };
+        let mut certificate =
+            Certificate { height, round: Round::ZERO, block, signatures: Vec::new() };
         let digest = certificate.vote().statement(&self.genesis.id());
-        let key = |voter: &Validator| (1..=4).map(secret).find(|key| key.public_key() == voter.key).unwrap();
-        let sign =
-            |voter: &Validator| CommitSignature { voter: voter.identity.clone(), signature: key(voter).sign(&digest) };
+        let key = |voter: &Validator| {
+            (1..=4).map(secret).find(|key| key.public_key() == voter.key).unwrap()
+        };
+        let sign = |voter: &Validator| CommitSignature {
+            voter: voter.identity.clone(),
+            signature: key(voter).sign(&digest),
+        };
         certificate.signatures = validators.as_slice().iter().map(sign).collect();
         certificate
     }
@@ -223,8 +261,8 @@ impl Network {
     }
 }
 
-/// A chain in memory. Its blocks are linked. Their headers have the root of the state, which never changes. Other roots
-/// and the certificates are empty.
+/// A chain in memory. Its blocks are linked. Their headers have the root of the state, which never
+/// changes. Other roots and the certificates are empty.
 pub struct Chain {
     network: Hash,
     state: Memory,
@@ -297,7 +335,11 @@ impl Chain {
 }
 
 impl Ledger for Chain {
-    fn certified_at(&self, _: Height, _: u64) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
+    fn certified_at(
+        &self,
+        _: Height,
+        _: u64,
+    ) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
         unreachable!("only private books ask, and this chain has no keeper")
     }
 
@@ -320,7 +362,12 @@ impl Ledger for Chain {
     }
 
     fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError> {
-        let outcome = |id| Ok(self.locate(id)?.ok_or_else(|| ReadError("a transaction is missing".into()))?.outcome);
+        let outcome = |id| {
+            Ok(self
+                .locate(id)?
+                .ok_or_else(|| ReadError("a transaction is missing".into()))?
+                .outcome)
+        };
         ids.iter().map(outcome).collect()
     }
 
@@ -328,7 +375,11 @@ impl Ledger for Chain {
         for block in self.blocks.lock().unwrap().iter() {
             for (position, bytes) in block.transactions.iter().enumerate() {
                 if id_of(&self.network, &open(bytes.as_slice()).unwrap().0.body) == *id {
-                    let located = Inclusion { height: block.header.height, position, outcome: ExecutionResult::Ok };
+                    let located = Inclusion {
+                        height: block.header.height,
+                        position,
+                        outcome: ExecutionResult::Ok,
+                    };
                     return Ok(Some((located, bytes.clone())));
                 }
             }
@@ -351,7 +402,9 @@ impl Ledger for Chain {
     }
 
     fn transaction_at(&self, place: ChangePosition) -> Result<Option<TransactionBytes>, ReadError> {
-        Ok(self.block(place.height)?.and_then(|block| block.transactions.get(place.position as usize).cloned()))
+        Ok(self
+            .block(place.height)?
+            .and_then(|block| block.transactions.get(place.position as usize).cloned()))
     }
 
     fn certificate(&self, height: Height) -> Result<Option<Certificate>, ReadError> {
@@ -383,7 +436,9 @@ impl Ledger for Chain {
         let blocks = self.blocks.lock().unwrap();
         let parsed = blocks.iter().flat_map(|block| block.parse(&self.network).unwrap());
         let recorded = parsed.filter_map(|Transaction { id, effect, .. }| match effect {
-            Effect::Evidence(accusation) if accusation.subject.voter == *voter => Some(accusation.entry(id)),
+            Effect::Evidence(accusation) if accusation.subject.voter == *voter => {
+                Some(accusation.entry(id))
+            }
             _ => None,
         });
         Ok(recorded.collect())
@@ -394,7 +449,12 @@ impl Ledger for Chain {
         Ok((height, value(&self.state, 0, key.as_bytes()).unwrap()))
     }
 
-    fn history(&self, _: &[u8], _: Option<ChangePosition>, _: usize) -> Result<Vec<ChangePosition>, ReadError> {
+    fn history(
+        &self,
+        _: &[u8],
+        _: Option<ChangePosition>,
+        _: usize,
+    ) -> Result<Vec<ChangePosition>, ReadError> {
         Ok(vec![])
     }
 
@@ -417,7 +477,13 @@ impl Ledger for Chain {
         Ok(value(&self.state, 0, key).unwrap())
     }
 
-    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, _: Height) -> Result<Vec<StateRow>, ReadError> {
+    fn range_at(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+        _: Height,
+    ) -> Result<Vec<StateRow>, ReadError> {
         Ok(range(&self.state, 0, from, to, limit).unwrap())
     }
 
@@ -441,7 +507,9 @@ impl Ledger for Chain {
         Ok(None)
     }
 
-    fn certified_head(&self) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
+    fn certified_head(
+        &self,
+    ) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
         Ok(None)
     }
 
@@ -453,7 +521,11 @@ impl Ledger for Chain {
             minidlt_state_proof: STATE_PROOF_VERSION,
             network: self.network,
             voter_changes: vec![],
-            proven: ProvenEntry { key: key.to_owned(), value: value.map(Base64), proof: Base64(proof) },
+            proven: ProvenEntry {
+                key: key.to_owned(),
+                value: value.map(Base64),
+                proof: Base64(proof),
+            },
             header: CertifiedHeader { hash: header.hash(&self.network), header, certificate },
         }))
     }
@@ -469,15 +541,19 @@ impl minidlt_storage::index::Chain for Chain {
     }
 
     fn outline(&self, height: Height) -> Result<Option<Outline>, ReadError> {
-        let outline =
-            |Block { header, transactions }: Block| Outline { header, transactions: transactions.len() as u32 };
+        let outline = |Block { header, transactions }: Block| Outline {
+            header,
+            transactions: transactions.len() as u32,
+        };
         Ok(self.block(height)?.map(outline))
     }
 
     fn pieces(&self) -> Pieces<'_> {
         Box::new(|place| {
-            let transactions = self.block(place.height)?.map(|block| block.transactions).unwrap_or_default();
-            let last = (transactions.len() as u32).checked_sub(1).filter(|last| place.position <= *last);
+            let transactions =
+                self.block(place.height)?.map(|block| block.transactions).unwrap_or_default();
+            let last =
+                (transactions.len() as u32).checked_sub(1).filter(|last| place.position <= *last);
             Ok(last.map(|last| Piece::new(last, &transactions.iter().collect::<Vec<_>>())))
         })
     }

@@ -14,8 +14,8 @@ use awc::{
     http::{Method, StatusCode},
 };
 use minidlt_api::{
-    Api, BadBlock, ConsoleFiles, Ledger, Limits, MempoolRecipients, NameLinks, ProposalLinks, Server, Verification,
-    health::Health, readiness::Readiness, start,
+    Api, BadBlock, ConsoleFiles, Ledger, Limits, MempoolRecipients, NameLinks, ProposalLinks,
+    Server, Verification, health::Health, readiness::Readiness, start,
 };
 use minidlt_config::{Administrators, PrivateReading, Readers};
 use minidlt_protocol::{
@@ -33,7 +33,9 @@ use minidlt_services::{
         consensus::{ConsensusStatus, GetConsensusStatus},
         display_names::SetDisplayName,
         endorsement::{Collect, NotTaken},
-        mempool::{Admission, Cause, FindPending, GetMempoolStatus, MempoolStatus, PoolStatus, Submit},
+        mempool::{
+            Admission, Cause, FindPending, GetMempoolStatus, MempoolStatus, PoolStatus, Submit,
+        },
         network::{GetPeers, Peer, PeerState},
         proposals::Propose,
         signer::SignMessage,
@@ -87,7 +89,10 @@ fn now() -> Timestamp {
 }
 
 impl Fake {
-    fn admit(&mut self, bytes: minidlt_protocol::transaction::TransactionBytes) -> Result<Admission, Refusal> {
+    fn admit(
+        &mut self,
+        bytes: minidlt_protocol::transaction::TransactionBytes,
+    ) -> Result<Admission, Refusal> {
         let parsed = Transaction::parse(bytes, &self.network)?;
         parsed.check_time(now())?;
         let registry = self.members.registry();
@@ -115,7 +120,11 @@ impl Fake {
 impl Handler<Submit> for Fake {
     type Result = MessageResult<Submit>;
 
-    fn handle(&mut self, Submit { transactions, .. }: Submit, _: &mut Context<Self>) -> Self::Result {
+    fn handle(
+        &mut self,
+        Submit { transactions, .. }: Submit,
+        _: &mut Context<Self>,
+    ) -> Self::Result {
         MessageResult(transactions.into_iter().map(|bytes| self.admit(bytes)).collect())
     }
 }
@@ -124,13 +133,21 @@ impl Handler<Submit> for Fake {
 impl Handler<Collect> for Fake {
     type Result = MessageResult<Collect>;
 
-    fn handle(&mut self, Collect { transactions, .. }: Collect, _: &mut Context<Self>) -> Self::Result {
+    fn handle(
+        &mut self,
+        Collect { transactions, .. }: Collect,
+        _: &mut Context<Self>,
+    ) -> Self::Result {
         let registry = self.members.registry();
         let lacking = |transaction: SharedTransaction| {
-            let refusal =
-                transaction.check_endorsements(&registry).expect_err("what lacks nothing is not collected for");
+            let refusal = transaction
+                .check_endorsements(&registry)
+                .expect_err("what lacks nothing is not collected for");
             let reason = Reason::new("operator", "this node's operator endorses nothing");
-            Err(NotTaken { refusal, said: vec![PeerRefusal { peer: identity("node1@Org02"), reason }] })
+            Err(NotTaken {
+                refusal,
+                said: vec![PeerRefusal { peer: identity("node1@Org02"), reason }],
+            })
         };
         MessageResult(transactions.into_iter().map(lacking).collect())
     }
@@ -139,7 +156,11 @@ impl Handler<Collect> for Fake {
 impl Handler<Propose> for Fake {
     type Result = Result<Arc<Proposal>, NotKept>;
 
-    fn handle(&mut self, Propose { by, submission }: Propose, _: &mut Context<Self>) -> Self::Result {
+    fn handle(
+        &mut self,
+        Propose { by, submission }: Propose,
+        _: &mut Context<Self>,
+    ) -> Self::Result {
         let (bare, endorsements) = divide(&submission.transaction)?;
         let bare = Transaction::parse(bare, &self.network)?.verify(&self.members.registry())?;
         self.inbox.propose(&by, (bare.into(), &endorsements), submission.content)
@@ -159,9 +180,10 @@ impl Handler<FindPending> for Fake {
 
     fn handle(&mut self, FindPending(id): FindPending, _: &mut Context<Self>) -> Self::Result {
         MessageResult(match self.pending.get(&id) {
-            Some(_) if self.dumped.contains(&id) => {
-                PoolStatus::Expired { expires: Timestamp::from_millis(7), cause: self.cause.clone() }
-            }
+            Some(_) if self.dumped.contains(&id) => PoolStatus::Expired {
+                expires: Timestamp::from_millis(7),
+                cause: self.cause.clone(),
+            },
             Some(transaction) => {
                 let rejected = self.rejected.clone().map(PoolStatus::Rejected);
                 rejected.unwrap_or_else(|| PoolStatus::Pending(transaction.clone()))
@@ -175,7 +197,11 @@ impl Handler<GetMempoolStatus> for Fake {
     type Result = MessageResult<GetMempoolStatus>;
 
     fn handle(&mut self, _: GetMempoolStatus, _: &mut Context<Self>) -> Self::Result {
-        MessageResult(MempoolStatus { transactions: self.pending.len(), bytes: 0, ..Default::default() })
+        MessageResult(MempoolStatus {
+            transactions: self.pending.len(),
+            bytes: 0,
+            ..Default::default()
+        })
     }
 }
 
@@ -202,7 +228,8 @@ impl Handler<GetPeers> for Fake {
     type Result = MessageResult<GetPeers>;
 
     fn handle(&mut self, _: GetPeers, _: &mut Context<Self>) -> Self::Result {
-        let connected = if self.turned_away { PeerState::Disconnected } else { PeerState::Connected };
+        let connected =
+            if self.turned_away { PeerState::Disconnected } else { PeerState::Connected };
         let peer = |name: &str, state| Peer {
             route: None,
             identity: identity(name),
@@ -225,7 +252,11 @@ impl Handler<GetSyncStatus> for Fake {
     type Result = MessageResult<GetSyncStatus>;
 
     fn handle(&mut self, _: GetSyncStatus, _: &mut Context<Self>) -> Self::Result {
-        MessageResult(SyncStatus { voting: self.voting.clone(), progress: *self.progress.borrow(), fork: None })
+        MessageResult(SyncStatus {
+            voting: self.voting.clone(),
+            progress: *self.progress.borrow(),
+            fork: None,
+        })
     }
 }
 
@@ -329,10 +360,15 @@ impl Node {
         // Never closed, for the same reason as the index below.
         std::mem::forget(vault.clone());
         let id = network.genesis.id();
-        let store =
-            ProposalStore::open(directory.path(), &id, &members.registry(), Timestamp::default(), &Default::default())
-                .unwrap()
-                .into();
+        let store = ProposalStore::open(
+            directory.path(),
+            &id,
+            &members.registry(),
+            Timestamp::default(),
+            &Default::default(),
+        )
+        .unwrap()
+        .into();
         let inbox = Arc::new(Inbox {
             me: identity(ME),
             network: id,
@@ -352,7 +388,11 @@ impl Node {
             rejected: None,
             cause: Cause::Missing(Arc::from(vec![identity("node3@Org02")])),
             full: false,
-            voting: VotingStatus { state: VotingState::Voting, from: Some(Height::new(1)), reason: None },
+            voting: VotingStatus {
+                state: VotingState::Voting,
+                from: Some(Height::new(1)),
+                reason: None,
+            },
             progress,
             turned_away: false,
             began: None,
@@ -366,11 +406,13 @@ impl Node {
         let acceptor = tls.acceptor().unwrap();
         let bad = BadBlock { height: Height::new(2), reason: "its hash".into() };
         let verification = Verification { ok: false, height: Height::new(3), first_bad: Some(bad) };
-        let index =
-            index::Settings { directory: directory.path().join("index"), fields: INDEXES.map(String::from).into() };
+        let index = index::Settings {
+            directory: directory.path().join("index"),
+            fields: INDEXES.map(String::from).into(),
+        };
         let (index, follower) = index::open(&index, ledger.clone(), metrics.clone()).unwrap();
-        // The server's threads keep the index some time after the test. RocksDB aborts the process if a database is
-        // closed while the process ends, so this one is never closed.
+        // The server's threads keep the index some time after the test. RocksDB aborts the process
+        // if a database is closed while the process ends, so this one is never closed.
         std::mem::forget(index.clone());
         let following = follower.start().unwrap();
         let api = Api {
@@ -415,9 +457,13 @@ impl Node {
             metrics: metrics.clone(),
             limits: Limits { workers: 1, ..limits },
             origins: vec![APP.to_owned()],
-            display_names: NameLinks { store: NameStore::open(directory.path()).into(), set: fake.clone().recipient() },
+            display_names: NameLinks {
+                store: NameStore::open(directory.path()).into(),
+                set: fake.clone().recipient(),
+            },
         };
-        let running = start(api, TcpListener::bind("127.0.0.1:0").unwrap(), acceptor, None).unwrap();
+        let running =
+            start(api, TcpListener::bind("127.0.0.1:0").unwrap(), acceptor, None).unwrap();
         Self {
             network,
             chain,
@@ -446,7 +492,10 @@ impl Node {
 
     pub fn connector(&self, paper: Option<&Paper>) -> TlsConnectorBuilder {
         let mut builder = TlsConnector::builder().unwrap();
-        builder.cert_store_mut().add_cert(self.network.authorities["Org01"].certificate.clone()).unwrap();
+        builder
+            .cert_store_mut()
+            .add_cert(self.network.authorities["Org01"].certificate.clone())
+            .unwrap();
         if let Some(Paper { certificate, key }) = paper {
             builder.set_certificate(certificate).unwrap();
             builder.set_private_key(key).unwrap();
@@ -455,7 +504,8 @@ impl Node {
     }
 
     pub fn client_with(&self, paper: Option<&Paper>) -> Client {
-        let timeouts = Timeouts { connect: Duration::from_secs(5), answer: Some(Duration::from_secs(20)) };
+        let timeouts =
+            Timeouts { connect: Duration::from_secs(5), answer: Some(Duration::from_secs(20)) };
         minidlt_proxy::http::client(self.connector(paper).build(), timeouts)
     }
 
@@ -465,7 +515,14 @@ impl Node {
         self.client_with(Some(&self.network.paper(who, organisation.as_str())))
     }
 
-    pub async fn call(&self, who: &str, method: Method, path: &str, kind: &str, body: impl Into<Vec<u8>>) -> Answer {
+    pub async fn call(
+        &self,
+        who: &str,
+        method: Method,
+        path: &str,
+        kind: &str,
+        body: impl Into<Vec<u8>>,
+    ) -> Answer {
         let mut request = self.client(who).request(method.clone(), self.url(path));
         if !kind.is_empty() {
             request = request.content_type(kind);
@@ -483,9 +540,11 @@ impl Node {
     /// Sends a request on a connection of its own. Returns the response byte for byte.
     pub async fn talk(&self, who: &str, request: String) -> String {
         let organisation = identity(who).organisation;
-        let connector = self.connector(Some(&self.network.paper(who, organisation.as_str()))).build();
+        let connector =
+            self.connector(Some(&self.network.paper(who, organisation.as_str()))).build();
         let address = self.running.address;
-        let connect = move || connector.connect("localhost", TcpStream::connect(address).unwrap()).unwrap();
+        let connect =
+            move || connector.connect("localhost", TcpStream::connect(address).unwrap()).unwrap();
         actix_web::web::block(move || talk(connect(), &request)).await.unwrap()
     }
 }
@@ -507,7 +566,8 @@ pub struct Answer {
 impl Answer {
     pub async fn read<S>(mut response: ClientResponse<S>) -> Self
     where
-        S: futures_util::Stream<Item = Result<actix_web::web::Bytes, awc::error::PayloadError>> + Unpin,
+        S: futures_util::Stream<Item = Result<actix_web::web::Bytes, awc::error::PayloadError>>
+            + Unpin,
     {
         let text = response.body().limit(64 << 20).await.unwrap();
         let text = String::from_utf8(text.to_vec()).unwrap();

@@ -9,7 +9,8 @@ use minidlt_storage::panics;
 
 use super::{network::TRADER, node::Node};
 
-/// The hook is one for the whole process, and ends it at last. So the test runs itself again, with this variable.
+/// The hook is one for the whole process, and ends it at last. So the test runs itself again, with
+/// this variable.
 const CHILD: &str = "TEST_PANICS";
 const SIGABRT: i32 = 6;
 
@@ -53,16 +54,23 @@ async fn panic_everywhere() {
     for _ in 0..10 {
         // `talk` returns only when the connection has ended.
         node.chain.panic_in("heads");
-        assert_eq!(node.talk(TRADER, get(format!("/v1/transactions/{}/private", Hash::ZERO))).await, "");
+        assert_eq!(
+            node.talk(TRADER, get(format!("/v1/transactions/{}/private", Hash::ZERO))).await,
+            ""
+        );
         node.chain.panic_in("height_of");
         let answer = node.talk(TRADER, get(format!("/v1/blocks/{}", Hash::ZERO))).await;
-        assert!(answer.starts_with("HTTP/1.1 500 ") && answer.contains("connection: close"), "{answer}");
+        assert!(
+            answer.starts_with("HTTP/1.1 500 ") && answer.contains("connection: close"),
+            "{answer}"
+        );
     }
     assert!(panics::contain_future(async { panic!("in a session") }).await.is_err());
     node.chain.panic_in("");
     assert_eq!(node.get(TRADER, "/v1/blocks/0").await.status, 200);
     assert_eq!(counted(&node.metrics), "minidlt_panics_total 21");
-    let _never = thread::spawn(|| panics::contain(|| ()).map(|()| panic!("as of the Store"))).join();
+    let _never =
+        thread::spawn(|| panics::contain(|| ()).map(|()| panic!("as of the Store"))).join();
 }
 
 fn counted(metrics: &Arc<minidlt_services::metrics::Metrics>) -> String {

@@ -27,12 +27,18 @@ const CLERK: &str = "clerk@Org01";
 #[actix_web::test]
 async fn names_of_attachments_are_told_only_to_readers() {
     let node = Node::start();
-    let clerk = User::new(identity(CLERK), key_of(CLERK).public_key(), [Role::Auditor].into(), [].into());
+    let clerk =
+        User::new(identity(CLERK), key_of(CLERK).public_key(), [Role::Auditor].into(), [].into());
     node.registries.send_modify(|registry| {
         Arc::make_mut(registry).put(Entry::User(clerk));
     });
-    let attachment = Attachment { name: "offer.pdf".into(), bytes: 4, sha256: Hash::from_bytes(sha256(b"file")) };
-    let content = PrivateContent::new(identity(TRADER), [7; 32], Content::from_json(&json!({"price": 1})));
+    let attachment = Attachment {
+        name: "offer.pdf".into(),
+        bytes: 4,
+        sha256: Hash::from_bytes(sha256(b"file")),
+    };
+    let content =
+        PrivateContent::new(identity(TRADER), [7; 32], Content::from_json(&json!({"price": 1})));
     let content = content.with_attachments(vec![attachment]);
     let id = ContentId { record: Hash::from_bytes([9; 32]), root: content.root().unwrap() };
     let (by, expires) = (identity(TRADER).organisation, Timestamp::from_millis(u64::MAX));
@@ -42,7 +48,11 @@ async fn names_of_attachments_are_told_only_to_readers() {
         let path = format!("/v1/transactions/{}/attachments/{name}", id.record);
         node.call(who, Method::PUT, &path, "application/octet-stream", "file").await.status.as_u16()
     };
-    assert_eq!([put(CLERK, "offer.pdf").await, put(CLERK, "offer.pdf").await], [204, 204], "for the author");
+    assert_eq!(
+        [put(CLERK, "offer.pdf").await, put(CLERK, "offer.pdf").await],
+        [204, 204],
+        "for the author"
+    );
     node.vault.follow(Height::new(1), &Hash::ZERO, &[Event::Held { id, until: None }]).unwrap();
     assert_eq!([put(TRADER, "offer.pdf").await, put(ADMIN, "offer.pdf").await], [204, 204]);
     assert_eq!([put(CLERK, "offer.pdf").await, put(CLERK, "other.pdf").await], [404, 404]);
@@ -53,7 +63,9 @@ async fn names_of_attachments_are_told_only_to_readers() {
 async fn private_record_must_fit_its_type_although_its_content_is_here() {
     let node = Node::start();
     node.registries.send_modify(|registry| {
-        let schema = Schema::compile(&Content::from_json(&json!({"properties": {"price": {"type": "number"}}})));
+        let schema = Schema::compile(&Content::from_json(
+            &json!({"properties": {"price": {"type": "number"}}}),
+        ));
         let (policy, standing) = (None, MemberStatus::Active);
         let trade = RecordType {
             schema: schema.unwrap(),
@@ -72,16 +84,32 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
         registry.put(Entry::RecordType("trade".parse().unwrap(), trade));
     });
     let holders = ["Org01", "Org02"].map(|name| name.parse().unwrap());
-    for (nonce, price, expected) in [(1, json!("low"), "record-does-not-fit"), (2, json!(1), "private-not-held")] {
-        let content = PrivateContent::new(identity(TRADER), [7; 32], Content::from_json(&json!({ "price": price })));
+    for (nonce, price, expected) in
+        [(1, json!("low"), "record-does-not-fit"), (2, json!(1), "private-not-held")]
+    {
+        let content = PrivateContent::new(
+            identity(TRADER),
+            [7; 32],
+            Content::from_json(&json!({ "price": price })),
+        );
         let (root, record_type) = (content.root().unwrap(), Some("trade".parse().unwrap()));
-        let private = PrivateRecord { record_type, ..PrivateRecord::new(root, holders.clone().into()) };
-        let body = Body { operation: Operation::Private(private.into()), ..node.network.body(TRADER, nonce) };
+        let private =
+            PrivateRecord { record_type, ..PrivateRecord::new(root, holders.clone().into()) };
+        let body = Body {
+            operation: Operation::Private(private.into()),
+            ..node.network.body(TRADER, nonce)
+        };
         let signed = SignedTransaction::sign(&body, &key_of(TRADER));
         let id = ContentId { record: id_of(&node.network.genesis.id(), &signed.body), root };
         let (by, expires) = (identity(TRADER).organisation, body.expires);
         node.vault.keep(&[New { id, by, expires, content }]).unwrap();
-        let answer = node.call(TRADER, Method::POST, "/v1/transactions", "application/cbor", codec::encode(&signed));
+        let answer = node.call(
+            TRADER,
+            Method::POST,
+            "/v1/transactions",
+            "application/cbor",
+            codec::encode(&signed),
+        );
         assert_eq!(answer.await.problem(), expected);
     }
 }
@@ -92,7 +120,9 @@ async fn private_record_is_waited_for_until_its_block_comes() {
     let node = Node::start();
     for path in ["private", "attachments/offer.pdf"] {
         let began = Instant::now();
-        let answer = node.get(TRADER, &format!("/v1/transactions/{}/{path}", Hash::from_bytes([9; 32]))).await;
+        let answer = node
+            .get(TRADER, &format!("/v1/transactions/{}/{path}", Hash::from_bytes([9; 32])))
+            .await;
         assert_eq!(answer.status.as_u16(), 404, "{}", answer.text);
         assert!(began.elapsed() >= COMMITTED_WAIT, "{path}: {:?}", began.elapsed());
     }
@@ -104,14 +134,24 @@ async fn private_record_of_others_is_denied_only_when_the_last_block_is_searched
     let node = Node::start();
     let holders = vec!["Org02".parse().unwrap()];
     let private = PrivateRecord::new(Hash::ZERO, holders);
-    let body = Body { operation: Operation::Private(private.into()), ..node.network.body(TRADER, 1) };
+    let body =
+        Body { operation: Operation::Private(private.into()), ..node.network.body(TRADER, 1) };
     let signed = SignedTransaction::sign(&body, &key_of(TRADER));
-    let path = format!("/v1/transactions/{}/private", id_of(&node.network.genesis.id(), &signed.body));
+    let path =
+        format!("/v1/transactions/{}/private", id_of(&node.network.genesis.id(), &signed.body));
     let head = node.chain.commit(vec![(&signed).into()]);
 
     let answer = node.get(TRADER, &path).await;
-    assert!(answer.problem() == "not-ready" && answer.text.contains("still searching"), "{}", answer.text);
+    assert!(
+        answer.problem() == "not-ready" && answer.text.contains("still searching"),
+        "{}",
+        answer.text
+    );
     node.vault.has_searched(head.height);
     let answer = node.get(TRADER, &path).await;
-    assert!(answer.problem() == "not-found" && answer.text.contains("Org01 does not hold"), "{}", answer.text);
+    assert!(
+        answer.problem() == "not-found" && answer.text.contains("Org01 does not hold"),
+        "{}",
+        answer.text
+    );
 }

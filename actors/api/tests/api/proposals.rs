@@ -21,18 +21,24 @@ use super::{
 const PATH: &str = "/v1/proposals";
 
 fn change(network: &Network) -> SignedTransaction {
-    let set = SetPolicy { name: "other".parse().unwrap(), revision: None, policy: default_policy() };
-    let body = Body { operation: Operation::Change(Change::SetPolicy(set).into()), ..network.body(ADMIN, 1) };
+    let set =
+        SetPolicy { name: "other".parse().unwrap(), revision: None, policy: default_policy() };
+    let body = Body {
+        operation: Operation::Change(Change::SetPolicy(set).into()),
+        ..network.body(ADMIN, 1)
+    };
     SignedTransaction::sign(&body, &key_of(ADMIN))
 }
 
 async fn propose(node: &Node, who: &str, signed: &SignedTransaction) -> Answer {
     let text = |signature: &Signature| STANDARD.encode(signature.as_bytes());
     let endorsements = signed.endorsements.iter();
-    let endorsements: Vec<Value> =
-        endorsements.map(|one| json!({ "endorser": one.endorser, "signature": text(&one.signature) })).collect();
+    let endorsements: Vec<Value> = endorsements
+        .map(|one| json!({ "endorser": one.endorser, "signature": text(&one.signature) }))
+        .collect();
     let body = STANDARD.encode(&signed.body);
-    let json = json!({ "body": body, "signature": text(&signed.signature), "endorsements": endorsements });
+    let json =
+        json!({ "body": body, "signature": text(&signed.signature), "endorsements": endorsements });
     node.call(who, Method::POST, PATH, "application/json", json.to_string()).await
 }
 
@@ -48,8 +54,14 @@ async fn proposal_waits_for_who_is_asked() {
     let (made, seen) = tokio::join!(propose(&node, ADMIN, &signed), waiting);
     assert_eq!(made.status, StatusCode::ACCEPTED, "{}", made.text);
     let (made, seen) = (made.json(), seen.json());
-    assert_eq!((&made["id"], &made["asks_you"], &made["complete"]), (&json!(id), &json!(false), &json!(false)));
-    assert_eq!((&seen["proposals"][0]["id"], &seen["proposals"][0]["asks_you"]), (&json!(id), &json!(true)));
+    assert_eq!(
+        (&made["id"], &made["asks_you"], &made["complete"]),
+        (&json!(id), &json!(false), &json!(false))
+    );
+    assert_eq!(
+        (&seen["proposals"][0]["id"], &seen["proposals"][0]["asks_you"]),
+        (&json!(id), &json!(true))
+    );
     assert_eq!(seen["proposals"][0]["operation"]["change"]["set_policy"]["name"], "other");
 
     let signature = key_of(ADMIN2).sign(&statement_of(&network, &signed.body));
@@ -90,7 +102,10 @@ async fn proposal_that_is_committed_cannot_be_withdrawn() {
     node.chain.commit(vec![(&signed).into()]);
     let withdraw = format!("{PATH}/{}/withdraw", id_of(&node.network.genesis.id(), &signed.body));
     let refused = node.call(ADMIN, Method::POST, &withdraw, "", "").await;
-    assert_eq!((refused.status, refused.problem().as_str()), (StatusCode::CONFLICT, "already-committed"));
+    assert_eq!(
+        (refused.status, refused.problem().as_str()),
+        (StatusCode::CONFLICT, "already-committed")
+    );
 }
 
 #[actix_web::test]
@@ -104,8 +119,11 @@ async fn bad_endorsement_of_a_proposal_is_refused() {
             ..change.clone()
         }
     };
-    let bad =
-        [with(ADMIN2, TRADER, &change.body), with(ADMIN2, ADMIN2, b"other"), with("nobody@Org01", ADMIN, &change.body)];
+    let bad = [
+        with(ADMIN2, TRADER, &change.body),
+        with(ADMIN2, ADMIN2, b"other"),
+        with("nobody@Org01", ADMIN, &change.body),
+    ];
     for is_there in [false, true] {
         for one in &bad {
             let refused = propose(&node, ADMIN2, one).await;
@@ -126,7 +144,10 @@ async fn bad_endorsement_of_a_proposal_is_refused() {
     let good = with(ADMIN2, ADMIN2, &change.body);
     for _ in 0..2 {
         let taken = propose(&node, ADMIN2, &good).await;
-        assert_eq!((taken.status, taken.json()["endorsers"].as_array().map(Vec::len)), (StatusCode::ACCEPTED, Some(1)));
+        assert_eq!(
+            (taken.status, taken.json()["endorsers"].as_array().map(Vec::len)),
+            (StatusCode::ACCEPTED, Some(1))
+        );
     }
 }
 
@@ -141,8 +162,14 @@ async fn proposals_are_listed_by_folder_and_in_pages() {
     }
     let withdraw = format!("{PATH}/{}/withdraw", ids[1].as_str().unwrap());
     node.call(ADMIN, Method::POST, &withdraw, "", "").await;
-    let listed =
-        |page: &Value| page["proposals"].as_array().unwrap().iter().map(|one| one["id"].clone()).collect::<Vec<_>>();
+    let listed = |page: &Value| {
+        page["proposals"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|one| one["id"].clone())
+            .collect::<Vec<_>>()
+    };
 
     let first = node.get(ADMIN2, &format!("{PATH}?folder=asks_you&limit=3")).await.json();
     assert_eq!(first["counts"], json!({"asks_you": 4, "yours": 0, "others": 0, "ended": 1}));
@@ -170,5 +197,9 @@ async fn stream_of_blocks_tells_of_proposals_on_request() {
     assert_eq!(block(&mut told).await, json!({ "proposals": { "changes": 1 } }));
     node.chain.commit(vec![]);
     assert_eq!(block(&mut told).await["ids"], json!([]), "and then of blocks");
-    assert_eq!(block(&mut blocks_alone).await["ids"], json!([]), "who did not ask hears of blocks alone");
+    assert_eq!(
+        block(&mut blocks_alone).await["ids"],
+        json!([]),
+        "who did not ask hears of blocks alone"
+    );
 }

@@ -21,12 +21,14 @@ fn create(record_type: &str, content: Value) -> Edit {
 
 /// Amends the record that an edit made, or cancels it.
 fn replace(edit: &Edit, content: Option<Value>) -> Edit {
-    let (replaces, content) = (Some(edit.replaces.unwrap_or(0) + 1), content.as_ref().map(Content::from_json));
+    let (replaces, content) =
+        (Some(edit.replaces.unwrap_or(0) + 1), content.as_ref().map(Content::from_json));
     Edit { replaces, before: edit.content.clone(), content, ..edit.clone() }
 }
 
 fn revise(ledger: &mut Ledger, transactions: &[&[&Edit]]) {
-    let operation = |edits: &&[&Edit]| (TRADER, Operation::Revise(edits.iter().copied().cloned().collect()));
+    let operation =
+        |edits: &&[&Edit]| (TRADER, Operation::Revise(edits.iter().copied().cloned().collect()));
     ledger.commit(transactions.iter().map(operation).collect());
 }
 
@@ -35,7 +37,13 @@ pub async fn all(ledger: &Ledger, path: &str, list: &str, pointer: &str) -> Valu
     let (mut found, mut after) = (Vec::new(), String::new());
     loop {
         let page = ledger.found(&format!("{path}&limit=1{after}")).await;
-        found.extend(page[list].as_array().unwrap().iter().map(|item| item.pointer(pointer).unwrap().clone()));
+        found.extend(
+            page[list]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|item| item.pointer(pointer).unwrap().clone()),
+        );
         let Some(next) = page["next"].as_str() else { return found.into() };
         after = format!("&after={next}");
     }
@@ -46,19 +54,29 @@ pub async fn all(ledger: &Ledger, path: &str, list: &str, pointer: &str) -> Valu
 async fn records_are_listed_recalled_searched_and_followed() {
     let mut network = Network::new();
     let define = |name: &str, keyed: Value| {
-        let (schema, keyed) = (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
+        let (schema, keyed) =
+            (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
         (
             name.parse().unwrap(),
-            TypeDefinition { schema, policy: None, keyed, indexes: vec![], checks: vec![], tally: false },
+            TypeDefinition {
+                schema,
+                policy: None,
+                keyed,
+                indexes: vec![],
+                checks: vec![],
+                tally: false,
+            },
         )
     };
     let boxes = json!({"key": ["id"], "references": {"lots": "lot", "boxes": "box"}});
     network.genesis.rules = RulesVersion::THIRD;
     network.genesis.record_types =
-        [define("lot", json!({"key": ["id"]})), define("box", boxes), define("note", Value::Null)].into();
+        [define("lot", json!({"key": ["id"]})), define("box", boxes), define("note", Value::Null)]
+            .into();
     network.genesis.record_types.extend([define("bill", json!({"key": ["year", "number"]}))]);
     let mut ledger = Ledger::of(network);
-    let [one, two, three] = [1, 2, 3].map(|kg| create("lot", json!({"id": format!("L-{kg}"), "kg": kg})));
+    let [one, two, three] =
+        [1, 2, 3].map(|kg| create("lot", json!({"id": format!("L-{kg}"), "kg": kg})));
     let small = create("box", json!({"id": "small", "lots": ["L-1", "L-2"]}));
     revise(&mut ledger, &[&[&small, &one, &two, &three]]);
     let first = ledger.found("/v1/records/lot?limit=2").await;
@@ -69,7 +87,11 @@ async fn records_are_listed_recalled_searched_and_followed() {
 
     let next = first["next"].as_str().unwrap();
     let second = ledger.found(&format!("/v1/records/lot?after={next}")).await;
-    assert_eq!((&second["height"], &second["records"][0]["key"]), (&json!(1), &json!("L-3")), "as of the first page");
+    assert_eq!(
+        (&second["height"], &second["records"][0]["key"]),
+        (&json!(1), &json!("L-3")),
+        "as of the first page"
+    );
     for (query, keys) in [
         ("", json!(["L-1", "L-2"])),
         ("cancelled=true&where=kg:ge:3&where=kg:lt:9", json!(["L-1", "L-3"])),
@@ -77,7 +99,11 @@ async fn records_are_listed_recalled_searched_and_followed() {
         ("time=1", json!([])),
         ("owner=Org02", json!([])),
     ] {
-        assert_eq!(all(&ledger, &format!("/v1/records/lot?{query}"), "records", "/key").await, keys, "{query}");
+        assert_eq!(
+            all(&ledger, &format!("/v1/records/lot?{query}"), "records", "/key").await,
+            keys,
+            "{query}"
+        );
     }
     for (query, keys) in [
         ("lot/L-1/links?", json!(["small", "large"])),
@@ -87,14 +113,37 @@ async fn records_are_listed_recalled_searched_and_followed() {
         ("box/large@Org01/links?direction=out", json!(["small", "L-1", "L-2"])),
         ("box/small/links?direction=in", json!(["large"])),
     ] {
-        assert_eq!(all(&ledger, &format!("/v1/records/{query}"), "links", "/record/key").await, keys, "{query}");
+        assert_eq!(
+            all(&ledger, &format!("/v1/records/{query}"), "links", "/record/key").await,
+            keys,
+            "{query}"
+        );
     }
-    let status = |revision| json!([{"type": "lot", "name": "L-1@Org01", "revision": revision, "current": 2, "cancelled": false}]);
+    let status = |revision| {
+        json!([
+            {
+                "type": "lot",
+                "name": "L-1@Org01",
+                "revision": revision,
+                "current": 2,
+                "cancelled": false,
+            },
+        ])
+    };
     let search = "/v1/transactions?type=lot&where=id:eq:L-1";
-    assert_eq!(all(&ledger, search, "transactions", "/revisions").await, json!([status(1), status(2)]));
+    assert_eq!(
+        all(&ledger, search, "transactions", "/revisions").await,
+        json!([status(1), status(2)])
+    );
     assert_eq!(all(&ledger, search, "transactions", "/matches").await, json!([[1], [0]]));
-    assert_eq!(all(&ledger, "/v1/transactions?where=kg:eq:6", "transactions", "/id").await, json!([]));
-    assert_eq!(all(&ledger, "/v1/transactions?operation=revise", "transactions", "/height").await, json!([1, 2, 3, 3]));
+    assert_eq!(
+        all(&ledger, "/v1/transactions?where=kg:eq:6", "transactions", "/id").await,
+        json!([])
+    );
+    assert_eq!(
+        all(&ledger, "/v1/transactions?operation=revise", "transactions", "/height").await,
+        json!([1, 2, 3, 3])
+    );
 
     for (path, status, said) in [
         (&*format!("box?after={next}"), 400, "with the same question"),
@@ -116,14 +165,31 @@ async fn records_are_listed_recalled_searched_and_followed() {
     let mut stream = try_watch(&ledger.node, "?revisions=lot&from=2").await.unwrap();
     let frame = block(&mut stream).await;
     fits("RecordEvents", &frame);
-    let told =
-        |one: &Value| json!([one["name"], one["revision"], one["cancelled"], one["content"]["kg"], one["changes"]]);
-    let expected =
-        json!([["L-1@Org01", 2, false, 5, [{"field": "kg", "from": 1, "to": 5}]], ["L-3@Org01", 2, true, 3, []]]);
-    assert_eq!(frame["revisions"].as_array().unwrap().iter().map(told).collect::<Value>(), expected);
+    let told = |one: &Value| {
+        json!([
+            one["name"],
+            one["revision"],
+            one["cancelled"],
+            one["content"]["kg"],
+            one["changes"]
+        ])
+    };
+    let expected = json!([
+        ["L-1@Org01", 2, false, 5, [{"field": "kg", "from": 1, "to": 5}]],
+        ["L-3@Org01", 2, true, 3, []],
+    ]);
+    assert_eq!(
+        frame["revisions"].as_array().unwrap().iter().map(told).collect::<Value>(),
+        expected
+    );
     let mut light = try_watch(&ledger.node, "?revisions=lot&where=kg:lt:4&from=2").await.unwrap();
     assert_eq!(
-        block(&mut light).await["revisions"].as_array().unwrap().iter().map(told).collect::<Vec<_>>(),
+        block(&mut light).await["revisions"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(told)
+            .collect::<Vec<_>>(),
         [expected[1].clone()]
     );
     for (filter, counts) in [
@@ -134,7 +200,8 @@ async fn records_are_listed_recalled_searched_and_followed() {
     ] {
         let mut filtered = try_watch(&ledger.node, &format!("?from=0&{filter}")).await.unwrap();
         for (height, count) in counts.into_iter().enumerate() {
-            let (frame, whole) = (block(&mut filtered).await, ledger.found(&format!("/v1/blocks/{height}")).await);
+            let (frame, whole) =
+                (block(&mut filtered).await, ledger.found(&format!("/v1/blocks/{height}")).await);
             assert_eq!((&frame["hash"], &frame["previous"]), (&whole["hash"], &whole["previous"]));
             assert_eq!(
                 frame["content"].as_array().unwrap()[..],
@@ -143,7 +210,13 @@ async fn records_are_listed_recalled_searched_and_followed() {
             );
         }
     }
-    for refused in ["?revisions=note", "?revisions=lot&type=lot", "?type=nothing", "?type=lot&view=ids", "?where=kg"] {
+    for refused in [
+        "?revisions=note",
+        "?revisions=lot&type=lot",
+        "?type=nothing",
+        "?type=lot&view=ids",
+        "?where=kg",
+    ] {
         assert!(try_watch(&ledger.node, refused).await.is_err(), "{refused}");
     }
 

@@ -22,7 +22,8 @@ const PREPARE: &str = "/v1/transactions/prepare";
 fn publish(node: &Node, standing: MemberStatus) {
     let schema = json!({"properties": {"price": {"minimum": 1}}, "required": ["seller"]});
     let schema = Schema::compile(&Content::from_json(&schema)).unwrap();
-    let policy = Some(Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() });
+    let policy =
+        Some(Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() });
     node.registries.send_modify(|registry| {
         let trade = RecordType {
             schema,
@@ -59,19 +60,44 @@ async fn a_record_that_could_not_be_taken_is_refused_before_it_is_signed() {
     assert_eq!(prepared.status, 200, "its endorsement is to be gathered: {}", prepared.text);
     let misfit = prepare(&node, typed(json!({"price": 0.5, "seller": "Org01"}))).await;
     assert_eq!((misfit.status.as_u16(), misfit.problem().as_str()), (422, "record-does-not-fit"));
-    let said = "record 0 does not fit the schema of record type 'trade': at /price: must be >=1, but got 0.5";
+    let said = "record 0 does not fit the schema of record type 'trade': at /price: must be >=1, \
+                but got 0.5";
     assert_eq!(misfit.json()["detail"], said);
     let message = "must be >=1, but got 0.5";
-    let error = json!({"code": "minimum", "index": 0, "field": "/price", "values": {"limit": "1"}, "message": message});
+    let error = json!({
+        "code": "minimum",
+        "index": 0,
+        "field": "/price",
+        "values": {"limit": "1"},
+        "message": message,
+    });
     assert_eq!(misfit.json()["errors"], json!([error]));
-    let many = prepare(&node, json!({"record": {"type": "trade", "contents": [{"seller": "Org01"}, {}]}})).await;
-    assert!(many.json()["detail"].as_str().unwrap().starts_with("record 1 does not fit"), "{}", many.text);
+    let many =
+        prepare(&node, json!({"record": {"type": "trade", "contents": [{"seller": "Org01"}, {}]}}))
+            .await;
+    assert!(
+        many.json()["detail"].as_str().unwrap().starts_with("record 1 does not fit"),
+        "{}",
+        many.text
+    );
     publish(&node, MemberStatus::Suspended);
     let suspended = prepare(&node, honest()).await;
-    assert_eq!((suspended.status.as_u16(), suspended.problem().as_str()), (409, "record-type-suspended"));
-    for bad in [json!({"type": 1, "content": 1}), json!({"type": "a b", "content": 1}), json!({"type": "trade"})] {
+    assert_eq!(
+        (suspended.status.as_u16(), suspended.problem().as_str()),
+        (409, "record-type-suspended")
+    );
+    for bad in [
+        json!({"type": 1, "content": 1}),
+        json!({"type": "a b", "content": 1}),
+        json!({"type": "trade"}),
+    ] {
         let refused = prepare(&node, json!({ "record": bad })).await;
-        assert_eq!((refused.status.as_u16(), refused.problem().as_str()), (400, "bad-request"), "{}", refused.text);
+        assert_eq!(
+            (refused.status.as_u16(), refused.problem().as_str()),
+            (400, "bad-request"),
+            "{}",
+            refused.text
+        );
     }
 }
 
@@ -86,7 +112,9 @@ async fn types_are_listed_without_their_schemas_and_proven_one_by_one() {
     node.chain.commit(vec![]);
     let absent = node.get(TRADER, "/v1/record-types/other").await;
     assert_eq!((absent.status.as_u16(), absent.problem().as_str()), (404, "not-found"));
-    let proof = StateProof::from_text(&node.get(TRADER, "/v1/record-types/other?proof=true").await.text).unwrap();
+    let proof =
+        StateProof::from_text(&node.get(TRADER, "/v1/record-types/other?proof=true").await.text)
+            .unwrap();
     assert_eq!((proof.proven.key.as_str(), &proof.proven.value), ("record-type/other", &None));
     proof.proven.verify(&proof.header.header.state_root).unwrap();
     let none = node.get(TRADER, "/v1/record-types/other/history").await;
@@ -108,7 +136,8 @@ async fn a_schema_is_looked_at_before_it_is_signed() {
         (json!({"type": "strng"}), 422, "bad-schema"),
         (json!({"title": "x".repeat(MAX_SCHEMA_BYTES)}), 400, "malformed-transaction"),
     ] {
-        let asked = json!({"change": {"set_record_type": {"name": "trade", "schema": schema}}}).to_string();
+        let asked =
+            json!({"change": {"set_record_type": {"name": "trade", "schema": schema}}}).to_string();
         let answer = node.call(ADMIN, Method::POST, PREPARE, "application/json", asked).await;
         assert_eq!(answer.status.as_u16(), status, "{}", answer.text);
         if status != 200 {
@@ -122,16 +151,26 @@ async fn comparison_tells_whom_a_record_without_a_key_needs() {
     let node = Node::start();
     publish(&node, MemberStatus::Active);
     let compare = async |user| {
-        let contents =
-            [json!({"seller": "Org01"}), json!({"seller": "Nobody"}), json!({"seller": "Org01", "price": 0})];
-        let rows = json!({"rows": contents.map(|content| json!({ "content": content })), "insist": false});
+        let contents = [
+            json!({"seller": "Org01"}),
+            json!({"seller": "Nobody"}),
+            json!({"seller": "Org01", "price": 0}),
+        ];
+        let rows =
+            json!({"rows": contents.map(|content| json!({ "content": content })), "insist": false});
         let path = "/v1/record-types/trade/compare";
         node.call(user, Method::POST, path, "application/json", rows.to_string()).await.json()["rows"].clone()
     };
     let rows = compare(TRADER).await;
     let needs = json!([{"organisation": "Org01", "role": "admin"}]);
-    assert_eq!(rows[0], json!({"status": "new", "name": null, "needs": needs, "waits_for": "an admin of Org01"}));
-    assert_eq!([&rows[1]["status"], &rows[2]["refusal"]["kind"]], ["refused", "record-does-not-fit"]);
+    assert_eq!(
+        rows[0],
+        json!({"status": "new", "name": null, "needs": needs, "waits_for": "an admin of Org01"})
+    );
+    assert_eq!(
+        [&rows[1]["status"], &rows[2]["refusal"]["kind"]],
+        ["refused", "record-does-not-fit"]
+    );
     assert_eq!(rows[2]["refusal"]["errors"][0]["field"], "/price");
     assert_eq!(compare(ADMIN).await[0], json!({"status": "new", "name": null, "waits_for": ""}));
 }

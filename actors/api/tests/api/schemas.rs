@@ -1,5 +1,5 @@
-//! Checks that all accepted requests and all responses match the API's OpenAPI document, so that clients generated from
-//! it work. All calls in these tests are checked.
+//! Checks that all accepted requests and all responses match the API's OpenAPI document, so that
+//! clients generated from it work. All calls in these tests are checked.
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
@@ -23,16 +23,21 @@ struct Document {
 
 impl Document {
     fn read() -> Self {
-        let mut json: Value = serde_json::from_str(include_str!("../../../wire/openapi.json")).unwrap();
+        let mut json: Value =
+            serde_json::from_str(include_str!("../../../wire/openapi.json")).unwrap();
         close(&mut json);
-        let (mut compiler, mut schemas, mut found) = (Compiler::new(), Schemas::new(), BTreeMap::new());
+        let (mut compiler, mut schemas, mut found) =
+            (Compiler::new(), Schemas::new(), BTreeMap::new());
         compiler.set_default_draft(Draft::V2020_12);
         compiler.add_resource(LOCATION, json.clone()).unwrap();
         let named = json["components"]["schemas"].as_object().unwrap().keys();
         let named = named.map(|name| format!("/components/schemas/{name}"));
         for at in named.chain(contents(&json, String::new())) {
             let place = at.replace('{', "%7B").replace('}', "%7D");
-            found.insert(at, compiler.compile(&format!("{LOCATION}#{place}"), &mut schemas).unwrap());
+            found.insert(
+                at,
+                compiler.compile(&format!("{LOCATION}#{place}"), &mut schemas).unwrap(),
+            );
         }
         Self { json, schemas, found }
     }
@@ -43,20 +48,29 @@ impl Document {
         let is_of = |template: &&String| {
             let names: Vec<&str> = template.split('/').collect();
             names.len() == parts.len()
-                && names.iter().zip(&parts).all(|(name, part)| name.starts_with('{') || name == part)
+                && names
+                    .iter()
+                    .zip(&parts)
+                    .all(|(name, part)| name.starts_with('{') || name == part)
         };
         let paths = self.json["paths"].as_object().unwrap();
         // As in the routes, a fixed path comes before one with a variable.
-        let template = paths.keys().filter(is_of).min_by_key(|template| template.matches('{').count())?;
+        let template =
+            paths.keys().filter(is_of).min_by_key(|template| template.matches('{').count())?;
         let method = method.as_str().to_lowercase();
         paths[template].get(&method).map(|_| format!("/paths/{}/{method}", escaped(template)))
     }
 
-    /// The JSON pointer to the description of a response, which may be a reference to another part of the document.
+    /// The JSON pointer to the description of a response, which may be a reference to another part
+    /// of the document.
     fn response(&self, operation: &str, status: u16) -> String {
         let responses = format!("{operation}/responses");
         let named = self.json.pointer(&responses).unwrap();
-        let key = if named.get(status.to_string()).is_some() { status.to_string() } else { "default".to_owned() };
+        let key = if named.get(status.to_string()).is_some() {
+            status.to_string()
+        } else {
+            "default".to_owned()
+        };
         match named[&key]["$ref"].as_str() {
             Some(reference) => reference.trim_start_matches('#').to_owned(),
             None => format!("{responses}/{key}"),
@@ -78,8 +92,8 @@ fn escaped(name: &str) -> String {
     name.replace('~', "~0").replace('/', "~1")
 }
 
-/// Forbids members that the document does not name. Clients must ignore unknown members, but this version must not send
-/// any.
+/// Forbids members that the document does not name. Clients must ignore unknown members, but this
+/// version must not send any.
 fn close(value: &mut Value) {
     if let Value::Object(members) = value {
         if members.get("properties").is_some_and(Value::is_object) && members.contains_key("type") {
@@ -95,9 +109,12 @@ fn close(value: &mut Value) {
 fn contents(value: &Value, at: String) -> Vec<String> {
     let Value::Object(members) = value else { return vec![] };
     let own = members.get("content").and_then(Value::as_object).into_iter().flat_map(Map::keys);
-    let own = own.filter(|kind| kind.ends_with("json")).map(|kind| format!("{at}/content/{}/schema", escaped(kind)));
+    let own = own
+        .filter(|kind| kind.ends_with("json"))
+        .map(|kind| format!("{at}/content/{}/schema", escaped(kind)));
     let within = members.iter().filter(|(name, _)| *name != "schemas");
-    own.chain(within.flat_map(|(name, value)| contents(value, format!("{at}/{}", escaped(name))))).collect()
+    own.chain(within.flat_map(|(name, value)| contents(value, format!("{at}/{}", escaped(name)))))
+        .collect()
 }
 
 /// Panics if a value does not match the schema with this name.
@@ -114,7 +131,8 @@ pub fn check(method: &Method, path: &str, (kind, body): (&str, &[u8]), answer: &
         assert!(is_told, "{method} {path} is not in the document");
         return;
     };
-    let failed = |what: &str, reason: String| panic!("{what} of {method} {path}: {reason}\n{}", answer.text);
+    let failed =
+        |what: &str, reason: String| panic!("{what} of {method} {path}: {reason}\n{}", answer.text);
     let content_type = answer.header("content-type");
     if content_type.ends_with("json") {
         let response = DOCUMENT.response(&operation, answer.status.as_u16());
@@ -128,11 +146,17 @@ pub fn check(method: &Method, path: &str, (kind, body): (&str, &[u8]), answer: &
     let text = std::str::from_utf8(body).unwrap_or_default();
     if kind.ends_with("json") && !text.is_empty() {
         let request = format!("{operation}/requestBody");
-        DOCUMENT.check_body(&request, kind, text).unwrap_or_else(|reason| failed("the body", reason));
+        DOCUMENT
+            .check_body(&request, kind, text)
+            .unwrap_or_else(|reason| failed("the body", reason));
     }
     let known = DOCUMENT.json.pointer(&format!("{operation}/parameters")).and_then(Value::as_array);
-    for name in query.split('&').filter_map(|pair| pair.split('=').next()).filter(|name| !name.is_empty()) {
-        let is_known = known.is_some_and(|known| known.iter().any(|one| one["in"] == "query" && one["name"] == name));
+    for name in
+        query.split('&').filter_map(|pair| pair.split('=').next()).filter(|name| !name.is_empty())
+    {
+        let is_known = known.is_some_and(|known| {
+            known.iter().any(|one| one["in"] == "query" && one["name"] == name)
+        });
         assert!(is_known, "{method} {path} takes {name}, which the document does not have");
     }
 }

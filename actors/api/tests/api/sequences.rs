@@ -1,5 +1,6 @@
-//! Sends random sequences of requests, each on one connection: valid, refused, malformed, incomplete, and without
-//! waiting for responses (pipelining). Every response must be documented, and the next caller must be served.
+//! Sends random sequences of requests, each on one connection: valid, refused, malformed,
+//! incomplete, and without waiting for responses (pipelining). Every response must be documented,
+//! and the next caller must be served.
 
 use std::{
     io::{Read as _, Write as _},
@@ -26,12 +27,12 @@ const SEQ: &str = "application/cbor-seq";
 const JSON: &str = "application/json";
 /// The statuses that come with a problem.
 const PROBLEMS: [u16; 11] = [400, 403, 404, 405, 408, 409, 413, 415, 422, 429, 503];
-/// The statuses for input that is no HTTP request. The server sends them itself, without a body, and then closes the
-/// connection.
+/// The statuses for input that is no HTTP request. The server sends them itself, without a body,
+/// and then closes the connection.
 const BARE: [u16; 3] = [400, 408, 431];
 
-/// Short times, so that missing data is soon given up. Low limits, so that it is soon noticed if one is not released: a
-/// caller may have two requests of eight.
+/// Short times, so that missing data is soon given up. Low limits, so that it is soon noticed if
+/// one is not released: a caller may have two requests of eight.
 fn limits() -> Limits {
     let short = Duration::from_secs(1);
     Limits {
@@ -61,13 +62,15 @@ fn broken(bytes: impl Into<Vec<u8>>) -> Piece {
 }
 
 fn head(method: &str, path: &str, fields: &[(&str, &str)]) -> Vec<u8> {
-    let fields: String = fields.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+    let fields: String =
+        fields.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
     format!("{method} {path} HTTP/1.1\r\nHost: localhost\r\n{fields}\r\n").into_bytes()
 }
 
 fn post(path: &str, kind: &str, body: &[u8]) -> Vec<u8> {
     let length = body.len().to_string();
-    [head("POST", path, &[("Content-Type", kind), ("Content-Length", &length)]), body.to_vec()].concat()
+    [head("POST", path, &[("Content-Type", kind), ("Content-Length", &length)]), body.to_vec()]
+        .concat()
 }
 
 /// One request of a random kind.
@@ -79,7 +82,9 @@ fn piece(node: &Node, random: &mut Random, nonce: u64) -> Piece {
     for _ in 0..=random.below(3) {
         change(&mut changed, random);
     }
-    let mut record = br#"{"record": {"content": {"a": [1, -2.5e3, "\u00e9"], "b": null}}, "lifetime_s": 60}"#.to_vec();
+    let mut record =
+        br#"{"record": {"content": {"a": [1, -2.5e3, "\u00e9"], "b": null}}, "lifetime_s": 60}"#
+            .to_vec();
     match random.below(27) {
         0 => whole(head("GET", "/v1/status", &[])),
         1 => whole(post(SUBMIT, CBOR, &sound)),
@@ -104,7 +109,9 @@ fn piece(node: &Node, random: &mut Random, nonce: u64) -> Piece {
             let fields: Vec<(&str, &str)> = names.iter().map(|name| (name.as_str(), "1")).collect();
             broken(head("GET", "/v1/status", &fields))
         }
-        16 => broken((0..1 + random.below(400)).map(|_| random.below(256) as u8).collect::<Vec<u8>>()),
+        16 => {
+            broken((0..1 + random.below(400)).map(|_| random.below(256) as u8).collect::<Vec<u8>>())
+        }
         17 => {
             let bytes = post(SUBMIT, CBOR, &sound);
             let cut = bytes.len() - 1 - random.below(sound.len());
@@ -114,18 +121,29 @@ fn piece(node: &Node, random: &mut Random, nonce: u64) -> Piece {
             let bytes = head("GET", "/v1/status", &[]);
             broken(&bytes[..1 + random.below(bytes.len() - 1)])
         }
-        19 => whole([chunked_head(SUBMIT), chunk(&sound[..20]), chunk(&sound[20..]), chunk(&[])].concat()),
+        19 => whole(
+            [chunked_head(SUBMIT), chunk(&sound[..20]), chunk(&sound[20..]), chunk(&[])].concat(),
+        ),
         20 => broken([chunked_head(SUBMIT), b"zz\r\n".to_vec(), sound].concat()),
         21 => broken([chunked_head(SUBMIT), b"ffffffffffffffff1\r\n".to_vec(), sound].concat()),
-        22 => broken([head("POST", SUBMIT, &[("Content-Length", "5"), ("Content-Length", "6")]), sound].concat()),
+        22 => broken(
+            [head("POST", SUBMIT, &[("Content-Length", "5"), ("Content-Length", "6")]), sound]
+                .concat(),
+        ),
         23 => {
-            let both = [("Content-Type", CBOR), ("Content-Length", "4"), ("Transfer-Encoding", "chunked")];
+            let both =
+                [("Content-Type", CBOR), ("Content-Length", "4"), ("Transfer-Encoding", "chunked")];
             broken([head("POST", SUBMIT, &both), chunk(&sound), chunk(&[])].concat())
         }
-        24 => broken([head("POST", SUBMIT, &[("Content-Type", CBOR), ("Content-Length", "-1")]), sound].concat()),
-        _ => {
-            whole(head("POST", SUBMIT, &[("Content-Type", CBOR), ("Content-Length", "0"), ("Expect", "100-continue")]))
-        }
+        24 => broken(
+            [head("POST", SUBMIT, &[("Content-Type", CBOR), ("Content-Length", "-1")]), sound]
+                .concat(),
+        ),
+        _ => whole(head(
+            "POST",
+            SUBMIT,
+            &[("Content-Type", CBOR), ("Content-Length", "0"), ("Expect", "100-continue")],
+        )),
     }
 }
 
@@ -160,8 +178,13 @@ struct Sequence {
 }
 
 fn sequence(node: &Node, random: &mut Random, nonce: &mut u64) -> Sequence {
-    let mut sequence =
-        Sequence { bytes: Vec::new(), cuts: Vec::new(), requests: 0, is_whole: true, hangs_up: random.below(6) == 0 };
+    let mut sequence = Sequence {
+        bytes: Vec::new(),
+        cuts: Vec::new(),
+        requests: 0,
+        is_whole: true,
+        hangs_up: random.below(6) == 0,
+    };
     for _ in 0..1 + random.below(5) {
         *nonce += 1;
         let piece = piece(node, random, *nonce);
@@ -200,7 +223,11 @@ fn talk(connector: &TlsConnector, address: SocketAddr, sequence: &Sequence) -> V
         let read = stream.read_to_end(&mut answers);
         // A reset is a valid end of the connection, but a timeout is not.
         let waited = read.err().is_some_and(|error| error.kind() == std::io::ErrorKind::WouldBlock);
-        assert!(!waited, "the server neither answers nor closes after {} bytes", sequence.bytes.len());
+        assert!(
+            !waited,
+            "the server neither answers nor closes after {} bytes",
+            sequence.bytes.len()
+        );
     }
     answers
 }
@@ -224,7 +251,8 @@ fn answers(mut bytes: &[u8]) -> Vec<RawResponse> {
             continue;
         }
         assert_eq!(field("transfer-encoding"), "", "{head}");
-        let length: usize = field("content-length").parse().unwrap_or_else(|_| panic!("no length: {head}"));
+        let length: usize =
+            field("content-length").parse().unwrap_or_else(|_| panic!("no length: {head}"));
         assert!(length <= bytes.len(), "a body cut short: {head}");
         answers.push((status, field("content-type"), bytes[..length].to_vec()));
         bytes = &bytes[length..];
@@ -249,7 +277,10 @@ fn assert_documented(answers: &[RawResponse], what: &str) {
                 assert_eq!(kind, "application/problem+json", "{what}: {text}");
                 let problem: Value = serde_json::from_slice(body).unwrap();
                 assert_eq!(problem["status"], *status, "{what}: {problem}");
-                assert!(problem["type"].as_str().unwrap().starts_with("urn:minidlt:problem:"), "{problem}");
+                assert!(
+                    problem["type"].as_str().unwrap().starts_with("urn:minidlt:problem:"),
+                    "{problem}"
+                );
                 assert!(!problem["detail"].as_str().unwrap().is_empty(), "{problem}");
             }
         }
@@ -272,15 +303,21 @@ async fn whatever_comes_is_answered_as_documented_and_the_next_caller_is_served(
         let sequence = sequence(&node, &mut random, &mut nonce);
         let connector = node.connector(Some(&node.network.paper(TRADER, "Org01"))).build();
         let address = node.running.address;
-        let (requests, is_whole, hangs_up) = (sequence.requests, sequence.is_whole, sequence.hangs_up);
+        let (requests, is_whole, hangs_up) =
+            (sequence.requests, sequence.is_whole, sequence.hangs_up);
         let what = format!(
             "sequence {number}: {:?}",
             String::from_utf8_lossy(&sequence.bytes[..sequence.bytes.len().min(2_000)])
         );
-        let bytes = actix_web::web::block(move || talk(&connector, address, &sequence)).await.unwrap();
+        let bytes =
+            actix_web::web::block(move || talk(&connector, address, &sequence)).await.unwrap();
         let answers = answers(&bytes);
         assert_documented(&answers, &what);
-        assert!(answers.len() <= requests + usize::from(!is_whole), "{what}: {} answers", answers.len());
+        assert!(
+            answers.len() <= requests + usize::from(!is_whole),
+            "{what}: {} answers",
+            answers.len()
+        );
         if is_whole && !hangs_up {
             assert_eq!(answers.len(), requests, "{what}");
         }

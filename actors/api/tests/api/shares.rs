@@ -34,10 +34,18 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Checks that the trader was refused because its own share is used up.
 fn assert_share_full(answer: &Answer) {
-    assert_eq!((answer.status.as_u16(), answer.problem().as_str()), (429, "caller-share-full"), "{}", answer.text);
+    assert_eq!(
+        (answer.status.as_u16(), answer.problem().as_str()),
+        (429, "caller-share-full"),
+        "{}",
+        answer.text
+    );
     assert_eq!(answer.header("retry-after"), "1");
     let detail = answer.json()["detail"].as_str().unwrap().to_owned();
-    assert!(detail.starts_with(&format!("{TRADER} has its own share of this node in use, ")), "{detail}");
+    assert!(
+        detail.starts_with(&format!("{TRADER} has its own share of this node in use, ")),
+        "{detail}"
+    );
 }
 
 /// Submits a transaction, and waits for a commit that never comes.
@@ -53,13 +61,15 @@ async fn of_requests() {
         sleep(A_WHILE).await;
         (node.get(TRADER, "/v1/users").await, node.get(ADMIN, "/v1/users").await)
     };
-    let (first, second, (own, other)) = tokio::join!(wait(&node, TRADER, 1), wait(&node, TRADER, 2), later);
+    let (first, second, (own, other)) =
+        tokio::join!(wait(&node, TRADER, 1), wait(&node, TRADER, 2), later);
     assert_eq!([first, second, other].map(|answer| answer.status.as_u16()), [202, 202, 200]);
     assert_share_full(&own);
     assert_eq!(node.get(TRADER, "/v1/users").await.status, 200, "it was given back");
 }
 
-/// Reading a block and encoding it as JSON can take long, and there are only a few threads for this.
+/// Reading a block and encoding it as JSON can take long, and there are only a few threads for
+/// this.
 #[actix_web::test]
 async fn of_blocks_being_read() {
     let node = Node::start();
@@ -67,7 +77,8 @@ async fn of_blocks_being_read() {
         node.chain.commit(vec![]);
     }
     node.chain.stuck.store(1, Ordering::Relaxed);
-    // Making a client takes longer than connecting, because it reads all certificates of the system.
+    // Making a client takes longer than connecting, because it reads all certificates of the
+    // system.
     let client = node.client(TRADER);
     let many = join_all((0..20).map(async |_| {
         let answer = client.get(node.url("/v1/blocks/1")).send().await.unwrap();
@@ -94,7 +105,11 @@ async fn of_waiting_for_commits() {
     let (first, (own, other)) = tokio::join!(wait(&node, TRADER, 1), later);
     assert_eq!((first.status.as_u16(), other.status.as_u16()), (202, 202));
     assert_share_full(&own);
-    assert_eq!(node.get(TRADER, "/v1/status").await.json()["mempool"]["transactions"], 2, "it was not submitted");
+    assert_eq!(
+        node.get(TRADER, "/v1/status").await.json()["mempool"]["transactions"],
+        2,
+        "it was not submitted"
+    );
 }
 
 #[actix_web::test]
@@ -102,9 +117,14 @@ async fn of_the_members_of_another_organisation() {
     let node = Node::with(Limits { waiters: 4, ..Limits::default() });
     // Who is not refused waits longer than the test takes.
     let wait = |who| Box::pin(node.get(who, "/v1/proposals?changes=0"));
-    let (refused, _, waiting) = select_all([ELSEWHERE, ADMIN2, "node1@Org02", "node3@Org02"].map(wait)).await;
+    let (refused, _, waiting) =
+        select_all([ELSEWHERE, ADMIN2, "node1@Org02", "node3@Org02"].map(wait)).await;
     assert_eq!((refused.status.as_u16(), refused.problem().as_str()), (429, "too-many-requests"));
-    assert!(refused.text.contains("the users of Org02 together have as many requests that wait"), "{}", refused.text);
+    assert!(
+        refused.text.contains("the users of Org02 together have as many requests that wait"),
+        "{}",
+        refused.text
+    );
     assert!(timeout(A_WHILE, wait(ADMIN)).await.is_err(), "there is room for another organisation");
     drop(waiting);
 }
@@ -161,16 +181,21 @@ async fn rest(mut stream: SslStream<TcpStream>) -> String {
 #[actix_web::test]
 async fn of_room_for_bodies() {
     const SENT: usize = 60_000;
-    let node = Node::with(Limits { body_bytes: 64 << 10, bodies_bytes: 256 << 10, ..Limits::default() });
+    let node =
+        Node::with(Limits { body_bytes: 64 << 10, bodies_bytes: 256 << 10, ..Limits::default() });
     let head = format!(
-        "POST {PATH} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {CBOR}\r\nContent-Length: {}\r\n\r\n",
+        "POST {PATH} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {CBOR}\r\nContent-Length: {}\r\n\
+         \r\n",
         SENT + 1
     );
     let unfinished = [head.into_bytes(), vec![0; SENT]].concat();
     let _first = begin(&node, TRADER, unfinished.clone()).await;
     sleep(A_WHILE).await;
     let own = rest(begin(&node, TRADER, unfinished).await).await;
-    assert!(own.starts_with("HTTP/1.1 429 ") && own.contains("urn:minidlt:problem:caller-share-full"), "{own}");
+    assert!(
+        own.starts_with("HTTP/1.1 429 ") && own.contains("urn:minidlt:problem:caller-share-full"),
+        "{own}"
+    );
     let other = node.call(ADMIN, Method::POST, PATH, CBOR, vec![0; SENT]).await;
     assert_eq!(other.problem(), "malformed-transaction", "it was read");
 }
@@ -183,7 +208,8 @@ async fn of_answers_that_are_not_read() {
     let filler = Content::from_json(&json!("x".repeat(600_000)));
     for nonce in 0..20 {
         let mut body = node.network.body(TRADER, nonce);
-        body.operation = Operation::records(vec![filler.clone(), Content::from_json(&json!(nonce))]);
+        body.operation =
+            Operation::records(vec![filler.clone(), Content::from_json(&json!(nonce))]);
         node.chain.commit(vec![(&SignedTransaction::sign(&body, &key_of(TRADER))).into()]);
     }
     let page = "/v1/blocks?from=1&limit=100";
@@ -218,7 +244,8 @@ async fn is_served(node: &Node, who: &str, host: u8) -> bool {
 
 #[actix_web::test]
 async fn of_connections_by_where_they_come_from_and_whose_they_are() {
-    let node = Node::with(Limits { connections_per_worker: 8, head_time: PATIENCE, ..Limits::default() });
+    let node =
+        Node::with(Limits { connections_per_worker: 8, head_time: PATIENCE, ..Limits::default() });
     let open = [connect(&node, TRADER, 2).await, connect(&node, TRADER, 2).await];
     assert_eq!(rest(connect(&node, ADMIN, 2).await).await, "", "closed at once, whoever it is");
     let refused = Reason { reason: "source-share-full".into() };
@@ -236,11 +263,20 @@ async fn of_connections_by_where_they_come_from_and_whose_they_are() {
 
 #[actix_web::test]
 async fn of_connections_without_a_certificate() {
-    let node = Node::with(Limits { connections_per_worker: 8, head_time: PATIENCE, ..Limits::default() });
+    let node =
+        Node::with(Limits { connections_per_worker: 8, head_time: PATIENCE, ..Limits::default() });
     let mut open = vec![connect_with(&node, None, 2).await, connect_with(&node, None, 3).await];
-    assert_eq!(rest(connect_with(&node, None, 4).await).await, "", "all strangers have one share together");
+    assert_eq!(
+        rest(connect_with(&node, None, 4).await).await,
+        "",
+        "all strangers have one share together"
+    );
     drop(open.pop());
-    assert_eq!(rest(connect_with(&node, None, 2).await).await, "", "one of them has but a part of it");
+    assert_eq!(
+        rest(connect_with(&node, None, 2).await).await,
+        "",
+        "one of them has but a part of it"
+    );
     let refused = Reason { reason: "strangers-share-full".into() };
     assert_eq!(node.metrics.requests_refused.get_or_create(&refused).get(), 2);
     assert!(is_served(&node, TRADER, 4).await, "members are served");

@@ -29,33 +29,53 @@ async fn submit(node: &Node, query: &str, kind: &str, body: impl Into<Vec<u8>>) 
 #[actix_web::test]
 async fn prepared_signed_submitted_and_committed() {
     let node = Node::start();
-    let asked = json!({ "record": { "content": { "ISIN": "DE0001", "price": 1.1, "count": u64::MAX } } });
+    let asked =
+        json!({ "record": { "content": { "ISIN": "DE0001", "price": 1.1, "count": u64::MAX } } });
     let path = "/v1/transactions/prepare";
-    let prepared = node.call(TRADER, Method::POST, path, "application/json", asked.to_string()).await.json();
+    let prepared =
+        node.call(TRADER, Method::POST, path, "application/json", asked.to_string()).await.json();
     assert_eq!(prepared["id"], prepared["digest"]);
     let id: Hash = prepared["id"].as_str().unwrap().parse().unwrap();
     let signature = key_of(TRADER).sign(&said(&id));
     // Base64 without padding and with line breaks, as some tools write it.
     let body = prepared["body"].as_str().unwrap().trim_end_matches('=');
     let (first, second) = body.split_at(20);
-    let json = json!({ "body": format!("{first}\n{second}\n"), "signature": STANDARD.encode(signature.as_bytes()) });
+    let json = json!({
+        "body": format!("{first}\n{second}\n"),
+        "signature": STANDARD.encode(signature.as_bytes()),
+    });
     let json = json.to_string();
 
     let taken = submit(&node, "", "application/json", json.clone()).await;
-    assert_eq!((taken.status.as_u16(), taken.json()), (202, json!({ "id": id, "status": "pending" })));
+    assert_eq!(
+        (taken.status.as_u16(), taken.json()),
+        (202, json!({ "id": id, "status": "pending" }))
+    );
     assert_eq!(taken.header("location"), format!("/v1/transactions/{id}"));
     let again = submit(&node, "", "application/json", json.clone()).await;
-    assert_eq!((again.status.as_u16(), again.json()), (202, json!({ "id": id, "status": "pending" })));
+    assert_eq!(
+        (again.status.as_u16(), again.json()),
+        (202, json!({ "id": id, "status": "pending" }))
+    );
 
     let status = node.get(TRADER, &format!("/v1/transactions/{id}")).await.json();
     assert_eq!(status["status"], "pending");
     assert_eq!(status["missing"], json!([{ "name": "node3", "organisation": "Org02" }]));
     assert_eq!(node.get(TRADER, "/v1/status").await.json()["consensus"]["active"], json!(true));
-    assert_eq!(status["transaction"]["operation"]["record"]["contents"][0], asked["record"]["content"]);
+    assert_eq!(
+        status["transaction"]["operation"]["record"]["contents"][0],
+        asked["record"]["content"]
+    );
 
     let body = STANDARD.decode(prepared["body"].as_str().unwrap()).unwrap();
     node.chain.commit(vec![(&SignedTransaction::new(body, signature)).into()]);
-    let place = json!({ "id": id, "status": "committed", "height": 1, "position": 0, "result": { "status": "ok" } });
+    let place = json!({
+        "id": id,
+        "status": "committed",
+        "height": 1,
+        "position": 0,
+        "result": { "status": "ok" },
+    });
     let late = submit(&node, "", "application/json", json).await;
     assert_eq!((late.status.as_u16(), late.json()), (200, place));
     let status = node.get(TRADER, &format!("/v1/transactions/{id}")).await.json();
@@ -70,17 +90,28 @@ async fn node_that_is_behind_takes_transactions_once_it_has_caught_up() {
     let node = Node::start();
     let bytes = codec::encode(&node.network.signed(TRADER, 1));
     let falls_behind = |fake: &mut Fake| {
-        fake.progress.send_replace(Progress::Behind { height: Height::new(3), others: Height::new(895) });
+        fake.progress
+            .send_replace(Progress::Behind { height: Height::new(3), others: Height::new(895) });
     };
     node.fake.send(Change(falls_behind)).await.unwrap();
     for query in ["", "?wait=committed&timeout=15s"] {
         let refused = submit(&node, query, CBOR, bytes.clone()).await;
         assert_eq!((refused.status.as_u16(), refused.problem().as_str()), (503, "not-ready"));
         assert_eq!(refused.header("retry-after"), "1");
-        assert!(refused.text.contains("it has block 3, and others have block 895"), "{}", refused.text);
+        assert!(
+            refused.text.contains("it has block 3, and others have block 895"),
+            "{}",
+            refused.text
+        );
     }
-    let asked = async |to: &str| node.get(TRADER, &format!("/v1/transactions{to}")).await.json()["partial"].clone();
-    assert_eq!([asked("").await, asked("?to=0").await], [true, false], "its answers lack the blocks that it fetches");
+    let asked = async |to: &str| {
+        node.get(TRADER, &format!("/v1/transactions{to}")).await.json()["partial"].clone()
+    };
+    assert_eq!(
+        [asked("").await, asked("?to=0").await],
+        [true, false],
+        "its answers lack the blocks that it fetches"
+    );
     node.fake.send(Change(|fake| fake.catch_up())).await.unwrap();
     assert_eq!(asked("").await, false);
     assert_eq!(submit(&node, "", CBOR, bytes).await.status, 202);
@@ -88,12 +119,18 @@ async fn node_that_is_behind_takes_transactions_once_it_has_caught_up() {
 
 #[actix_web::test]
 async fn node_that_has_just_started_finds_out_first_whether_it_is_behind() {
-    // After 2 s, a node takes transactions all the same. So a run on a busy machine may tell nothing.
+    // After 2 s, a node takes transactions all the same. So a run on a busy machine may tell
+    // nothing.
     for _ in 0..10 {
         let began = Instant::now();
         let refused = refusal_by_a_node_that_learns_that_it_is_behind().await;
         if began.elapsed() < Duration::from_secs(2) {
-            assert_eq!((refused.status.as_u16(), refused.problem().as_str()), (503, "not-ready"), "{}", refused.text);
+            assert_eq!(
+                (refused.status.as_u16(), refused.problem().as_str()),
+                (503, "not-ready"),
+                "{}",
+                refused.text
+            );
             return;
         }
     }
@@ -109,7 +146,10 @@ async fn refusal_by_a_node_that_learns_that_it_is_behind() -> Answer {
     let bytes = codec::encode(&node.network.signed(TRADER, 1));
     let told = async {
         let falls_behind = |fake: &mut Fake| {
-            fake.progress.send_replace(Progress::Behind { height: Height::new(3), others: Height::new(895) });
+            fake.progress.send_replace(Progress::Behind {
+                height: Height::new(3),
+                others: Height::new(895),
+            });
         };
         // The submission most likely waits by now. The answer is the same if it comes later.
         node.get(TRADER, "/v1/status").await;
@@ -122,14 +162,17 @@ async fn refusal_by_a_node_that_learns_that_it_is_behind() -> Answer {
 async fn a_digest_that_was_hashed_again_is_named_as_that() {
     let node = Node::start();
     let path = "/v1/transactions/prepare";
-    let prepared =
-        node.call(TRADER, Method::POST, path, "application/json", r#"{"record":{"content":1}}"#).await.json();
+    let prepared = node
+        .call(TRADER, Method::POST, path, "application/json", r#"{"record":{"content":1}}"#)
+        .await
+        .json();
     let id: Hash = prepared["id"].as_str().unwrap().parse().unwrap();
     let again = Hash::from_bytes(openssl::sha::sha256(id.as_bytes()));
     let other = Hash::from_bytes([7; 32]);
-    for (signed, expected) in
-        [(again, "it signs the digest, hashed once more"), (other, "not by this key over these bytes")]
-    {
+    for (signed, expected) in [
+        (again, "it signs the digest, hashed once more"),
+        (other, "not by this key over these bytes"),
+    ] {
         let signature = STANDARD.encode(key_of(TRADER).sign(&said(&signed)).as_bytes());
         let json = json!({ "body": prepared["body"], "signature": signature }).to_string();
         let refused = submit(&node, "", "application/json", json).await;
@@ -155,7 +198,8 @@ async fn waiting_ends_with_the_commit_or_with_its_time() {
         node.chain.commit(vec![(&signed).into()]);
     };
     // The client gives up long before this timeout.
-    let (answer, ()) = tokio::join!(submit(&node, "?wait=committed&timeout=3600s", CBOR, bytes), commits);
+    let (answer, ()) =
+        tokio::join!(submit(&node, "?wait=committed&timeout=3600s", CBOR, bytes), commits);
     assert_eq!((answer.status.as_u16(), &answer.json()["height"]), (200, &json!(2)));
 }
 
@@ -171,7 +215,8 @@ async fn a_commit_is_told_only_when_the_next_request_sees_its_effects() {
 #[actix_web::test]
 async fn a_sequence_is_taken_item_by_item() {
     let node = Node::start();
-    let good: Vec<SignedTransaction> = (0..3).map(|nonce| node.network.signed(TRADER, nonce)).collect();
+    let good: Vec<SignedTransaction> =
+        (0..3).map(|nonce| node.network.signed(TRADER, nonce)).collect();
     let huge = codec::encode(&"x".repeat(MAX_BULK_TRANSACTION_BYTES));
     let [a, b, c] = [0, 1, 2].map(|at| codec::encode(&good[at]));
     let sequence = [a.clone(), huge, b, vec![0x01], a, c].concat();
@@ -197,7 +242,8 @@ async fn a_sequence_is_taken_item_by_item() {
         node.chain.commit(all[..2].to_vec());
         node.chain.commit(all[2..].to_vec());
     };
-    let (answer, ()) = tokio::join!(submit(&node, "?wait=committed&timeout=15s", SEQ, sequence), commits);
+    let (answer, ()) =
+        tokio::join!(submit(&node, "?wait=committed&timeout=15s", SEQ, sequence), commits);
     assert_eq!(answer.status, 200, "{}", answer.text);
     assert_eq!(answer.json()["transactions"][2]["height"], json!(2));
 }
@@ -215,7 +261,10 @@ async fn a_full_mempool_says_when_to_try_again() {
     }
     let some = submit(&node, "", SEQ, [known, new].concat()).await;
     assert_eq!((some.status.as_u16(), some.header("retry-after")), (202, "1"));
-    assert_eq!(some.json()["transactions"][1]["problem"]["type"], "urn:minidlt:problem:mempool-full");
+    assert_eq!(
+        some.json()["transactions"][1]["problem"]["type"],
+        "urn:minidlt:problem:mempool-full"
+    );
 }
 
 #[actix_web::test]
@@ -228,9 +277,15 @@ async fn the_dumped_are_told_with_who_was_missing() {
     assert_eq!((waited.status.as_u16(), &waited.json()["status"]), (200, &json!("dumped")));
     let path = format!("/v1/transactions/{}", taken["id"].as_str().unwrap());
     let status = node.get(TRADER, &path).await.json();
-    assert_eq!((&status["status"], &status["missing"][0]["name"]), (&json!("dumped"), &json!("node3")));
+    assert_eq!(
+        (&status["status"], &status["missing"][0]["name"]),
+        (&json!("dumped"), &json!("node3"))
+    );
     for answer in [&status, &waited.json()] {
-        assert_eq!((&answer["reason"], answer["missing"].as_array().unwrap().len()), (&json!("acceptance-missing"), 1));
+        assert_eq!(
+            (&answer["reason"], answer["missing"].as_array().unwrap().len()),
+            (&json!("acceptance-missing"), 1)
+        );
         assert!(answer["detail"].as_str().unwrap().ends_with("waited for node3@Org02"), "{answer}");
     }
 }
@@ -248,7 +303,8 @@ async fn what_was_rejected_while_it_waited_is_told_with_the_reason() {
         "kind": "key-replaced",
         "reason": "the key of trader@Org01 was replaced after this was signed; sign it anew",
     });
-    let status = node.get(TRADER, &format!("/v1/transactions/{}", taken["id"].as_str().unwrap())).await;
+    let status =
+        node.get(TRADER, &format!("/v1/transactions/{}", taken["id"].as_str().unwrap())).await;
     assert_eq!((status.status.as_u16(), status.json()), (200, expected.clone()));
     let waited = submit(&node, "?wait=committed&timeout=10ms", CBOR, codec::encode(&signed)).await;
     assert_eq!((waited.status.as_u16(), waited.json()), (200, expected));
@@ -257,7 +313,8 @@ async fn what_was_rejected_while_it_waited_is_told_with_the_reason() {
 #[actix_web::test]
 async fn the_dumped_that_nobody_held_up_name_nobody_and_say_why() {
     let node = Node::start();
-    let taken = submit(&node, "", CBOR, codec::encode(&node.network.signed(TRADER, 1))).await.json();
+    let taken =
+        submit(&node, "", CBOR, codec::encode(&node.network.signed(TRADER, 1))).await.json();
     let path = format!("/v1/transactions/{}", taken["id"].as_str().unwrap());
     node.fake.send(Change(Fake::dump_all)).await.unwrap();
     node.fake.send(Change(|fake| fake.cause = Cause::NobodyMissing)).await.unwrap();
@@ -275,5 +332,8 @@ async fn the_dumped_that_nobody_held_up_name_nobody_and_say_why() {
     assert_eq!(early["reason"], "nobody-missing", "as programs know it");
     assert_eq!(early["clock"], json!({ "ahead_ms": 25_400, "proposer": identity("node1@Org02") }));
     let detail = early["detail"].as_str().unwrap();
-    assert!(detail.contains("25 s ahead of this node's clock since a block of node1@Org02"), "{detail}");
+    assert!(
+        detail.contains("25 s ahead of this node's clock since a block of node1@Org02"),
+        "{detail}"
+    );
 }

@@ -36,7 +36,12 @@ async fn until_refused(node: &Node, kind: &str, times: u64) {
 }
 
 /// Sends half of a body, and the other half after the node has refused the request.
-async fn slowly(node: &Node, who: &str, (method, path, kind): (Method, &str, &str), problem: &str) -> Answer {
+async fn slowly(
+    node: &Node,
+    who: &str,
+    (method, path, kind): (Method, &str, &str),
+    problem: &str,
+) -> Answer {
     let times = refused(node, problem) + 1;
     let (sender, receiver) = mpsc::channel(1);
     let half = || Ok::<_, Infallible>(Bytes::from(vec![0; BODY_BYTES / 2]));
@@ -46,7 +51,8 @@ async fn slowly(node: &Node, who: &str, (method, path, kind): (Method, &str, &st
         until_refused(node, problem, times).await;
         let _ = sender.send(half()).await;
     };
-    let body = stream::unfold(receiver, |mut receiver| async { Some((receiver.recv().await?, receiver)) });
+    let body =
+        stream::unfold(receiver, |mut receiver| async { Some((receiver.recv().await?, receiver)) });
     let request = node.client(who).request(method, node.url(path)).content_type(kind);
     let (answer, ()) = tokio::join!(request.send_stream(Box::pin(body)), send);
     Answer::read(answer.unwrap_or_else(|error| panic!("{path} of {who}: {error}"))).await
@@ -68,7 +74,11 @@ async fn each_early_refusal_is_seen() {
     for (who, request, (status, problem)) in cases {
         let path = request.1;
         let answer = slowly(&node, who, request, problem).await;
-        assert_eq!((answer.status.as_u16(), answer.problem().as_str()), (status, problem), "{path} of {who}");
+        assert_eq!(
+            (answer.status.as_u16(), answer.problem().as_str()),
+            (status, problem),
+            "{path} of {who}"
+        );
     }
 
     // Requests that wait for a commit use up the trader's share, which is a quarter of eight.

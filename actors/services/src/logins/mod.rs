@@ -1,5 +1,5 @@
-//! The logins and invitations of an organisation, and of those that it hosts. They have nothing with which one could sign
-//! in, or sign.
+//! The logins and invitations of an organisation, and of those that it hosts. They have nothing
+//! with which one could sign in, or sign.
 
 mod replication;
 mod store;
@@ -21,7 +21,8 @@ use thiserror::Error;
 pub use self::store::LoginStore;
 use crate::clock;
 
-/// Limit: the time to accept and to confirm an invitation. A login whose key the ledger lacks is forgotten then, too.
+/// Limit: the time to accept and to confirm an invitation. A login whose key the ledger lacks is
+/// forgotten then, too.
 pub const INVITATION_TIME: Duration = Duration::from_secs(7 * 86_400);
 /// Limit: invitations that are open at a node; of a hosted member, a 64th. Beyond it: 429.
 const INVITATIONS: usize = 1_000;
@@ -35,15 +36,20 @@ const HOSTED_SHARE: usize = 64;
 pub enum LoginError {
     #[error("this sign-in is that of the user {0}; use another")]
     Taken(UserName),
-    #[error("a user has at most {LOGINS_OF_ONE} logins, a hosted member {}, and a node {LOGINS}; remove one", LOGINS / HOSTED_SHARE)]
+    #[error("a user has at most {LOGINS_OF_ONE} logins, a hosted member {}, and a node {LOGINS}; \
+             remove one", LOGINS / HOSTED_SHARE)]
     TooManyLogins,
-    #[error("a node has at most {INVITATIONS} open invitations, and a hosted member {}; withdraw one", INVITATIONS / HOSTED_SHARE)]
+    #[error(
+        "a node has at most {INVITATIONS} open invitations, and a hosted member {}; withdraw one",
+        INVITATIONS / HOSTED_SHARE
+    )]
     TooManyInvitations,
     #[error("nothing is changed, since the logins cannot be written; the node's log says why")]
     Unwritten,
 }
 
-/// `NAME` for a user of the node's organisation, as earlier releases stored it, and `NAME@ORGANISATION` for others.
+/// `NAME` for a user of the node's organisation, as earlier releases stored it, and
+/// `NAME@ORGANISATION` for others.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct UserName {
@@ -53,7 +59,10 @@ pub struct UserName {
 
 impl UserName {
     pub fn new(user: &Identity, own: &Name) -> Self {
-        Self { hosted: (user.organisation != *own).then(|| user.organisation.clone()), name: user.name.clone() }
+        Self {
+            hosted: (user.organisation != *own).then(|| user.organisation.clone()),
+            name: user.name.clone(),
+        }
     }
 
     pub fn identity(&self, own: &Name) -> Identity {
@@ -67,7 +76,8 @@ impl UserName {
     /// Whether the node, or this user's organisation, has no room for one more.
     fn finds_full<'a>(&self, all: impl ExactSizeIterator<Item = &'a Self>, limit: usize) -> bool {
         all.len() >= limit
-            || (self.is_hosted() && all.filter(|one| one.hosted == self.hosted).count() >= limit / HOSTED_SHARE)
+            || (self.is_hosted()
+                && all.filter(|one| one.hosted == self.hosted).count() >= limit / HOSTED_SHARE)
     }
 }
 
@@ -90,7 +100,10 @@ impl std::str::FromStr for UserName {
 
     fn from_str(text: &str) -> Result<Self, InvalidName> {
         let (name, hosted) = text.split_once('@').unzip();
-        Ok(Self { hosted: hosted.map(str::parse).transpose()?, name: name.unwrap_or(text).parse()? })
+        Ok(Self {
+            hosted: hosted.map(str::parse).transpose()?,
+            name: name.unwrap_or(text).parse()?,
+        })
     }
 }
 
@@ -191,9 +204,13 @@ impl Logins {
         if let Some(other) = self.with(&login.credential).find(|other| other.user != login.user) {
             return Err(LoginError::Taken(other.user.clone()));
         }
-        self.logins.retain(|other| (&other.credential, other.public_key) != (&login.credential, login.public_key));
+        self.logins.retain(|other| {
+            (&other.credential, other.public_key) != (&login.credential, login.public_key)
+        });
         let own = self.logins.iter().filter(|other| other.user == login.user).count();
-        if own >= LOGINS_OF_ONE || login.user.finds_full(self.logins.iter().map(|one| &one.user), LOGINS) {
+        if own >= LOGINS_OF_ONE
+            || login.user.finds_full(self.logins.iter().map(|one| &one.user), LOGINS)
+        {
             return Err(LoginError::TooManyLogins);
         }
         self.logins.push(login);
@@ -209,10 +226,12 @@ impl Logins {
         Ok(())
     }
 
-    /// Removes an invitation with the logins that accepting it has made. Returns whether there was one.
+    /// Removes an invitation with the logins that accepting it has made. Returns whether there was
+    /// one.
     pub fn withdraw(&mut self, user: &UserName) -> bool {
         let Some(invitation) = self.invitations.remove(user) else { return false };
-        self.logins.retain(|login| login.user != *user || Some(login.public_key) != invitation.public_key);
+        self.logins
+            .retain(|login| login.user != *user || Some(login.public_key) != invitation.public_key);
         true
     }
 
@@ -220,7 +239,8 @@ impl Logins {
     pub fn prune(&mut self, key_of: impl Fn(&UserName) -> Option<PublicKey>) {
         let old = clock::now().minus_millis(INVITATION_TIME.as_secs() * 1_000);
         self.invitations.retain(|user, invitation| invitation.is_open(key_of(user)));
-        self.logins.retain(|login| old < login.created || key_of(&login.user) == Some(login.public_key));
+        self.logins
+            .retain(|login| old < login.created || key_of(&login.user) == Some(login.public_key));
     }
 }
 
@@ -235,15 +255,26 @@ mod tests {
     }
 
     fn login(user: &str, subject: usize) -> Login {
-        let credential = Credential::Account { issuer: String::new(), subject: subject.to_string() };
+        let credential =
+            Credential::Account { issuer: String::new(), subject: subject.to_string() };
         let (user, id, device) = (user.parse().unwrap(), String::new(), String::new());
-        Login { id, credential, user, public_key: key(1), sealed_key: None, device, created: clock::now() }
+        Login {
+            id,
+            credential,
+            user,
+            public_key: key(1),
+            sealed_key: None,
+            device,
+            created: clock::now(),
+        }
     }
 
     #[test]
     fn credential_has_one_user_and_a_user_few_credentials() {
         let mut logins = Logins::default();
-        let taken = (0..10 * LOGINS_OF_ONE).filter(|subject| logins.add(login("a", *subject)).is_ok()).count();
+        let taken = (0..10 * LOGINS_OF_ONE)
+            .filter(|subject| logins.add(login("a", *subject)).is_ok())
+            .count();
         assert_eq!(taken, LOGINS_OF_ONE);
         assert!(logins.add(login("b", 0)).is_err());
         assert!(logins.add(login("b", taken)).is_ok());
@@ -255,7 +286,10 @@ mod tests {
     fn login_outlasts_a_restart_and_not_its_key() {
         let directory = tempfile::tempdir().unwrap();
         let open = || LoginStore::open(directory.path());
-        let old = Login { created: clock::now().minus_millis(INVITATION_TIME.as_secs() * 1_000), ..login("a", 0) };
+        let old = Login {
+            created: clock::now().minus_millis(INVITATION_TIME.as_secs() * 1_000),
+            ..login("a", 0)
+        };
         open().unwrap().change(|logins| logins.add(old)).unwrap();
         let left = |on_ledger| {
             open()

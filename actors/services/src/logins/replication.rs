@@ -1,5 +1,5 @@
-//! Merges the logins of two nodes. For each login, and each user's invitation, the later change wins. A removal is kept as
-//! such a change, so a node that was away cannot bring a login back.
+//! Merges the logins of two nodes. For each login, and each user's invitation, the later change
+//! wins. A removal is kept as such a change, so a node that was away cannot bring a login back.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{INVITATIONS, Invitation, LOGINS, Login, Logins, UserName};
 
-/// Limit: removed logins and invitations that a node remembers. Beyond it, the oldest are forgotten.
+/// Limit: removed logins and invitations that a node remembers. Beyond it, the oldest are
+/// forgotten.
 const REMOVALS: usize = 65_536;
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -28,9 +29,11 @@ impl Logins {
     pub const BUCKETS: usize = 128;
 
     fn items(&self) -> Items {
-        let mut all = Items::from_iter(self.changed.iter().map(|(key, time)| (key.clone(), (*time, None))));
+        let mut all =
+            Items::from_iter(self.changed.iter().map(|(key, time)| (key.clone(), (*time, None))));
         for login in &self.logins {
-            all.entry(format!("login {}", login.id)).or_default().1 = Some(Item::Login(login.clone().into()));
+            all.entry(format!("login {}", login.id)).or_default().1 =
+                Some(Item::Login(login.clone().into()));
         }
         for (user, invitation) in self.invitations.clone() {
             let entry = all.entry(format!("invitation {user}")).or_default();
@@ -42,11 +45,14 @@ impl Logins {
     fn of(items: Items) -> Self {
         let (mut items, mut all) = (Vec::from_iter(items), Self::default());
         items.sort_by_key(|(_, (time, _))| *time);
-        let mut excess = items.iter().filter(|(_, (_, item))| item.is_none()).count().saturating_sub(REMOVALS);
+        let mut excess =
+            items.iter().filter(|(_, (_, item))| item.is_none()).count().saturating_sub(REMOVALS);
         for (key, (time, item)) in items {
             match item {
                 Some(Item::Login(login)) => all.logins.push(*login),
-                Some(Item::Invitation(user, invitation)) => drop(all.invitations.insert(user, *invitation)),
+                Some(Item::Invitation(user, invitation)) => {
+                    drop(all.invitations.insert(user, *invitation))
+                }
                 None if excess > 0 => {
                     excess -= 1;
                     continue;
@@ -74,7 +80,8 @@ impl Logins {
     pub fn buckets(&self) -> Vec<Vec<u8>> {
         let mut buckets = vec![Items::new(); Self::BUCKETS];
         for (key, item) in self.items() {
-            buckets[usize::from(merkle::leaf_hash(key.as_bytes()).as_bytes()[0]) % Self::BUCKETS].insert(key, item);
+            buckets[usize::from(merkle::leaf_hash(key.as_bytes()).as_bytes()[0]) % Self::BUCKETS]
+                .insert(key, item);
         }
         buckets.iter().map(json).collect()
     }
@@ -101,9 +108,9 @@ impl Logins {
         for bucket in buckets {
             is_changed |= merge(&mut all, bucket);
         }
-        is_changed
-            .then(|| Self::of(all))
-            .filter(|all| all.logins.len() <= 2 * LOGINS && all.invitations.len() <= 2 * INVITATIONS)
+        is_changed.then(|| Self::of(all)).filter(|all| {
+            all.logins.len() <= 2 * LOGINS && all.invitations.len() <= 2 * INVITATIONS
+        })
     }
 }
 
@@ -133,12 +140,16 @@ mod tests {
         let key = minidlt_config::generate_key().unwrap().public_key;
         let login = |id| {
             serde_json::json!({
-                "id": id, "credential": {"passkey": {"id": id, "public_key": ""}}, "user": "clerk", "public_key": key,
+                "id": id, "credential": {
+                    "passkey": {"id": id, "public_key": ""},
+                }, "user": "clerk", "public_key": key,
                 "sealed_key": null, "device": "", "created": 1,
             })
         };
-        serde_json::from_value(serde_json::json!({"logins": Vec::from_iter(ids.iter().map(login)), "invitations": {}}))
-            .unwrap()
+        serde_json::from_value(
+            serde_json::json!({"logins": Vec::from_iter(ids.iter().map(login)), "invitations": {}}),
+        )
+        .unwrap()
     }
 
     #[test]
@@ -148,7 +159,8 @@ mod tests {
         one.logins.remove(0);
         one.date_changes(&away, Timestamp::from_millis(0));
         let other = stored(&["new"]).merged(&away.buckets()).unwrap();
-        let (one, other) = (one.merged(&other.buckets()).unwrap(), other.merged(&one.buckets()).unwrap());
+        let (one, other) =
+            (one.merged(&other.buckets()).unwrap(), other.merged(&one.buckets()).unwrap());
         assert_eq!(Vec::from_iter(one.logins.iter().map(|login| &login.id)), ["kept", "new"]);
         assert_eq!(one.buckets(), other.buckets());
         assert!(one.merged(&away.buckets()).is_none() && one.merged(&[b"[".to_vec()]).is_none());

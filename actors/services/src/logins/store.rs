@@ -1,4 +1,5 @@
-//! The logins on disk, in one file that each change replaces. A change is there before anybody learns of it.
+//! The logins on disk, in one file that each change replaces. A change is there before anybody
+//! learns of it.
 
 use std::{
     collections::BTreeSet,
@@ -33,9 +34,12 @@ impl LoginStore {
         let logins = match fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Logins::default(),
             Err(error) => {
-                let advice =
-                    "put a copy of it back, or remove it and, unless you have a second node, invite everybody again";
-                return Err(io::Error::other(format!("{} cannot be read: {error}; {advice}", path.display())));
+                let advice = "put a copy of it back, or remove it and, unless you have a second \
+                              node, invite everybody again";
+                return Err(io::Error::other(format!(
+                    "{} cannot be read: {error}; {advice}",
+                    path.display()
+                )));
             }
             Ok(logins) => logins,
         };
@@ -61,7 +65,10 @@ impl LoginStore {
     }
 
     /// Changes all or nothing. It waits for the disk.
-    pub fn change<T, E: From<LoginError>>(&self, change: impl FnOnce(&mut Logins) -> Result<T, E>) -> Result<T, E> {
+    pub fn change<T, E: From<LoginError>>(
+        &self,
+        change: impl FnOnce(&mut Logins) -> Result<T, E>,
+    ) -> Result<T, E> {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let before = self.now();
         let mut logins = Logins::clone(&before);
@@ -78,7 +85,8 @@ impl LoginStore {
         let before = self.now();
         let Some(merged) = before.merged(buckets) else { return Ok(()) };
         let left = BTreeSet::from_iter(merged.logins.iter().map(|login| &login.credential));
-        let lost = Vec::from_iter(before.logins.iter().filter(|login| !left.contains(&login.credential)));
+        let lost =
+            Vec::from_iter(before.logins.iter().filter(|login| !left.contains(&login.credential)));
         self.write(merged)?;
         // Nobody listens at a node without sign-in.
         lost.into_iter().for_each(|login| _ = self.removals.send(login.user.clone()));
@@ -87,10 +95,12 @@ impl LoginStore {
 
     fn write(&self, logins: Logins) -> Result<(), LoginError> {
         let bytes = serde_json::to_vec(&logins).map_err(io::Error::from);
-        bytes.and_then(|bytes| atomic_file::write(&self.data_dir, FILE, MODE, &bytes)).map_err(|error| {
-            log::error!(error:%; "{FILE} cannot be written: {error}");
-            LoginError::Unwritten
-        })?;
+        bytes.and_then(|bytes| atomic_file::write(&self.data_dir, FILE, MODE, &bytes)).map_err(
+            |error| {
+                log::error!(error:%; "{FILE} cannot be written: {error}");
+                LoginError::Unwritten
+            },
+        )?;
         self.logins.send_replace(logins.into());
         Ok(())
     }

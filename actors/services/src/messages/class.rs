@@ -1,10 +1,11 @@
 //! The classes of messages between nodes.
 
-/// The classes of messages. On a busy connection, they are sent in this order. Counted in `frames_dropped`.
+/// The classes of messages. On a busy connection, they are sent in this order. Counted in
+/// `frames_dropped`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
-    /// The queue of votes is full, or one has waited there too long: the other node takes less than it is sent. Look at
-    /// that node, and at the network between.
+    /// The queue of votes is full, or one has waited there too long: the other node takes less than
+    /// it is sent. Look at that node, and at the network between.
     Vote,
     /// The same for proposals.
     Proposal,

@@ -11,8 +11,8 @@ use minidlt_protocol::{
 #[rtype(result = "()")]
 pub struct Work;
 
-/// From Sync: a certified block that was fetched from a peer. The answer comes when the block is on disk, or says why
-/// it was refused.
+/// From Sync: a certified block that was fetched from a peer. The answer comes when the block is on
+/// disk, or says why it was refused.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Result<(), NotTaken>")]
 pub struct FetchedBlock(pub CertifiedBlock);
@@ -30,7 +30,8 @@ pub struct NotTaken {
 #[rtype(result = "()")]
 pub struct StartVoting(pub Height);
 
-/// From Sync: a validator is connected again. `quorum_restored` is set if this makes a quorum complete.
+/// From Sync: a validator is connected again. `quorum_restored` is set if this makes a quorum
+/// complete.
 #[derive(Debug, Clone, Copy, Message)]
 #[rtype(result = "()")]
 pub struct Rebroadcast {
@@ -53,7 +54,8 @@ pub struct Behind {
 /// The state of the agreement on the next block.
 #[derive(Debug, Clone)]
 pub struct ConsensusStatus {
-    /// Whether a height is under way. If not, nobody is waited for, and `accepted_by` and `missing` are empty.
+    /// Whether a height is under way. If not, nobody is waited for, and `accepted_by` and `missing`
+    /// are empty.
     pub active: bool,
     /// The height under way, or the next one.
     pub height: Height,
@@ -66,8 +68,8 @@ pub struct ConsensusStatus {
     pub accepted_by: Vec<Identity>,
     /// The validators that have not accepted it.
     pub missing: Vec<Identity>,
-    /// The validators that the round waits for, as far as this node knows: the proposer, until it proposes a block, and
-    /// then those that do not vote.
+    /// The validators that the round waits for, as far as this node knows: the proposer, until it
+    /// proposes a block, and then those that do not vote.
     pub waits_for: Vec<Identity>,
 }
 

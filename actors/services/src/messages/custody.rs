@@ -3,8 +3,8 @@
 use actix::Message;
 use minidlt_protocol::{block::SharedTransaction, private::ContentId, types::Identity};
 
-/// Fetches the attachments that are not here of a content that is. Answers when all have come, or cannot be had now:
-/// whether this node has room for them.
+/// Fetches the attachments that are not here of a content that is. Answers when all have come, or
+/// cannot be had now: whether this node has room for them.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "bool")]
 pub struct FetchAttachments {

@@ -10,8 +10,8 @@ use minidlt_protocol::{
     types::{Hash, Identity},
 };
 
-/// Collects the endorsements that each transaction needs from peers, and then submits it. The answer for each is its id
-/// when the Mempool has taken it, or why it was not taken.
+/// Collects the endorsements that each transaction needs from peers, and then submits it. The
+/// answer for each is its id when the Mempool has taken it, or why it was not taken.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<Result<Hash, NotTaken>>")]
 pub struct Collect {

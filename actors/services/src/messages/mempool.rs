@@ -52,12 +52,14 @@ impl Admission {
     }
 }
 
-/// Submitted transactions for which endorsements were collected. The answer for each is its id, or why it was refused.
+/// Submitted transactions for which endorsements were collected. The answer for each is its id, or
+/// why it was refused.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<Result<Hash, Refusal>>")]
 pub struct SubmitEndorsed(pub Vec<SharedTransaction>);
 
-/// Asks for the transactions of a block that is created now. Each author gets a fair part of the block.
+/// Asks for the transactions of a block that is created now. Each author gets a fair part of the
+/// block.
 #[derive(Debug, Clone, Copy, Message)]
 #[rtype(result = "Vec<SharedTransaction>")]
 pub struct SelectTransactions {
@@ -66,9 +68,10 @@ pub struct SelectTransactions {
     pub created: Timestamp,
 }
 
-/// Asks for the transactions of a proposed block, in order. Missing ones are fetched from `from`, and if that does not
-/// answer, from all nodes. If the same block is asked for again meanwhile, only `from` changes. The answer is `None` if
-/// another block is asked for, or the height ends, before all transactions are here.
+/// Asks for the transactions of a proposed block, in order. Missing ones are fetched from `from`,
+/// and if that does not answer, from all nodes. If the same block is asked for again meanwhile,
+/// only `from` changes. The answer is `None` if another block is asked for, or the height ends,
+/// before all transactions are here.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Option<Vec<SharedTransaction>>")]
 pub struct ReassembleBlock {
@@ -77,13 +80,14 @@ pub struct ReassembleBlock {
     pub from: Identity,
 }
 
-/// The transactions of a proposed block. Until the height ends, other nodes can get them from the Mempool, even if they
-/// leave the pool.
+/// The transactions of a proposed block. Until the height ends, other nodes can get them from the
+/// Mempool, even if they leave the pool.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct PinTransactions(pub Vec<SharedTransaction>);
 
-/// Asks for the transactions that wait for a keeper's decision, the oldest first, up to [`MAX_LISTED_UNDECIDED`].
+/// Asks for the transactions that wait for a keeper's decision, the oldest first, up to
+/// [`MAX_LISTED_UNDECIDED`].
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<SharedTransaction>")]
 pub struct ListUndecided {
@@ -114,10 +118,11 @@ pub enum PoolStatus {
 /// What kept an expired transaction waiting, as this node saw it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cause {
-    /// Consensus waited for these validators at that time, and so did all transactions that were in no block yet.
+    /// Consensus waited for these validators at that time, and so did all transactions that were in
+    /// no block yet.
     Missing(Arc<[Identity]>),
-    /// By this node's clock it had not expired yet, but the time of the ledger is ahead of this clock. A block of this
-    /// proposer moved the ledger's time there, if this node saw it.
+    /// By this node's clock it had not expired yet, but the time of the ledger is ahead of this
+    /// clock. A block of this proposer moved the ledger's time there, if this node saw it.
     Clock { ahead_millis: u64, proposer: Option<Identity> },
     /// This keeper did not decide it.
     Keeper(Name),
@@ -135,7 +140,8 @@ pub struct Stall {
     pub missing: Arc<[Identity]>,
 }
 
-/// From Consensus: a height has ended. Contains its block, and what this node saw of the agreement on it.
+/// From Consensus: a height has ended. Contains its block, and what this node saw of the agreement
+/// on it.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct HeightEnded {

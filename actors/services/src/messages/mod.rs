@@ -1,4 +1,5 @@
-//! The messages between actors, by topic. Actors import these, never each other. Only `wiring` knows all actors.
+//! The messages between actors, by topic. Actors import these, never each other. Only `wiring`
+//! knows all actors.
 //!
 //! ```text
 //! bytes → Listener → Session → Verifier → Mempool / Consensus → Store → CommittedBlock → API, Sync

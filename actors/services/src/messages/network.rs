@@ -6,7 +6,9 @@ use minidlt_config::tls::Validity;
 use minidlt_protocol::{
     display_names::NameMessage,
     endorsement::EndorsementContent,
-    message::{CheckedConsensus, LoginMessage, PoolContent, PrivateMessage, Recipient, SyncContent},
+    message::{
+        CheckedConsensus, LoginMessage, PoolContent, PrivateMessage, Recipient, SyncContent,
+    },
     proposals::ProposalMessage,
     types::{Height, Identity},
 };
@@ -50,8 +52,8 @@ pub struct OutgoingFrame {
     pub frame: Bytes,
 }
 
-/// A verified message from a connected node. The session reads its next frame only when the actor has accepted this
-/// one. So TCP slows down a node that sends too fast.
+/// A verified message from a connected node. The session reads its next frame only when the actor
+/// has accepted this one. So TCP slows down a node that sends too fast.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct FromPeer<T: 'static> {
@@ -70,8 +72,8 @@ pub struct Peer {
     pub height: Option<Height>,
     /// How the last connection or attempt ended. `None` while it is connected.
     pub last_error: Option<String>,
-    /// It closed the last connection that this node opened, without a reason. It does so if it does not take this node
-    /// for a member.
+    /// It closed the last connection that this node opened, without a reason. It does so if it does
+    /// not take this node for a member.
     pub turned_away: bool,
     /// The validity of the certificate that it showed. `None` while it is not connected.
     pub certificate: Option<Validity>,

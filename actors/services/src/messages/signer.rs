@@ -18,11 +18,13 @@ use tokio::sync::watch;
 
 use super::class::Class;
 
-/// The public keys of all signing keys that the node has, for those who must know whether it can sign.
+/// The public keys of all signing keys that the node has, for those who must know whether it can
+/// sign.
 pub type HeldKeys = watch::Receiver<BTreeSet<PublicKey>>;
 
-/// Entries for the vote log. The Signer appends them before it does what the message asks for. They travel with the
-/// next request of Consensus, and not alone, because each message may wake a thread.
+/// Entries for the vote log. The Signer appends them before it does what the message asks for. They
+/// travel with the next request of Consensus, and not alone, because each message may wake a
+/// thread.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Entries {
     pub height: Height,
@@ -30,8 +32,9 @@ pub struct Entries {
     pub entries: Vec<Vec<u8>>,
 }
 
-/// Signs a vote. If another vote was signed for the same height, round and phase, the answer is `None`, for ever. With
-/// the answer, the vote is in the log. It is on disk before any later `Publish` is sent.
+/// Signs a vote. If another vote was signed for the same height, round and phase, the answer is
+/// `None`, for ever. With the answer, the vote is in the log. It is on disk before any later
+/// `Publish` is sent.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Option<Signature>")]
 pub struct SignVote {
@@ -47,8 +50,8 @@ pub struct SignProposal {
     pub proposal: Proposal,
 }
 
-/// Signs a transaction of this node with this evidence. The Signer makes the body itself, so its key signs no body that
-/// others have chosen.
+/// Signs a transaction of this node with this evidence. The Signer makes the body itself, so its
+/// key signs no body that others have chosen.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Result<SignedTransaction, NotSigned>")]
 pub struct SignEvidence {
@@ -57,7 +60,8 @@ pub struct SignEvidence {
     pub expires: Timestamp,
 }
 
-/// The same with another operation that nodes may author: the decision of a keeper, or its own promotion.
+/// The same with another operation that nodes may author: the decision of a keeper, or its own
+/// promotion.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Result<SignedTransaction, NotSigned>")]
 pub struct SignOperation {
@@ -66,9 +70,9 @@ pub struct SignOperation {
     pub expires: Timestamp,
 }
 
-/// Endorses these transactions as this node: signs their ids, in the order given. The type ensures that they were
-/// verified. The sender must check before that this node may endorse them. The answer is empty if the token fails,
-/// or refuses one of them.
+/// Endorses these transactions as this node: signs their ids, in the order given. The type ensures
+/// that they were verified. The sender must check before that this node may endorse them. The
+/// answer is empty if the token fails, or refuses one of them.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<Signature>")]
 pub struct SignEndorsements(pub Vec<SharedTransaction>);
@@ -81,8 +85,8 @@ pub struct SignNaming {
     pub naming: Naming,
 }
 
-/// Appends the entries to the vote log, then signs the messages and sends them. If the entries belong to a finished
-/// height, nothing is sent.
+/// Appends the entries to the vote log, then signs the messages and sends them. If the entries
+/// belong to a finished height, nothing is sent.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct Publish {
@@ -90,8 +94,8 @@ pub struct Publish {
     pub to_sign: Vec<SignMessage>,
 }
 
-/// Signs a message and sends it. A message of consensus is sent only when everything that was appended or signed before
-/// is on disk. Other messages do not wait for that.
+/// Signs a message and sends it. A message of consensus is sent only when everything that was
+/// appended or signed before is on disk. Other messages do not wait for that.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct SignMessage {
@@ -100,8 +104,9 @@ pub struct SignMessage {
     pub content: Content,
 }
 
-/// Signs a message that is already encoded and hashed, and sends it. This is for large messages: votes need not wait
-/// while they are encoded and hashed. Never use it for votes or proposals, because it does not sync the log.
+/// Signs a message that is already encoded and hashed, and sends it. This is for large messages:
+/// votes need not wait while they are encoded and hashed. Never use it for votes or proposals,
+/// because it does not sync the log.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct SignPrepared {
@@ -109,8 +114,8 @@ pub struct SignPrepared {
     pub draft: UnsignedMessage,
 }
 
-/// Signs a message and returns the frame, for the first messages on a new connection. Never use it for votes or
-/// proposals, because it does not sync the log.
+/// Signs a message and returns the frame, for the first messages on a new connection. Never use it
+/// for votes or proposals, because it does not sync the log.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Result<Bytes, NotSigned>")]
 pub struct SignFrame {
@@ -123,8 +128,8 @@ pub struct SignFrame {
 #[rtype(result = "(Height, Vec<Vec<u8>>)")]
 pub struct ReadLog;
 
-/// Begins a new vote log for a node that has lost it. The node may sign from this height on. The answer comes when this
-/// is on disk. If there is a log, this does nothing.
+/// Begins a new vote log for a node that has lost it. The node may sign from this height on. The
+/// answer comes when this is on disk. If there is a log, this does nothing.
 #[derive(Debug, Clone, Copy, Message)]
 #[rtype(result = "()")]
 pub struct VoteFrom(pub Height);

@@ -1,5 +1,5 @@
-//! Messages to the Verifiers, the threads that check signatures. Their mailbox has no bound, so each sender limits how
-//! much it sends at a time.
+//! Messages to the Verifiers, the threads that check signatures. Their mailbox has no bound, so
+//! each sender limits how much it sends at a time.
 
 use actix::Message;
 use bytes::Bytes;
@@ -8,7 +8,9 @@ use minidlt_protocol::{
     block::SharedTransaction,
     display_names::NameMessage,
     endorsement::EndorsementContent,
-    message::{CheckedConsensus, LoginMessage, MessageError, PoolContent, PrivateMessage, SyncContent},
+    message::{
+        CheckedConsensus, LoginMessage, MessageError, PoolContent, PrivateMessage, SyncContent,
+    },
     proposals::ProposalMessage,
     transaction::{Refusal, TransactionBytes},
     types::{Identity, Timestamp},
@@ -16,11 +18,12 @@ use minidlt_protocol::{
 
 use crate::cpu_shares::Payer;
 
-/// The content of a frame whose signature is valid. If it has none, the content is signed itself. For consensus, that is
-/// verified, too; gossip is verified later.
+/// The content of a frame whose signature is valid. If it has none, the content is signed itself.
+/// For consensus, that is verified, too; gossip is verified later.
 #[derive(Debug, Clone)]
 pub enum CheckedContent {
-    /// The height is so far ahead that this node does not know its validators. It will fetch the blocks up to there.
+    /// The height is so far ahead that this node does not know its validators. It will fetch the
+    /// blocks up to there.
     Ahead,
     /// Opening it has panicked.
     Panic,
@@ -44,18 +47,20 @@ pub struct Open {
     pub connected: Identity,
 }
 
-/// Checks transactions completely: form, time, the author's rights, that they are not committed yet, and signatures.
+/// Checks transactions completely: form, time, the author's rights, that they are not committed
+/// yet, and signatures.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<Result<SharedTransaction, Refusal>>")]
 pub struct VerifyTransactions {
     pub transactions: Vec<TransactionBytes>,
-    /// The gateway through which the authors submitted them. `None` if this need not be checked, as for gossip and
-    /// blocks.
+    /// The gateway through which the authors submitted them. `None` if this need not be checked, as
+    /// for gossip and blocks.
     pub gateway: Option<Identity>,
     pub rules: Rules,
     /// `None` for a proposed block.
     pub payer: Option<Payer>,
-    /// Whether to check them on a thread that nobody else waits for. Otherwise heavy ones with a payer get [`DEFERRED`].
+    /// Whether to check them on a thread that nobody else waits for. Otherwise heavy ones with a
+    /// payer get [`DEFERRED`].
     pub is_aside: bool,
 }
 
@@ -69,8 +74,10 @@ pub enum Rules {
     Submitted,
     /// The same, for a proposal.
     Proposed,
-    /// The same. In addition, it must lack the endorsement of this node's organisation, if another node asks.
+    /// The same. In addition, it must lack the endorsement of this node's organisation, if another
+    /// node asks.
     Endorsing,
-    /// Only the rules for blocks, at the time of a proposed block. All nodes must judge a block alike.
+    /// Only the rules for blocks, at the time of a proposed block. All nodes must judge a block
+    /// alike.
     InBlock(Timestamp),
 }

@@ -1,4 +1,5 @@
-//! Who may see private records at this node, what they see of a transaction, and why they see nothing.
+//! Who may see private records at this node, what they see of a transaction, and why they see
+//! nothing.
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,7 +18,8 @@ use tokio::time::timeout;
 use super::PrivateRecords;
 use crate::{ServiceError, audit, blocking};
 
-/// How long an answer waits until the last blocks are searched. The search follows a new block within milliseconds.
+/// How long an answer waits until the last blocks are searched. The search follows a new block
+/// within milliseconds.
 const SEARCH_WAIT: Duration = Duration::from_millis(200);
 
 /// The right to see the private records that the caller's organisation has at this node.
@@ -31,7 +33,10 @@ pub struct Access {
 pub enum AccessRefusal {
     #[error("this node shows private records to members of {0}; ask a node of your organisation")]
     OtherOrganisation(Name),
-    #[error("{0} has none of the roles that {own} lets read private records at this node", own = .0.organisation)]
+    #[error(
+        "{0} has none of the roles that {own} lets read private records at this node",
+        own = .0.organisation
+    )]
     Role(Identity),
 }
 
@@ -40,7 +45,9 @@ pub enum AccessRefusal {
 pub enum Absence {
     #[error("the private record of transaction {0} was destroyed by its holders")]
     Destroyed(Hash),
-    #[error("transaction {0} has the secret with which its holders hide keys, and nobody is shown that")]
+    #[error(
+        "transaction {0} has the secret with which its holders hide keys, and nobody is shown that"
+    )]
     Secret(Hash),
     #[error("{own} does not hold the private record of transaction {id}")]
     NotHeld { id: Hash, own: Name },
@@ -48,11 +55,14 @@ pub enum Absence {
     #[error("this node is still searching the last blocks for private records")]
     NotSearched,
     #[error(
-        "this node has lost the private record of transaction {id}, and only another node of {own} can have it; if none \
-         has, purge it"
+        "this node has lost the private record of transaction {id}, and only another node of {own} \
+         can have it; if none has, purge it"
     )]
     Lost { id: Hash, own: Name },
-    #[error("this node is still getting the private record of transaction {id}; nodes of {own}, {others} can have it")]
+    #[error(
+        "this node is still getting the private record of transaction {id}; nodes of {own}, \
+         {others} can have it"
+    )]
     OnItsWay { id: Hash, own: Name, others: String },
 }
 
@@ -86,40 +96,80 @@ impl PrivateRecords {
 
 impl Access {
     /// Tells why the content of a committed record is not shown.
-    pub async fn why_absent(self, id: Hash, record: PrivateRecord) -> Result<Absence, ServiceError> {
-        let (head, mut searched) = (self.records.ledger.head().height, self.records.vault.searched());
+    pub async fn why_absent(
+        self,
+        id: Hash,
+        record: PrivateRecord,
+    ) -> Result<Absence, ServiceError> {
+        let (head, mut searched) =
+            (self.records.ledger.head().height, self.records.vault.searched());
         let has_reached = |height: &Height| *height >= head;
         // Known before the vault's rows are read, because those are written first.
         let is_searched = record.recipients().any(|name| *name == self.who.organisation)
-            || timeout(SEARCH_WAIT, searched.wait_for(has_reached)).await.is_ok_and(|reached| reached.is_ok());
+            || timeout(SEARCH_WAIT, searched.wait_for(has_reached))
+                .await
+                .is_ok_and(|reached| reached.is_ok());
         Ok(blocking::run(move || self.absence(id, record, is_searched)).await??)
     }
 
-    fn absence(&self, id: Hash, record: PrivateRecord, is_searched: bool) -> Result<Absence, VaultError> {
+    fn absence(
+        &self,
+        id: Hash,
+        record: PrivateRecord,
+        is_searched: bool,
+    ) -> Result<Absence, VaultError> {
         let (vault, own) = (&self.records.vault, self.who.organisation.clone());
         if record.is_secret() {
             return Ok(Absence::Secret(id));
         }
-        let is_over = record.until.is_some_and(|until| until < self.records.members.ledger_clock().now);
+        let is_over =
+            record.until.is_some_and(|until| until < self.records.members.ledger_clock().now);
         if is_over || vault.is_purged_for(&id, &own)? {
             return Ok(Absence::Destroyed(id));
         }
         if !self.view().receives(&id, &record)? {
-            return Ok(if is_searched { Absence::NotHeld { id, own } } else { Absence::NotSearched });
+            return Ok(if is_searched {
+                Absence::NotHeld { id, own }
+            } else {
+                Absence::NotSearched
+            });
         }
         let others = [record.holders, vault.shared_with(&id)?, vault.claimed_by(&id)?].concat();
-        let others = others.iter().filter(|one| **one != own).map(Name::as_str).collect::<Vec<_>>().join(", ");
-        Ok(if others.is_empty() { Absence::Lost { id, own } } else { Absence::OnItsWay { id, own, others } })
+        let others = others
+            .iter()
+            .filter(|one| **one != own)
+            .map(Name::as_str)
+            .collect::<Vec<_>>()
+            .join(", ");
+        Ok(if others.is_empty() {
+            Absence::Lost { id, own }
+        } else {
+            Absence::OnItsWay { id, own, others }
+        })
     }
 
     pub fn view(&self) -> MemberView<'_> {
-        MemberView { vault: &self.records.vault, organisation: &self.who.organisation, now: self.now }
+        MemberView {
+            vault: &self.records.vault,
+            organisation: &self.who.organisation,
+            now: self.now,
+        }
     }
 
-    /// Adds the contents of private records to what is shown of a block, as long as they have no more than `room` bytes.
-    pub fn add_contents(&self, views: &mut [TransactionView], mut room: usize) -> Result<(), VaultError> {
+    /// Adds the contents of private records to what is shown of a block, as long as they have no
+    /// more than `room` bytes.
+    pub fn add_contents(
+        &self,
+        views: &mut [TransactionView],
+        mut room: usize,
+    ) -> Result<(), VaultError> {
         for view in views {
-            let records: Vec<_> = view.body.operation.private_ids(view.id).map(|(id, one)| (id, one.clone())).collect();
+            let records: Vec<_> = view
+                .body
+                .operation
+                .private_ids(view.id)
+                .map(|(id, one)| (id, one.clone()))
+                .collect();
             for (at, (id, private)) in records.iter().enumerate() {
                 match self.view().content(id, private)? {
                     Visibility::Nothing => {}
@@ -139,8 +189,13 @@ impl Access {
     pub fn log(&self, id: &Hash) {
         if self.records.reading.log_reads {
             let who = &self.who;
-            let fields = [("caller", Value::from_display(who)), ("transaction", Value::from_display(id))];
-            audit::log(module_path!(), &fields, format_args!("{who} reads the private record of transaction {id}"));
+            let fields =
+                [("caller", Value::from_display(who)), ("transaction", Value::from_display(id))];
+            audit::log(
+                module_path!(),
+                &fields,
+                format_args!("{who} reads the private record of transaction {id}"),
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Takes the contents and attachments of private records from their authors, before the holders are asked to endorse.
+//! Takes the contents and attachments of private records from their authors, before the holders are
+//! asked to endorse.
 
 use std::{collections::BTreeSet, slice, sync::Arc};
 
@@ -31,9 +32,9 @@ pub enum Upload {
 }
 
 impl PrivateRecords {
-    /// Keeps the contents of private records that lack only endorsements, so that their holders can be asked. Refuses
-    /// those that nobody could hold, and changes of custody that the ledger contradicts. `contents` has one for each
-    /// admission, if it came.
+    /// Keeps the contents of private records that lack only endorsements, so that their holders can
+    /// be asked. Refuses those that nobody could hold, and changes of custody that the ledger
+    /// contradicts. `contents` has one for each admission, if it came.
     pub async fn keep(
         self: &Arc<Self>,
         caller: &Identity,
@@ -41,8 +42,11 @@ impl PrivateRecords {
         contents: Vec<Option<PrivateContents>>,
     ) -> Result<Admissions, ServiceError> {
         let mut unendorsed = admissions.iter().flatten().filter_map(Admission::unendorsed);
-        let has_private = unendorsed
-            .any(|one| one.has_documents() || one.holders().is_some() || matches!(one.effect, Effect::Custody(_)));
+        let has_private = unendorsed.any(|one| {
+            one.has_documents()
+                || one.holders().is_some()
+                || matches!(one.effect, Effect::Custody(_))
+        });
         if !has_private && contents.iter().all(Option::is_none) {
             return Ok(admissions);
         }
@@ -61,12 +65,20 @@ impl PrivateRecords {
         for (admission, content) in admissions.iter_mut().zip(contents) {
             let Ok(Admission::LacksEndorsements { transaction, .. }) = admission else { continue };
             let checked = match (&transaction.effect, content) {
-                (_, content) if transaction.holders().is_some() || transaction.restatement().is_some() => {
+                (_, content)
+                    if transaction.holders().is_some() || transaction.restatement().is_some() =>
+                {
                     self.check(caller, transaction, content, &registry)?
                 }
-                (_, Some(_)) => Err(Refusal::Malformed("it holds no private record, and came with a content".into())),
-                (Effect::Custody(change), None) => self.check_custody(transaction, change)?.map(|()| vec![]),
-                (_, None) if transaction.has_documents() => self.check(caller, transaction, None, &registry)?,
+                (_, Some(_)) => Err(Refusal::Malformed(
+                    "it holds no private record, and came with a content".into(),
+                )),
+                (Effect::Custody(change), None) => {
+                    self.check_custody(transaction, change)?.map(|()| vec![])
+                }
+                (_, None) if transaction.has_documents() => {
+                    self.check(caller, transaction, None, &registry)?
+                }
                 (_, None) => continue,
             };
             match checked {
@@ -83,14 +95,18 @@ impl PrivateRecords {
             }
         }
         let kept = admissions.iter().flatten().filter_map(Admission::unendorsed);
-        let is_unchecked =
-            |holder: &Name| *holder != caller.organisation && *registry.host_of(holder) == self.me.organisation;
-        kept.filter(|one| one.is_batch() && !one.holders().unwrap_or_default().iter().any(is_unchecked))
-            .for_each(|batch| self.vault.checks.add(batch.id, &registry));
+        let is_unchecked = |holder: &Name| {
+            *holder != caller.organisation && *registry.host_of(holder) == self.me.organisation
+        };
+        kept.filter(|one| {
+            one.is_batch() && !one.holders().unwrap_or_default().iter().any(is_unchecked)
+        })
+        .for_each(|batch| self.vault.checks.add(batch.id, &registry));
         Ok(admissions)
     }
 
-    /// Lets the holders of a transaction's private record fetch its attachments. Refuses it if something of it is not here.
+    /// Lets the holders of a transaction's private record fetch its attachments. Refuses it if
+    /// something of it is not here.
     fn offer(
         &self,
         transaction: &Transaction,
@@ -99,7 +115,9 @@ impl PrivateRecords {
         let (vault, own) = (&self.vault, &self.me.organisation);
         let (to, ids) = match &transaction.effect {
             Effect::Custody(change) => match &**change {
-                CustodyChange::Share(share) => (slice::from_ref(&share.with), transaction.contents_for(&share.with)),
+                CustodyChange::Share(share) => {
+                    (slice::from_ref(&share.with), transaction.contents_for(&share.with))
+                }
                 CustodyChange::Purge(_) => return Ok(Ok(())),
             },
             // Documents have no holders: any node may fetch them.
@@ -125,14 +143,19 @@ impl PrivateRecords {
     ) -> Result<Result<Vec<New>, Refusal>, ServiceError> {
         let not_here = || Ok(Err(PrivateRefused::Gateway(self.me.clone()).into()));
         let ids = transaction.contents_for(registry.tenants(&self.me.organisation));
-        // What is here already is checked, too: it may have come with a share, which says nothing about its type.
+        // What is here already is checked, too: it may have come with a share, which says nothing
+        // about its type.
         let found = content
             .or_else(|| transaction.documents().map(PrivateContents::from))
             .map_or_else(|| self.vault.get_all(&ids), |content| Ok(Some(content)))?;
         let Some(contents) = found.filter(|_| !ids.is_empty()) else { return not_here() };
-        // Refusals tell the caller, who need not be the author, whether a key has a tag, and what the revision before has.
+        // Refusals tell the caller, who need not be the author, whether a key has a tag, and what
+        // the revision before has.
         let is_keyed = transaction.private_records().iter().any(|private| private.keyed.is_some());
-        if is_keyed && (self.access(caller).is_err() || transaction.contents_for(&caller.organisation).is_empty()) {
+        if is_keyed
+            && (self.access(caller).is_err()
+                || transaction.contents_for(&caller.organisation).is_empty())
+        {
             return Ok(Err(PrivateRefused::Reader(caller.clone()).into()));
         }
         let (payer, state) = (Payer::direct(&caller.organisation), self.ledger.state());
@@ -147,19 +170,29 @@ impl PrivateRecords {
                 )
                 .unwrap_or_else(|error| fatal::stop(error))
         };
-        let fits = self.members.cpu_shares().check_contents(&payer, (transaction, &contents), registry, check);
+        let fits = self.members.cpu_shares().check_contents(
+            &payer,
+            (transaction, &contents),
+            registry,
+            check,
+        );
         Ok(fits.map(|()| New::all(transaction, &ids, contents)))
     }
 
     /// Why this id names no private record, if it is that of a committed batch.
     pub fn batch_hint(&self, id: &Hash) -> Result<Option<&'static str>, ReadError> {
-        let opened = self.ledger.transaction(id)?.and_then(|(_, bytes)| open(bytes.as_slice()).ok());
-        let is_batch = opened.is_some_and(|(_, body)| matches!(body.operation, Operation::Batch(_)));
-        Ok(is_batch
-            .then_some("that is a batch; name one of its records by the `private_id` that the transaction lists"))
+        let opened =
+            self.ledger.transaction(id)?.and_then(|(_, bytes)| open(bytes.as_slice()).ok());
+        let is_batch =
+            opened.is_some_and(|(_, body)| matches!(body.operation, Operation::Batch(_)));
+        Ok(is_batch.then_some(
+            "that is a batch; name one of its records by the `private_id` that the transaction \
+             lists",
+        ))
     }
 
-    /// Checks a change of custody against the record. This node signs a share that passes: that its author may read the record.
+    /// Checks a change of custody against the record. This node signs a share that passes: that its
+    /// author may read the record.
     fn check_custody(
         self: &Arc<Self>,
         transaction: &Transaction,
@@ -200,8 +233,8 @@ impl PrivateRecords {
         Ok(if is_here { Ok(()) } else { Err(PrivateRefused::Gateway(self.me.clone()).into()) })
     }
 
-    /// Begins to take an attachment of a record that waits here. So a node takes no file that no signed transaction has
-    /// announced.
+    /// Begins to take an attachment of a record that waits here. So a node takes no file that no
+    /// signed transaction has announced.
     pub async fn begin_upload(
         self: &Arc<Self>,
         sender: Identity,
@@ -211,14 +244,18 @@ impl PrivateRecords {
         let (vault, may_read) = (self.vault.clone(), self.access(&sender).is_ok());
         let begun = blocking::run(move || {
             // Members of other organisations must not learn what there is.
-            let found = vault.with_attachments(&record)?.filter(|(_, by)| *by == sender.organisation);
+            let found =
+                vault.with_attachments(&record)?.filter(|(_, by)| *by == sender.organisation);
             let Some((id, _)) = found else { return Ok(Upload::Unknown) };
             let Some(content) = vault.get(&id)? else { return Ok(Upload::Unknown) };
-            // Whoever submits a record for its author sends the attachments before it is on the ledger.
+            // Whoever submits a record for its author sends the attachments before it is on the
+            // ledger.
             if vault.is_held(&id)? && !may_read && content.author != sender {
                 return Ok(Upload::Unknown);
             }
-            let Some(missing) = vault.missing(&id)?.into_iter().find(|one| one.attachment.name == name) else {
+            let Some(missing) =
+                vault.missing(&id)?.into_iter().find(|one| one.attachment.name == name)
+            else {
                 let is_named = content.attachments.iter().any(|one| one.name == name);
                 return Ok(if is_named { Upload::Complete } else { Upload::Unknown });
             };

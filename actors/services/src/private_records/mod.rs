@@ -1,5 +1,6 @@
-//! Private records between users and the vault: taken from their authors (`intake`), and shown to members of this node's
-//! organisation (`access`). Between nodes, the actors Endorsement and Custody carry them.
+//! Private records between users and the vault: taken from their authors (`intake`), and shown to
+//! members of this node's organisation (`access`). Between nodes, the actors Endorsement and
+//! Custody carry them.
 
 mod access;
 mod intake;
@@ -32,8 +33,16 @@ pub struct PrivateRecords {
 }
 
 /// Whether this node, or one that is connected to it, can decide for a keeper.
-pub fn keeper_is_connected(keeper: &Name, me: &Identity, peers: &[Peer], registry: &Registry) -> bool {
-    let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected).map(|peer| &peer.identity);
+pub fn keeper_is_connected(
+    keeper: &Name,
+    me: &Identity,
+    peers: &[Peer],
+    registry: &Registry,
+) -> bool {
+    let connected =
+        peers.iter().filter(|peer| peer.state == PeerState::Connected).map(|peer| &peer.identity);
     let mut nodes = connected.chain([me]).filter(|node| node.organisation == *keeper);
-    nodes.any(|node| registry.active_node(node).is_some_and(|node| node.roles.contains(&NodeRole::Peer)))
+    nodes.any(|node| {
+        registry.active_node(node).is_some_and(|node| node.roles.contains(&NodeRole::Peer))
+    })
 }

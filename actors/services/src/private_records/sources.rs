@@ -12,7 +12,8 @@ use minidlt_storage::ledger::reader::ReadError;
 
 use crate::ledger::Ledger;
 
-/// Limit: most changes of a hosted member in which its former hosts are looked for. The latest one is always known.
+/// Limit: most changes of a hosted member in which its former hosts are looked for. The latest one
+/// is always known.
 const MAX_CHANGES: usize = 10_000;
 
 pub struct Sources<'a> {
@@ -26,7 +27,8 @@ impl<'a> Sources<'a> {
         Self { ledger, registry, hosts: BTreeMap::new() }
     }
 
-    /// The organisations whose nodes serve these, or ever did. Each comes once, in the order of the given ones.
+    /// The organisations whose nodes serve these, or ever did. Each comes once, in the order of the
+    /// given ones.
     pub fn of(&mut self, recipients: &[Name]) -> Result<Vec<Name>, ReadError> {
         let mut all = Vec::new();
         for recipient in recipients {
@@ -47,8 +49,13 @@ impl<'a> Sources<'a> {
         let mut entries = Vec::new();
         let key = EntryKey::Organisation(member.clone()).to_string();
         for change in self.ledger.history(key.as_bytes(), None, MAX_CHANGES)? {
-            let Some(bytes) = self.ledger.value_at(key.as_bytes(), change.height)? else { continue };
-            entries.push(codec::decode(&bytes, bytes.len()).map_err(|error| ReadError(format!("{key}: {error}")))?);
+            let Some(bytes) = self.ledger.value_at(key.as_bytes(), change.height)? else {
+                continue;
+            };
+            entries.push(
+                codec::decode(&bytes, bytes.len())
+                    .map_err(|error| ReadError(format!("{key}: {error}")))?,
+            );
         }
         Ok(entries)
     }

@@ -1,7 +1,7 @@
 //! Takes proposals, endorsements, notes and withdrawals, from users and from other nodes.
 //!
-//! A proposal that waits is kept only when its content and all its attachments are here. So who is asked can read them, and
-//! a node that tells of it can give them.
+//! A proposal that waits is kept only when its content and all its attachments are here. So who is
+//! asked can read them, and a node that tells of it can give them.
 
 use std::sync::Arc;
 
@@ -38,21 +38,27 @@ impl Inbox {
         match new.transaction().private_records().first() {
             // Refusals tell whether a key has a tag, and what the revision before has.
             Some(private) if private.keyed.is_some() || by.identity != new.transaction().author => {
-                let is_other_tenant =
-                    !new.is_for(&by.identity.organisation) && !self.contents_of(new.transaction()).is_empty();
+                let is_other_tenant = !new.is_for(&by.identity.organisation)
+                    && !self.contents_of(new.transaction()).is_empty();
                 (by.may_read_private && !is_other_tenant)
                     .then_some(())
                     .ok_or_else(|| NotKept::NoReader(by.identity.clone()))?;
             }
             None if content.is_some() => {
-                return Err(Refusal::Malformed("it holds no private record, and came with a content".into()).into());
+                return Err(Refusal::Malformed(
+                    "it holds no private record, and came with a content".into(),
+                )
+                .into());
             }
             _ => {}
         }
         self.check_endorsements(new.transaction(), endorsements)?;
-        let own = endorsements.iter().map(|one| &one.endorser).find(|endorser| **endorser == by.identity);
+        let own =
+            endorsements.iter().map(|one| &one.endorser).find(|endorser| **endorser == by.identity);
         for signer in known.is_none().then_some(&new.transaction().author).into_iter().chain(own) {
-            if sure(new.transaction().withdrawal_mark(signer, &*self.ledger.state(), &registry)).is_some() {
+            if sure(new.transaction().withdrawal_mark(signer, &*self.ledger.state(), &registry))
+                .is_some()
+            {
                 return Err(Refusal::from(WithdrawalRefused::Withdrawn(signer.clone())).into());
             }
         }
@@ -71,25 +77,39 @@ impl Inbox {
     }
 
     /// Adds endorsements. Withdrawn ones, old or new, must not take the place of others.
-    fn endorsed(&self, known: &Proposal, endorsements: &[Endorsement]) -> Result<Proposal, Refusal> {
+    fn endorsed(
+        &self,
+        known: &Proposal,
+        endorsements: &[Endorsement],
+    ) -> Result<Proposal, Refusal> {
         let registry = self.members.registry();
-        let left = sure(known.transaction().not_withdrawn(endorsements, &*self.ledger.state(), &registry));
+        let left =
+            sure(known.transaction().not_withdrawn(endorsements, &*self.ledger.state(), &registry));
         self.after_withdrawals(known).as_ref().unwrap_or(known).endorsed(&left, &registry)
     }
 
-    /// Refuses endorsements that do not hold, so that whoever sends them learns of it. One that is known may hold no more, since
-    /// its signer has got another key: that is no fault of who sends it again.
-    fn check_endorsements(&self, known: &Transaction, endorsements: &[Endorsement]) -> Result<(), Refusal> {
-        let new: Vec<_> = endorsements.iter().filter(|one| !known.endorsements.contains(one)).cloned().collect();
+    /// Refuses endorsements that do not hold, so that whoever sends them learns of it. One that is
+    /// known may hold no more, since its signer has got another key: that is no fault of who sends
+    /// it again.
+    fn check_endorsements(
+        &self,
+        known: &Transaction,
+        endorsements: &[Endorsement],
+    ) -> Result<(), Refusal> {
+        let new: Vec<_> =
+            endorsements.iter().filter(|one| !known.endorsements.contains(one)).cloned().collect();
         if new.is_empty() {
             return Ok(());
         }
         let endorsed = SignedTransaction { endorsements: new, ..open(known.bytes.as_slice())?.0 };
-        Transaction::parse((&endorsed).into(), &self.network)?.verify_all_signatures(&self.members.registry()).map(drop)
+        Transaction::parse((&endorsed).into(), &self.network)?
+            .verify_all_signatures(&self.members.registry())
+            .map(drop)
     }
 
-    /// Takes what a node of organisation `from` has of a proposal. `bare` is its transaction, unless that is here already.
-    /// Notes that do not hold, or have no room, are left out; that is the error.
+    /// Takes what a node of organisation `from` has of a proposal. `bare` is its transaction,
+    /// unless that is here already. Notes that do not hold, or have no room, are left out; that is
+    /// the error.
     pub fn merge(
         &self,
         (id, from): (&Hash, &Name),
@@ -100,7 +120,9 @@ impl Inbox {
         loop {
             match self.merge_whole((id, from), (bare.clone(), endorsements), &copy) {
                 // Who has filled his own room must not hold up the proposals of others by a note.
-                Err(NotKept::Full(quota)) if copy.notes.iter().any(|one| quota.includes(&one.note.by)) => {
+                Err(NotKept::Full(quota))
+                    if copy.notes.iter().any(|one| quota.includes(&one.note.by)) =>
+                {
                     copy.notes.retain(|one| !quota.includes(&one.note.by));
                     full = Some(NotKept::Full(quota));
                 }
@@ -125,8 +147,11 @@ impl Inbox {
                 }
             }
             if copy.declined && merged.can_be_stopped_by(from, &registry) {
-                merged =
-                    merged.ended(Ending::new(Outcome::Declined, now, format!("declined, as a node of {from} says")));
+                merged = merged.ended(Ending::new(
+                    Outcome::Declined,
+                    now,
+                    format!("declined, as a node of {from} says"),
+                ));
             }
             Ok::<_, NotKept>(merged)
         };
@@ -134,10 +159,14 @@ impl Inbox {
             None => None,
             Some(bare) => {
                 let new = merged(&Proposal::new(bare, &registry)?)?;
-                let new = self.conflict(&new).map_or_else(|| new.clone(), |conflict| self.failed(&new, conflict));
+                let new = self
+                    .conflict(&new)
+                    .map_or_else(|| new.clone(), |conflict| self.failed(&new, conflict));
                 let is_needed = self.store.now().needs_content(&new, now);
-                // One that has ended is worth having without its content, unless this node is no holder.
-                let is_optional = new.ending().is_some() && new.is_for(registry.tenants(&self.me.organisation));
+                // One that has ended is worth having without its content, unless this node is no
+                // holder.
+                let is_optional =
+                    new.ending().is_some() && new.is_for(registry.tenants(&self.me.organisation));
                 if is_needed || !is_optional {
                     self.hold(&new, copy.content.clone(), from, Payer::relayed)
                         .or_else(|error| if is_optional { Ok(()) } else { Err(error) })?;
@@ -152,7 +181,8 @@ impl Inbox {
         left_out.map_or(Ok(()), |refusal| Err(refusal.into()))
     }
 
-    /// Checks and keeps the contents of a new proposal, if it has any. Refuses it as long as attachments are missing.
+    /// Checks and keeps the contents of a new proposal, if it has any. Refuses it as long as
+    /// attachments are missing.
     fn hold(
         &self,
         proposal: &Proposal,
@@ -160,11 +190,16 @@ impl Inbox {
         from: &Name,
         payer: fn(&Name) -> Payer,
     ) -> Result<(), NotKept> {
-        let (transaction, vault, own) = (proposal.transaction(), &self.vault, &self.me.organisation);
+        let (transaction, vault, own) =
+            (proposal.transaction(), &self.vault, &self.me.organisation);
         let refused = |refusal: PrivateRefused| Err(NotKept::Refused(refusal.into()));
         let ids = self.contents_of(transaction);
         if ids.is_empty() {
-            return if proposal.is_for(own) { Ok(()) } else { refused(PrivateRefused::Gateway(self.me.clone())) };
+            return if proposal.is_for(own) {
+                Ok(())
+            } else {
+                refused(PrivateRefused::Gateway(self.me.clone()))
+            };
         }
         self.store.now().check_room(proposal, self.now())?;
         let contents = transaction.documents().map(PrivateContents::from).or(content);
@@ -179,11 +214,17 @@ impl Inbox {
                 &registry,
             ))
         };
-        self.members.cpu_shares().check_contents(&payer(from), (transaction, &contents), &registry, check)?;
+        self.members.cpu_shares().check_contents(
+            &payer(from),
+            (transaction, &contents),
+            &registry,
+            check,
+        )?;
         let full = sure(vault.keep_proposed(&New::all(transaction, &ids, contents), self.now()));
         sure(vault.complete((transaction, &ids), &full, &state))?;
         if let Some(holders) = proposal.holders() {
-            ids.iter().for_each(|id| sure(vault.offer_attachments(id, holders, transaction.expires)));
+            ids.iter()
+                .for_each(|id| sure(vault.offer_attachments(id, holders, transaction.expires)));
         }
         Ok(())
     }
@@ -200,7 +241,10 @@ impl Inbox {
             let current = self.after_withdrawals(known);
             let known = current.as_ref().unwrap_or(known);
             known.check_new_note(note, &registry)?;
-            note.note.replacement.iter().try_for_each(|new| self.store.now().check_replacement(known, new))?;
+            note.note
+                .replacement
+                .iter()
+                .try_for_each(|new| self.store.now().check_replacement(known, new))?;
             Ok(known.noted(note, (&self.network, &self.me.organisation), &registry, now)?)
         })
     }
@@ -216,12 +260,15 @@ impl Inbox {
     pub fn copy_for(&self, id: &Hash, organisation: &Name) -> Option<ProposalCopy> {
         let registry = self.members.registry();
         let tenants = registry.tenants(organisation);
-        let is_given = |one: &Arc<Proposal>| one.is_told_to(tenants) && one.digest_for(tenants).endorsers.is_some();
+        let is_given = |one: &Arc<Proposal>| {
+            one.is_told_to(tenants) && one.digest_for(tenants).endorsers.is_some()
+        };
         let proposal = self.store.get(id).filter(is_given)?;
         let transaction = proposal.transaction();
         let declined = matches!(proposal.outcome(), Some(Outcome::Declined | Outcome::Replaced));
         let holders = proposal.holders().filter(|_| declined || proposal.ending().is_none());
-        let content = holders.and_then(|_| sure(self.vault.get_all(&transaction.contents_for(tenants))));
+        let content =
+            holders.and_then(|_| sure(self.vault.get_all(&transaction.contents_for(tenants))));
         let notes = proposal.notes_for(tenants).cloned().collect();
         Some(ProposalCopy { transaction: transaction.bytes.clone(), notes, content, declined })
     }

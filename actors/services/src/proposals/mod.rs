@@ -1,5 +1,6 @@
-//! What becomes of proposals at this node: they come from users and other nodes (`intake`), and the ledger and the time end
-//! them (`review`). All of it reads and writes the disk, so it runs on blocking threads.
+//! What becomes of proposals at this node: they come from users and other nodes (`intake`), and the
+//! ledger and the time end them (`review`). All of it reads and writes the disk, so it runs on
+//! blocking threads.
 
 mod intake;
 mod review;
@@ -40,19 +41,30 @@ impl Inbox {
         self.store.update(id, self.now(), |known| change(known.ok_or(NotKept::Unknown(*id))?))
     }
 
-    /// Why the state of the ledger rules a waiting proposal out for good. Once it is committed, it is in conflict with itself.
+    /// Why the state of the ledger rules a waiting proposal out for good. Once it is committed, it
+    /// is in conflict with itself.
     fn conflict(&self, proposal: &Proposal) -> Option<Refusal> {
-        let conflict = sure(proposal.waiting()?.conflict(&*self.ledger.state(), &self.members.registry(), self.now()))?;
-        (is_final(&conflict) && sure(self.ledger.locate(&proposal.id())).is_none()).then_some(conflict)
+        let conflict = sure(proposal.waiting()?.conflict(
+            &*self.ledger.state(),
+            &self.members.registry(),
+            self.now(),
+        ))?;
+        (is_final(&conflict) && sure(self.ledger.locate(&proposal.id())).is_none())
+            .then_some(conflict)
     }
 
     /// What the withdrawals on the ledger make of a proposal. `None` if it stays as it is.
     pub fn after_withdrawals(&self, proposal: &Proposal) -> Option<Proposal> {
-        sure(proposal.after_withdrawals(&*self.ledger.state(), &self.members.registry(), self.now()))
+        sure(proposal.after_withdrawals(
+            &*self.ledger.state(),
+            &self.members.registry(),
+            self.now(),
+        ))
     }
 
-    /// Whether the rules have withdrawals, and this node's ledger has none of the author's signature. The proposal may then
-    /// be committed, now or later, whatever its author or another node says.
+    /// Whether the rules have withdrawals, and this node's ledger has none of the author's
+    /// signature. The proposal may then be committed, now or later, whatever its author or another
+    /// node says.
     pub fn lacks_withdrawal(&self, id: &Hash, author: &Identity) -> bool {
         let registry = self.members.registry();
         let state = &*self.ledger.state();

@@ -1,5 +1,5 @@
-//! Ends the proposals that are committed, have expired or can no longer succeed, destroys their contents, and forgets them
-//! after a while.
+//! Ends the proposals that are committed, have expired or can no longer succeed, destroys their
+//! contents, and forgets them after a while.
 
 use std::sync::Arc;
 
@@ -11,7 +11,8 @@ use minidlt_protocol::{
 
 use super::{Inbox, sure};
 
-/// Limit: the time for the attachments of a new proposal to arrive. Then what has come of it is destroyed.
+/// Limit: the time for the attachments of a new proposal to arrive. Then what has come of it is
+/// destroyed.
 const ARRIVAL_MILLIS: u64 = 3_600_000;
 
 /// How much a review reads.
@@ -28,7 +29,10 @@ impl Inbox {
     /// Looks at all proposals. The ledger must have caught up: by an old one, good ones would fail.
     pub fn review(&self, depth: Depth) -> Result<(), NotKept> {
         // This node's clock alone may be wrong, and must not decide what is lost for good.
-        let time = self.members.agreed_time().unwrap_or_else(|| self.ledger.head().created.min(self.now()));
+        let time = self
+            .members
+            .agreed_time()
+            .unwrap_or_else(|| self.ledger.head().created.min(self.now()));
         let all = self.store.now().all();
         for proposal in all {
             let judged = (depth >= Depth::Ledger).then(|| self.judged(&proposal, time)).flatten();
@@ -39,7 +43,8 @@ impl Inbox {
         }
         if depth == Depth::Vault {
             self.forget_orphans(time);
-            let mut abandoned = sure(self.vault.proposed_before(self.now().minus_millis(ARRIVAL_MILLIS)));
+            let mut abandoned =
+                sure(self.vault.proposed_before(self.now().minus_millis(ARRIVAL_MILLIS)));
             abandoned.retain(|id| self.store.get_by_prefix(&id.record).is_none());
             sure(self.vault.discard(&abandoned));
         }
@@ -52,7 +57,8 @@ impl Inbox {
     pub fn end_committed(&self, ids: &[Hash]) -> Result<(), NotKept> {
         for proposal in ids.iter().filter_map(|id| self.store.get(id)) {
             if let Some(located) = sure(self.ledger.locate(&proposal.id()))
-                && let Some(committed) = proposal.committed(located.height, &located.outcome, self.now())
+                && let Some(committed) =
+                    proposal.committed(located.height, &located.outcome, self.now())
             {
                 self.replace(&proposal, committed)?;
             }
@@ -72,7 +78,9 @@ impl Inbox {
         if let Some(changed) = self.after_withdrawals(proposal) {
             return Some(changed);
         }
-        if let Some(ended) = proposal.expired(time).or_else(|| Some(self.failed(proposal, self.conflict(proposal)?))) {
+        if let Some(ended) =
+            proposal.expired(time).or_else(|| Some(self.failed(proposal, self.conflict(proposal)?)))
+        {
             return Some(ended);
         }
         let registry = self.members.registry();
@@ -81,12 +89,15 @@ impl Inbox {
         }
         let verified = proposal.verified_again(&self.network, &registry, self.now());
         // The words of the check may quote the content, and would outlive it.
-        let misfit = "its record type has changed, and the private record no longer fits it; propose it again";
+        let misfit = "its record type has changed, and the private record no longer fits it; \
+                      propose it again";
         Some(if self.fits(&verified) { verified } else { self.failed(proposal, misfit) })
     }
 
     fn fits(&self, proposal: &Proposal) -> bool {
-        let Some(transaction) = proposal.waiting().filter(|_| proposal.holders().is_some()) else { return true };
+        let Some(transaction) = proposal.waiting().filter(|_| proposal.holders().is_some()) else {
+            return true;
+        };
         let ids = self.contents_of(transaction);
         let Some(contents) = sure(self.vault.get_all(&ids)) else { return true };
         let registry = self.members.registry();
@@ -102,7 +113,9 @@ impl Inbox {
 
     /// Keeps `new`, unless the proposal has changed meanwhile: then the next review looks again.
     fn replace(&self, old: &Arc<Proposal>, new: Proposal) -> Result<Arc<Proposal>, NotKept> {
-        match self.change(&old.id(), |known| Ok(if Arc::ptr_eq(known, old) { new } else { Proposal::clone(known) })) {
+        match self.change(&old.id(), |known| {
+            Ok(if Arc::ptr_eq(known, old) { new } else { Proposal::clone(known) })
+        }) {
             Err(NotKept::Unknown(_)) => Ok(old.clone()),
             replaced => replaced,
         }
@@ -115,17 +128,22 @@ impl Inbox {
         }
     }
 
-    /// Forgets the proposals whose content is gone. One that waits is then fetched anew, with it. The notes of a record that
-    /// its holders have destroyed may tell what it said.
+    /// Forgets the proposals whose content is gone. One that waits is then fetched anew, with it.
+    /// The notes of a record that its holders have destroyed may tell what it said.
     pub fn forget_orphans(&self, time: Timestamp) {
         let all = self.store.now().all();
-        all.iter().filter(|one| self.is_orphaned(one, time)).for_each(|one| self.store.forget(&one.id()));
+        all.iter()
+            .filter(|one| self.is_orphaned(one, time))
+            .for_each(|one| self.store.forget(&one.id()));
     }
 
     fn is_orphaned(&self, proposal: &Proposal, time: Timestamp) -> bool {
         let transaction = proposal.transaction();
-        let is_over =
-            transaction.private_records().iter().filter_map(|private| private.until).any(|until| until < time);
+        let is_over = transaction
+            .private_records()
+            .iter()
+            .filter_map(|private| private.until)
+            .any(|until| until < time);
         self.contents_of(transaction).iter().any(|id| match proposal.outcome() {
             None => !sure(self.vault.holds(id)) || !sure(self.vault.missing(id)).is_empty(),
             Some(Outcome::Committed) => is_over || sure(self.vault.is_purged_for_any(&id.record)),

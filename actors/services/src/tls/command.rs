@@ -75,7 +75,8 @@ impl RenewCommand {
                 rfc3339(due)
             ),
             Some(error) => {
-                log::error!(error; "the certificate was not renewed, and stays in use: {error}; the next attempt is at {}", rfc3339(due))
+                log::error!(error; "the certificate was not renewed, and stays in use: {error}; \
+                                    the next attempt is at {}", rfc3339(due))
             }
         }
         self.live.set_renewal(RenewalStatus { due, error: self.error.clone() });
@@ -89,13 +90,20 @@ impl RenewCommand {
         let life = end.saturating_sub(start.millis());
         let is_refused = self.live.revocation(own).is_some() || self.error.is_some();
         let usual = start.plus_millis(if is_refused { 0 } else { life / 3 * 2 });
-        let pause = if self.error.is_some() { (life / 100).min(end.abs_diff(clock::now().millis()) / 4) } else { 0 };
-        ran.map_or(usual, |ran| usual.max(ran.plus_millis(pause.clamp(PAUSE_MILLIS.0, PAUSE_MILLIS.1))))
+        let pause = if self.error.is_some() {
+            (life / 100).min(end.abs_diff(clock::now().millis()) / 4)
+        } else {
+            0
+        };
+        ran.map_or(usual, |ran| {
+            usual.max(ran.plus_millis(pause.clamp(PAUSE_MILLIS.0, PAUSE_MILLIS.1)))
+        })
     }
 
     async fn renew(&self, old: &Chain) -> Result<(), Failure> {
         let (request, key) = request(&old.leaf)?;
-        let certificate = delivery::to_pem(&run(&self.line, &self.files.directory, &request.to_pem()?).await?);
+        let certificate =
+            delivery::to_pem(&run(&self.line, &self.files.directory, &request.to_pem()?).await?);
         sleep(delivery::time_until_valid(&certificate)).await;
         let output = TlsFiles {
             certificate: "the output of tls.renew_command".into(),
@@ -103,7 +111,8 @@ impl RenewCommand {
             ..self.files.clone()
         };
         let new = output.parse(&TlsBytes { certificate, key: key.private_key_to_pem_pkcs8()? })?;
-        self.check(old, &new).map_err(|why| format!("tls.renew_command returned an unusable certificate: {why}"))?;
+        self.check(old, &new)
+            .map_err(|why| format!("tls.renew_command returned an unusable certificate: {why}"))?;
         let (files, credentials) = (self.files.clone(), Credentials::from(&new));
         blocking::or_stop(move || files.replace(&files.turn()?, new.chain(), &new.key)).await?;
         Ok(self.live.renew(credentials)?)
@@ -115,7 +124,9 @@ impl RenewCommand {
         NODE.iter().try_for_each(|purpose| current.authority.check(&chain, *purpose).map(drop))?;
         fitness::lost_hosts(hosts(&old.leaf), &hosts(&chain.leaf))?;
         self.live.revocation(&chain).map_or(Ok(()), Err)?;
-        if self.live.revocation(old).is_none() && new.validity()?.seconds() <= Validity::of_chain(old)?.seconds() {
+        if self.live.revocation(old).is_none()
+            && new.validity()?.seconds() <= Validity::of_chain(old)?.seconds()
+        {
             return Err("it lasts no longer than the one in use; does its CA expire?".into());
         }
         // TLS refuses some that verify, such as those signed with SHA-1.
@@ -136,8 +147,11 @@ impl Drop for ProcessGroup {
 async fn run(line: &str, directory: &Path, request: &[u8]) -> Result<Vec<u8>, Failure> {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", line]).current_dir(Path::new(".").join(directory)).process_group(0);
-    let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let mut group = ProcessGroup(started.map_err(|error| format!("tls.renew_command cannot be started: {error}"))?);
+    let started =
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let mut group = ProcessGroup(
+        started.map_err(|error| format!("tls.renew_command cannot be started: {error}"))?,
+    );
     // A request fits into the pipe. If the command has ended already, its exit code says more.
     let _unread = group.0.stdin.take().map(|mut input| input.write_all(request));
     let (output, errors) = (collect(group.0.stdout.take())?, collect(group.0.stderr.take())?);
@@ -153,20 +167,27 @@ async fn run(line: &str, directory: &Path, request: &[u8]) -> Result<Vec<u8>, Fa
                         "tls.renew_command says {:?}",
                         String::from_utf8_lossy(&said[said.len().saturating_sub(1_000)..]).trim()
                     );
-                    return Err(format!("tls.renew_command failed with {status}; see the node's log").into());
+                    return Err(format!(
+                        "tls.renew_command failed with {status}; see the node's log"
+                    )
+                    .into());
                 }
                 None => sleep(Duration::from_millis(10)).await,
             }
         }
     };
-    timeout(RENEW_TIMEOUT, ended)
-        .await
-        .map_err(|_| format!("tls.renew_command did not end within {} s", RENEW_TIMEOUT.as_secs()))?
+    timeout(RENEW_TIMEOUT, ended).await.map_err(|_| {
+        format!("tls.renew_command did not end within {} s", RENEW_TIMEOUT.as_secs())
+    })?
 }
 
-fn collect(pipe: Option<impl Read + Send + 'static>) -> io::Result<oneshot::Receiver<io::Result<Vec<u8>>>> {
-    let (pipe, (done, result), mut bytes) = (pipe.ok_or(io::ErrorKind::BrokenPipe)?, oneshot::channel(), Vec::new());
-    thread::Builder::new()
-        .spawn(move || done.send(pipe.take(MAX_RENEW_OUTPUT_BYTES).read_to_end(&mut bytes).map(|_| bytes)))?;
+fn collect(
+    pipe: Option<impl Read + Send + 'static>,
+) -> io::Result<oneshot::Receiver<io::Result<Vec<u8>>>> {
+    let (pipe, (done, result), mut bytes) =
+        (pipe.ok_or(io::ErrorKind::BrokenPipe)?, oneshot::channel(), Vec::new());
+    thread::Builder::new().spawn(move || {
+        done.send(pipe.take(MAX_RENEW_OUTPUT_BYTES).read_to_end(&mut bytes).map(|_| bytes))
+    })?;
     Ok(result)
 }

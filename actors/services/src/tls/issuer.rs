@@ -1,5 +1,5 @@
-//! Who must issue this node's next certificate: the CA of its organisation that the ledger has now. The directory of a
-//! CA that was replaced may still lie where `minidlt init` made it.
+//! Who must issue this node's next certificate: the CA of its organisation that the ledger has now.
+//! The directory of a CA that was replaced may still lie where `minidlt init` made it.
 
 use std::path::Path;
 

@@ -1,10 +1,11 @@
 //! The certificate that this node shows and the CAs that it trusts, as they are now.
 //!
-//! Each new connection takes both when it begins ([`Live::now`]). A change does not end existing connections. But the API
-//! checks the certificates of its callers again when other CAs are trusted.
+//! Each new connection takes both when it begins ([`Live::now`]). A change does not end existing
+//! connections. But the API checks the certificates of its callers again when other CAs are
+//! trusted.
 //!
-//! The server of the API has only one acceptor, made at the start. So each of its handshakes switches to the current
-//! context when the client's first message (`ClientHello`) arrives.
+//! The server of the API has only one acceptor, made at the start. So each of its handshakes
+//! switches to the current context when the client's first message (`ClientHello`) arrives.
 
 use std::sync::{
     Arc, Mutex, PoisonError, RwLock,
@@ -91,7 +92,8 @@ fn say(bad: &BadCa, authority: &Authority) {
             organisation:%; "{bad}; members of {organisation} are trusted only through its {other}"
         ),
         None => log::error!(
-            organisation:%; "{bad}; nobody of {organisation} is trusted until its CA is replaced on the ledger"
+            organisation:%; "{bad}; nobody of {organisation} is trusted until its CA is replaced \
+                             on the ledger"
         ),
     }
 }
@@ -123,7 +125,8 @@ impl Live {
         Ok(Arc::new(live))
     }
 
-    /// Notes whether the others turn this node away. Then its ledger may be too old to judge its certificate.
+    /// Notes whether the others turn this node away. Then its ledger may be too old to judge its
+    /// certificate.
     pub fn set_turned_away(&self, turned_away: bool) {
         self.turned_away.store(turned_away, Ordering::Relaxed);
     }
@@ -142,13 +145,17 @@ impl Live {
         self.change(|current| Current::new(credentials, current.authority.clone()))
     }
 
-    /// Trusts the CAs of these organisations from now on: those of the registry in force. A CA that is invalid is left
-    /// out and logged. The same holds for a CA that has the key or the subject of another organisation's CA, if that
-    /// one had it first.
-    pub fn set_authority<'a>(&self, organisations: impl IntoIterator<Item = &'a Organisation>) -> Result<(), TlsError> {
+    /// Trusts the CAs of these organisations from now on: those of the registry in force. A CA that
+    /// is invalid is left out and logged. The same holds for a CA that has the key or the subject
+    /// of another organisation's CA, if that one had it first.
+    pub fn set_authority<'a>(
+        &self,
+        organisations: impl IntoIterator<Item = &'a Organisation>,
+    ) -> Result<(), TlsError> {
         self.change(|current| {
-            let (mut ordered, mut changed): (Vec<_>, Vec<_>) =
-                organisations.into_iter().partition(|organisation| current.authority.has(organisation));
+            let (mut ordered, mut changed): (Vec<_>, Vec<_>) = organisations
+                .into_iter()
+                .partition(|organisation| current.authority.has(organisation));
             // No majority has approved the CA of a member that left its host.
             changed.sort_by_key(|one| one.hosting.as_ref().map(|hosting| hosting.requested));
             ordered.extend(changed);
@@ -158,7 +165,10 @@ impl Live {
         })
     }
 
-    fn change(&self, change: impl FnOnce(&Current) -> Result<Arc<Current>, TlsError>) -> Result<(), TlsError> {
+    fn change(
+        &self,
+        change: impl FnOnce(&Current) -> Result<Arc<Current>, TlsError>,
+    ) -> Result<(), TlsError> {
         let _turn = self.changing.lock().unwrap_or_else(PoisonError::into_inner);
         let changed = change(&self.now())?;
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = changed;
@@ -166,15 +176,16 @@ impl Live {
         Ok(())
     }
 
-    /// Returns the acceptor for the server of the API. OpenSSL calls the callback for each `ClientHello`, whether it
-    /// names a server or not.
+    /// Returns the acceptor for the server of the API. OpenSSL calls the callback for each
+    /// `ClientHello`, whether it names a server or not.
     pub fn acceptor(self: &Arc<Self>) -> Result<SslAcceptorBuilder, TlsError> {
         let (live, current) = (self.clone(), self.now());
         let mut acceptor = api_acceptor(&current.credentials, &current.authority)?;
         acceptor.set_client_hello_callback(move |ssl, _| {
             let current = live.now();
             ssl.set_ssl_context(&current.api)?;
-            // `set_ssl_context` does not change this callback. The connection has a copy from the context that made it.
+            // `set_ssl_context` does not change this callback. The connection has a copy from the
+            // context that made it.
             ssl.set_verify_callback(API, verifying(&current.authority));
             Ok::<_, ErrorStack>(ClientHelloResponse::SUCCESS)
         });
@@ -197,21 +208,34 @@ impl Live {
 
     /// Takes the members, and the last certificate that each other node has shown.
     pub fn observe(&self, registry: Arc<Registry>, certificates: Vec<(Identity, Validity)>) {
-        *self.peers.lock().unwrap_or_else(PoisonError::into_inner) = Peers { registry: Some(registry), certificates };
+        *self.peers.lock().unwrap_or_else(PoisonError::into_inner) =
+            Peers { registry: Some(registry), certificates };
         let all = self.expiries();
-        self.metrics.next_expiry_seconds.set(all.iter().map(|one| one.validity.seconds()).min().unwrap_or_default());
-        self.metrics.certificates_expiring.set(all.iter().filter(|one| one.validity.is_urgent()).count() as i64);
+        self.metrics
+            .next_expiry_seconds
+            .set(all.iter().map(|one| one.validity.seconds()).min().unwrap_or_default());
+        self.metrics
+            .certificates_expiring
+            .set(all.iter().filter(|one| one.validity.is_urgent()).count() as i64);
     }
 
-    /// All nodes and CAs by their expiry, but the urgent ones first: a short-lived certificate must not hide them.
+    /// All nodes and CAs by their expiry, but the urgent ones first: a short-lived certificate must
+    /// not hide them.
     pub fn expiries(&self) -> Vec<Expiry> {
-        let (current, peers) =
-            (self.now(), self.peers.lock().unwrap_or_else(PoisonError::into_inner).certificates.clone());
-        let nodes = self.certificates().own.map(|own| (self.me.clone(), own)).into_iter().chain(peers);
-        let nodes = nodes.map(|(node, validity)| Expiry { of: format!("the certificate of {node}"), validity });
+        let (current, peers) = (
+            self.now(),
+            self.peers.lock().unwrap_or_else(PoisonError::into_inner).certificates.clone(),
+        );
+        let nodes =
+            self.certificates().own.map(|own| (self.me.clone(), own)).into_iter().chain(peers);
+        let nodes = nodes
+            .map(|(node, validity)| Expiry { of: format!("the certificate of {node}"), validity });
         let cas = current.authority.every().filter_map(|(organisation, which, ca)| {
             let former = if which == Which::Former { "former " } else { "" };
-            Some(Expiry { of: format!("the {former}CA of {organisation}"), validity: Validity::of(ca).ok()? })
+            Some(Expiry {
+                of: format!("the {former}CA of {organisation}"),
+                validity: Validity::of(ca).ok()?,
+            })
         });
         let mut all = Vec::from_iter(nodes.chain(cas));
         all.sort_by_cached_key(|one| (!one.validity.is_urgent(), one.validity));
@@ -220,8 +244,12 @@ impl Live {
 
     /// The refusal if the ledger has revoked this certificate of this node.
     pub fn revocation(&self, own: &Chain) -> Option<Refusal> {
-        check_revocation(own, &self.me, self.peers.lock().unwrap_or_else(PoisonError::into_inner).registry.as_ref()?)
-            .err()
+        check_revocation(
+            own,
+            &self.me,
+            self.peers.lock().unwrap_or_else(PoisonError::into_inner).registry.as_ref()?,
+        )
+        .err()
     }
 
     /// The same for the one in use.
@@ -243,6 +271,7 @@ impl Live {
     fn measure(&self) {
         let Certificates { own, ca, former_ca } = self.certificates();
         let all = [("own", own), (Which::Current.name(), ca), (Which::Former.name(), former_ca)];
-        all.into_iter().for_each(|(which, validity)| certificate_gauge(&self.metrics, which, validity));
+        all.into_iter()
+            .for_each(|(which, validity)| certificate_gauge(&self.metrics, which, validity));
     }
 }

@@ -1,11 +1,12 @@
-//! Compiled contracts on disk, so that a node need not compile them again when it starts. Each module has a file, in a
-//! directory beside the ledger. This is only a cache: a file that is missing, damaged or from another version of this
-//! program is made again.
+//! Compiled contracts on disk, so that a node need not compile them again when it starts. Each
+//! module has a file, in a directory beside the ledger. This is only a cache: a file that is
+//! missing, damaged or from another version of this program is made again.
 //!
-//! The name of a file is the hash of the compiler's exact version and of its input, which is the module with the code
-//! that this program adds to it. So a program with another compiler, or that adds other code, finds no old files. The
-//! content is executed as it is. So each file begins with a checksum over its name and its content, which detects
-//! damage. It does not stop somebody who can write to the node's directory, but such a person has the node's keys, too.
+//! The name of a file is the hash of the compiler's exact version and of its input, which is the
+//! module with the code that this program adds to it. So a program with another compiler, or that
+//! adds other code, finds no old files. The content is executed as it is. So each file begins with
+//! a checksum over its name and its content, which detects damage. It does not stop somebody who
+//! can write to the node's directory, but such a person has the node's keys, too.
 
 use std::{
     collections::BTreeSet,
@@ -23,8 +24,8 @@ use openssl::sha::Sha256;
 
 use crate::{atomic_file, own_files::own_files};
 
-/// Limit: the largest file of a compiled contract that is read. Even the largest module compiles to much less. There is
-/// one for each contract that is more than proposed.
+/// Limit: the largest file of a compiled contract that is read. Even the largest module compiles to
+/// much less. There is one for each contract that is more than proposed.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
 const SEAL_BYTES: usize = 32;
@@ -110,10 +111,12 @@ mod tests {
         let dir = tempdir().unwrap();
         let compiled_modules = CompiledModules::at(dir.path().join("contracts")).unwrap();
         let compiled = compile(&Engine::default());
-        let (code, file) = (compiled.code(), compiled_modules.0.join(CompiledModules::name(compiled.code())));
+        let (code, file) =
+            (compiled.code(), compiled_modules.0.join(CompiledModules::name(compiled.code())));
         compiled_modules.put(&compiled).unwrap();
         let whole = fs::read(&file).unwrap();
-        // A second engine uses the file. If it had compiled the module, the file would have been removed.
+        // A second engine uses the file. If it had compiled the module, the file would have been
+        // removed.
         compile(&Engine::default().with(compiled_modules.clone()));
         assert_eq!(fs::read(&file).unwrap(), whole);
         for at in (0..whole.len()).step_by(97) {

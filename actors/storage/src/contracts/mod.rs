@@ -1,10 +1,11 @@
-//! Compiles contracts on a thread of its own, before they are called. A large contract takes a second or more, and no
-//! block should wait for that. The thread runs only while there is something to do: first the modules in a proposed
-//! block, then approved contracts, then submitted modules. A module that does not compile is refused. So it gets
-//! neither into the mempool, nor into a block that this node votes for.
+//! Compiles contracts on a thread of its own, before they are called. A large contract takes a
+//! second or more, and no block should wait for that. The thread runs only while there is something
+//! to do: first the modules in a proposed block, then approved contracts, then submitted modules. A
+//! module that does not compile is refused. So it gets neither into the mempool, nor into a block
+//! that this node votes for.
 //!
-//! Compiled contracts are kept on disk, also disabled ones, because the next block may enable and call them. A contract
-//! that is called before it was compiled here is compiled at the call.
+//! Compiled contracts are kept on disk, also disabled ones, because the next block may enable and
+//! call them. A contract that is called before it was compiled here is compiled at the call.
 
 mod compiled_modules;
 
@@ -97,7 +98,8 @@ impl Compiler {
         put(&mut jobs);
         if !jobs.is_running {
             let worker = self.clone();
-            let spawned = thread::Builder::new().name("contracts".into()).spawn(move || worker.work());
+            let spawned =
+                thread::Builder::new().name("contracts".into()).spawn(move || worker.work());
             if let Err(error) = spawned {
                 fatal::stop(format!("no thread to compile contracts on: {error}"));
             }
@@ -105,17 +107,25 @@ impl Compiler {
         }
     }
 
-    /// Has all approved contracts compiled, and forgets earlier jobs of this kind. The modules are read here, so the
-    /// thread does not keep the ledger open.
+    /// Has all approved contracts compiled, and forgets earlier jobs of this kind. The modules are
+    /// read here, so the thread does not keep the ledger open.
     pub fn prepare(&self, ledger: &impl StateReader, registry: &Registry, version: u64) {
-        let kept = registry.contracts.iter().filter_map(|(name, contract)| Some((name, contract.kept_module()?.hash)));
+        let kept = registry
+            .contracts
+            .iter()
+            .filter_map(|(name, contract)| Some((name, contract.kept_module()?.hash)));
         let source = |(contract, hash): (&Name, Hash)| {
             let module = match self.engine.has(&hash) {
                 true => None,
-                false => state::value(ledger, version, &module_key(&hash)).unwrap_or_else(|error| {
-                    log::warn!(contract:%, error:%; "contract {contract} is not compiled ahead: {error}");
-                    None
-                }),
+                false => {
+                    state::value(ledger, version, &module_key(&hash)).unwrap_or_else(|error| {
+                        log::warn!(
+                            contract:%, error:%;
+                            "contract {contract} is not compiled ahead: {error}"
+                        );
+                        None
+                    })
+                }
             };
             Source { contract: contract.clone(), hash, module }
         };
@@ -125,8 +135,8 @@ impl Compiler {
         }
     }
 
-    /// Asks whether the module in a transaction compiles. A transaction without one passes. Every question is answered,
-    /// unless the process is ending.
+    /// Asks whether the module in a transaction compiles. A transaction without one passes. Every
+    /// question is answered, unless the process is ending.
     pub fn ask(
         &self,
         transaction: SharedTransaction,
@@ -170,11 +180,14 @@ impl Compiler {
                     ),
                 },
                 Job::Tidy(used) => {
-                    if let Some(Err(error)) =
-                        self.compiled_modules.as_ref().map(|compiled_modules| compiled_modules.keep_only(&used))
+                    if let Some(Err(error)) = self
+                        .compiled_modules
+                        .as_ref()
+                        .map(|compiled_modules| compiled_modules.keep_only(&used))
                     {
                         log::warn!(
-                            error:%; "compiled contracts that are not used any more could not be removed: {error}"
+                            error:%; "compiled contracts that are not used any more could not be \
+                                      removed: {error}"
                         );
                     }
                 }
@@ -186,18 +199,22 @@ impl Compiler {
         let Effect::Contract(change) = &transaction.effect else { return Ok(()) };
         let Some(module) = change.module() else { return Ok(()) };
         let checked = panics::contain(|| self.engine.check(module.hash(), module.as_slice()));
-        match checked.map_err(|_| ModuleRefused::NotCompiled("it panics, and the node's log says where".into()))? {
+        match checked.map_err(|_| {
+            ModuleRefused::NotCompiled("it panics, and the node's log says where".into())
+        })? {
             Ok(compiled) => compiled.check(),
             // Nobody knows whether the module compiles, so no answer would be true.
             Err(error) => fatal::stop(error),
         }
     }
 
-    /// Compiles a contract, or reads it from disk if it was compiled before. Returns the hash that names what was
-    /// compiled.
+    /// Compiles a contract, or reads it from disk if it was compiled before. Returns the hash that
+    /// names what was compiled.
     fn make(&self, Source { hash, module, .. }: &Source) -> Result<Hash, StateError> {
         let compiled = self.engine.get(hash, || Ok(module.clone()))?;
-        self.compiled_modules.as_ref().map_or(Ok(()), |compiled_modules| compiled_modules.put(&compiled))?;
+        self.compiled_modules
+            .as_ref()
+            .map_or(Ok(()), |compiled_modules| compiled_modules.put(&compiled))?;
         Ok(*compiled.code())
     }
 }
@@ -227,10 +244,16 @@ mod tests {
     use super::*;
 
     fn source(export: &str, is_compiled: bool) -> Source {
-        let module = wat::parse_str(format!(r#"(module (memory (export "memory") 1) (func (export "{export}")))"#));
+        let module = wat::parse_str(format!(
+            r#"(module (memory (export "memory") 1) (func (export "{export}")))"#
+        ));
         let module = module.unwrap();
         let hash = ModuleBytes::from(module.clone()).hash();
-        Source { contract: "sample".parse().unwrap(), hash, module: (!is_compiled).then_some(module) }
+        Source {
+            contract: "sample".parse().unwrap(),
+            hash,
+            module: (!is_compiled).then_some(module),
+        }
     }
 
     fn wait_for(compiler: &Compiler) {
@@ -246,7 +269,12 @@ mod tests {
         let dir = tempdir().unwrap();
         let compiled_modules = CompiledModules::at(dir.path().join("contracts")).unwrap();
         let files = || -> BTreeSet<_> {
-            dir.path().join("contracts").read_dir().unwrap().map(|file| file.unwrap().path()).collect()
+            dir.path()
+                .join("contracts")
+                .read_dir()
+                .unwrap()
+                .map(|file| file.unwrap().path())
+                .collect()
         };
         let start = || {
             let engine = Arc::new(Engine::default().with(compiled_modules.clone()));

@@ -1,7 +1,7 @@
 //! Makes the entries by which transactions and records are found.
 //!
-//! Entries are only added. So they find all that was ever so, and more: what a failed transaction holds, too. Whoever
-//! reads them checks each candidate against the ledger.
+//! Entries are only added. So they find all that was ever so, and more: what a failed transaction
+//! holds, too. Whoever reads them checks each candidate against the ledger.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,16 +22,17 @@ use super::{
     scalar::{IndexKey as _, MANY},
     subject::{ALWAYS, Subject, may_link},
     table::{
-        Batch, IndexError, IndexProgress, PLACE_BYTES, Table, TransactionPosition, in_part, links_key, part_key,
-        places_key, records_key, trait_key,
+        Batch, IndexError, IndexProgress, PLACE_BYTES, Table, TransactionPosition, in_part,
+        links_key, part_key, places_key, records_key, trait_key,
     },
 };
 use crate::ledger::reader::ReadError;
 
-/// Limit: a write to the index ends when the blocks that were read, or the entries to write, have this many bytes.
+/// Limit: a write to the index ends when the blocks that were read, or the entries to write, have
+/// this many bytes.
 pub const BATCH_BYTES: usize = 1 << 20;
-/// Limit: most values of one field in one record that are indexed. A record with more is read for every query of that
-/// field.
+/// Limit: most values of one field in one record that are indexed. A record with more is read for
+/// every query of that field.
 pub const MAX_INDEXED_VALUES: usize = MAX_LINKS;
 /// The memory for an entry besides its key.
 const ENTRY_BYTES: usize = 128;
@@ -60,7 +61,12 @@ pub struct Entries<'a> {
 }
 
 impl<'a> Entries<'a> {
-    pub fn new(table: &'a Table, indexes: Indexes, registry: &'a Registry, state: SharedReader) -> Self {
+    pub fn new(
+        table: &'a Table,
+        indexes: Indexes,
+        registry: &'a Registry,
+        state: SharedReader,
+    ) -> Self {
         let pending = Pending { table, batch: Batch::new(), places: BTreeMap::new(), bytes: 0 };
         Self { indexes, pending, registry, state }
     }
@@ -71,9 +77,11 @@ impl<'a> Entries<'a> {
 
     /// The positions of the indexes that have records of this type, or of none.
     fn fields_for(&self, record_type: Option<&Name>) -> impl Iterator<Item = usize> + use<> {
-        let end = |of| self.indexes.partition_point(|(subject, _)| subject.record_type.as_ref() <= of);
+        let end =
+            |of| self.indexes.partition_point(|(subject, _)| subject.record_type.as_ref() <= of);
         let of_all = usize::from(self.has_always())..end(None);
-        let first = self.indexes.partition_point(|(subject, _)| subject.record_type.as_ref() < record_type);
+        let first =
+            self.indexes.partition_point(|(subject, _)| subject.record_type.as_ref() < record_type);
         of_all.chain(first.max(end(None))..end(record_type))
     }
 
@@ -81,7 +89,8 @@ impl<'a> Entries<'a> {
         self.has_always() && self.registry.record_types.get(record_type).is_some_and(may_link)
     }
 
-    /// Whether [`Self::add_records`] has anything to do with such a transaction. Otherwise it need not be decoded.
+    /// Whether [`Self::add_records`] has anything to do with such a transaction. Otherwise it need
+    /// not be decoded.
     pub fn wants_records(&self, kind: &Kind<'_>) -> bool {
         let has_fields = |record_type| self.fields_for(record_type).next().is_some();
         match kind {
@@ -100,7 +109,9 @@ impl<'a> Entries<'a> {
         author: &Identity,
         kind: Kind<'_>,
     ) -> Result<(), IndexError> {
-        if let Some((_, standing)) = self.indexes.first_mut().filter(|(subject, _)| *subject == ALWAYS) {
+        if let Some((_, standing)) =
+            self.indexes.first_mut().filter(|(subject, _)| *subject == ALWAYS)
+        {
             for (attribute, name) in traits(author, kind) {
                 self.pending.add(in_part(trait_key(attribute, &name), standing.part), place);
             }
@@ -109,12 +120,17 @@ impl<'a> Entries<'a> {
         self.pending.write_if_large()
     }
 
-    /// Adds a transaction by the values in its records, and keyed records by their values and links.
-    pub fn add_records(&mut self, place: TransactionPosition, body: &Body) -> Result<(), FollowError> {
+    /// Adds a transaction by the values in its records, and keyed records by their values and
+    /// links.
+    pub fn add_records(
+        &mut self,
+        place: TransactionPosition,
+        body: &Body,
+    ) -> Result<(), FollowError> {
         if let Operation::Record { record_type, contents, .. } = &body.operation {
-            return contents
-                .iter()
-                .try_for_each(|content| self.add_content(place, record_type.as_ref(), content, None));
+            return contents.iter().try_for_each(|content| {
+                self.add_content(place, record_type.as_ref(), content, None)
+            });
         }
         for edit in body.operation.edits() {
             self.add_edit(place, edit, self.id(edit, &body.author).as_ref())?;
@@ -123,15 +139,26 @@ impl<'a> Entries<'a> {
     }
 
     /// The same for a verified transaction, which may still have its edits decoded.
-    pub fn add_verified(&mut self, place: TransactionPosition, transaction: &Transaction) -> Result<(), FollowError> {
+    pub fn add_verified(
+        &mut self,
+        place: TransactionPosition,
+        transaction: &Transaction,
+    ) -> Result<(), FollowError> {
         if let Some(plan) = transaction.plan(self.registry) {
             return plan.edits().try_for_each(|(edit, id)| self.add_edit(place, edit, Some(id)));
         }
-        let body = transaction.body().map_err(|error| FollowError::Block(place.height, error.to_string()))?;
+        let body = transaction
+            .body()
+            .map_err(|error| FollowError::Block(place.height, error.to_string()))?;
         self.add_records(place, &body)
     }
 
-    fn add_edit(&mut self, place: TransactionPosition, edit: &Edit, id: Option<&RecordId>) -> Result<(), FollowError> {
+    fn add_edit(
+        &mut self,
+        place: TransactionPosition,
+        edit: &Edit,
+        id: Option<&RecordId>,
+    ) -> Result<(), FollowError> {
         let Some(content) = edit.content.as_ref().or(edit.before.as_ref()) else { return Ok(()) };
         // A cancellation keeps the content and the links of a revision that has its entries.
         let id = id.filter(|_| edit.content.is_some());
@@ -139,7 +166,9 @@ impl<'a> Entries<'a> {
         if let Some(id) = id.filter(|_| self.wants_links(&edit.record_type)) {
             // The content has only names. Which records they meant, the state says.
             let made = self.revision(id, edit.replaces.unwrap_or_default().saturating_add(1))?;
-            made.iter().filter(|made| made.height == place.height).for_each(|made| self.pending.add_links(id, made));
+            made.iter()
+                .filter(|made| made.height == place.height)
+                .for_each(|made| self.pending.add_links(id, made));
             self.pending.write_if_large()?;
         }
         Ok(())
@@ -170,7 +199,11 @@ impl<'a> Entries<'a> {
     }
 
     fn id(&self, edit: &Edit, author: &Identity) -> Option<RecordId> {
-        edit.id(self.registry.record_types.get(&edit.record_type)?.keyed.as_ref()?, &author.organisation).ok()
+        edit.id(
+            self.registry.record_types.get(&edit.record_type)?.keyed.as_ref()?,
+            &author.organisation,
+        )
+        .ok()
     }
 
     fn revision(&self, id: &RecordId, number: u64) -> Result<Option<Revision>, ReadError> {
@@ -182,10 +215,11 @@ impl<'a> Entries<'a> {
     }
 }
 
-/// Whether the replaced revision had the same text in a field, so that the record has its entry already.
+/// Whether the replaced revision had the same text in a field, so that the record has its entry
+/// already.
 fn keeps_text(edit: &Edit, field: &str) -> bool {
-    let [before, after] =
-        [&edit.before, &edit.content].map(|content| content.as_ref()?.in_place().ok()?.member(field)?.text());
+    let [before, after] = [&edit.before, &edit.content]
+        .map(|content| content.as_ref()?.in_place().ok()?.member(field)?.text());
     before.is_some() && before == after
 }
 
@@ -193,7 +227,9 @@ fn keeps_text(edit: &Edit, field: &str) -> bool {
 pub(super) fn keys(content: Json<'_>, field: &str) -> BTreeSet<Vec<u8>> {
     let mut keys = BTreeSet::new();
     // The usual value needs no copy.
-    if let Some(text) = content.member(field).and_then(Json::text).filter(|text| Amount::parse(text).is_none()) {
+    if let Some(text) =
+        content.member(field).and_then(Json::text).filter(|text| Amount::parse(text).is_none())
+    {
         keys.insert(Scalar::text(text).key());
         return keys;
     }
@@ -231,7 +267,12 @@ impl Pending<'_> {
         is_new
     }
 
-    fn add_value(&mut self, standing: &mut IndexProgress, value: &[u8], place: TransactionPosition) {
+    fn add_value(
+        &mut self,
+        standing: &mut IndexProgress,
+        value: &[u8],
+        place: TransactionPosition,
+    ) {
         let IndexProgress { number, part, .. } = *standing;
         if self.add(in_part(places_key(number, value), part), place) {
             self.add(part_key(number, part, value), place);
@@ -241,7 +282,9 @@ impl Pending<'_> {
 
     fn add_record(&mut self, standing: &IndexProgress, values: &BTreeSet<Vec<u8>>, id: &RecordId) {
         let record = id.state_key();
-        values.iter().for_each(|value| self.batch.add_record(records_key(standing.number, value), &record));
+        values
+            .iter()
+            .for_each(|value| self.batch.add_record(records_key(standing.number, value), &record));
     }
 
     fn add_links(&mut self, id: &RecordId, revision: &Revision) {
@@ -249,8 +292,9 @@ impl Pending<'_> {
         revision.links.iter().for_each(|target| self.batch.add_record(links_key(target), &source));
     }
 
-    /// The entries of one block may be much larger than the block. If the rest of the batch fails, these entries are
-    /// written again. No answer depends on them before the `IndexProgress` includes their block.
+    /// The entries of one block may be much larger than the block. If the rest of the batch fails,
+    /// these entries are written again. No answer depends on them before the `IndexProgress`
+    /// includes their block.
     fn write_if_large(&mut self) -> Result<(), IndexError> {
         if self.bytes > BATCH_BYTES {
             self.put_places();

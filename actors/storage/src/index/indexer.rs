@@ -1,13 +1,14 @@
-//! Keeps the index up to date. A thread of its own reads committed blocks, and writes the entries by which their
-//! transactions are found.
+//! Keeps the index up to date. A thread of its own reads committed blocks, and writes the entries
+//! by which their transactions are found.
 //!
 //! ```text
 //! Store ──watch: the new head──▶ Follower ──blocks──▶ entries ──one write for each batch──▶ Table
 //! ```
 //!
-//! Indexes that have reached the same height continue together. The index of a new field is made behind them, one batch
-//! at a time, in turns with theirs, until it has caught up. So meanwhile the other indexes still follow the head. The
-//! indexes of a record type come and go as the registry says, and pass over the blocks that have none of its records.
+//! Indexes that have reached the same height continue together. The index of a new field is made
+//! behind them, one batch at a time, in turns with theirs, until it has caught up. So meanwhile the
+//! other indexes still follow the head. The indexes of a record type come and go as the registry
+//! says, and pass over the blocks that have none of its records.
 
 use std::{
     collections::BTreeSet,
@@ -39,21 +40,26 @@ use super::{
     lists::Rows,
     query::Attribute,
     subject::{ALWAYS, Subject},
-    table::{Batch, BlockFacts, IndexError, IndexProgress, PART_PLACES, Table, TransactionPosition, trait_key},
+    table::{
+        Batch, BlockFacts, IndexError, IndexProgress, PART_PLACES, Table, TransactionPosition,
+        trait_key,
+    },
 };
 use crate::{ledger::Outline, observer::Observer};
 
 /// Limit: most blocks in one write: blocks may be empty.
 const BATCH_BLOCKS: usize = 256;
-/// After so many batches, the rows to which the last one has added are written as a whole. Otherwise a row to which
-/// each block adds, such as that of an author, would consist of thousands of additions, which each reader would have to
-/// merge. The number is odd because every other block may be empty. (RocksDB has an option for this,
-/// `max_successive_merges`. But it does nothing if it would have to read a file, and tries again with each addition.)
+/// After so many batches, the rows to which the last one has added are written as a whole.
+/// Otherwise a row to which each block adds, such as that of an author, would consist of thousands
+/// of additions, which each reader would have to merge. The number is odd because every other block
+/// may be empty. (RocksDB has an option for this, `max_successive_merges`. But it does nothing if
+/// it would have to read a file, and tries again with each addition.)
 const PUT_TOGETHER_EVERY: u32 = 257;
-/// This is not done for a batch that adds to more rows: with so many additions, each row is soon full.
+/// This is not done for a batch that adds to more rows: with so many additions, each row is soon
+/// full.
 const PUT_TOGETHER_ROWS: usize = 1_000;
-/// The pause after a new block, as long as no query waits. A batch of many blocks costs hardly more than one of a
-/// single block.
+/// The pause after a new block, as long as no query waits. A batch of many blocks costs hardly more
+/// than one of a single block.
 const REST: Duration = Duration::from_millis(100);
 /// The pause after a failure, such as a full disk.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -95,8 +101,8 @@ impl IndexerHandle {
 }
 
 impl Indexer {
-    /// Continues the indexes of these fields and of the types, and removes all others. If they belong to another chain,
-    /// they are made again from the beginning.
+    /// Continues the indexes of these fields and of the types, and removes all others. If they
+    /// belong to another chain, they are made again from the beginning.
     pub(super) fn new(
         table: Arc<Table>,
         chain: Arc<dyn Chain>,
@@ -107,14 +113,17 @@ impl Indexer {
         let is_of_this_chain = |standing: &IndexProgress| match standing.next.previous() {
             Some(Height::GENESIS) => standing.after == chain.network_at(Height::GENESIS),
             // If the ledger cannot be read now, indexing will find the error again.
-            Some(last) => chain.height_of(&standing.after).map_or(true, |found| found == Some(last)),
+            Some(last) => {
+                chain.height_of(&standing.after).map_or(true, |found| found == Some(last))
+            }
             None => false,
         };
         if !kept.iter().all(|(_, standing)| is_of_this_chain(standing)) {
             match kept.iter().filter_map(|(_, standing)| standing.next.previous()).max() {
                 Some(last) if last > chain.head() => log::info!(
                     height = chain.head().get();
-                    "the index goes up to block {last}, and the ledger only up to block {}: the index is rebuilt",
+                    "the index goes up to block {last}, and the ledger only up to block {}: the \
+                     index is rebuilt",
                     chain.head()
                 ),
                 _ => log::warn!("the index belongs to another chain, and is rebuilt"),
@@ -142,10 +151,12 @@ impl Indexer {
         Ok(follower)
     }
 
-    /// Removes the indexes that are not wanted with this registry, and begins those that are missing.
+    /// Removes the indexes that are not wanted with this registry, and begins those that are
+    /// missing.
     fn adopt(&mut self, registry: Arc<Registry>) -> Result<(), FollowError> {
         let mut wanted = Subject::wanted(&self.fields, &registry);
-        let unwanted: Indexes = self.indexes.extract_if(.., |(subject, _)| !wanted.remove(subject)).collect();
+        let unwanted: Indexes =
+            self.indexes.extract_if(.., |(subject, _)| !wanted.remove(subject)).collect();
         if !unwanted.is_empty() {
             // Queries must know before the entries are gone.
             self.removals += 1;
@@ -157,14 +168,19 @@ impl Indexer {
             }
             self.table.write(batch).inspect_err(|_| self.keep(unwanted))?;
         }
-        let taken: BTreeSet<u16> = self.indexes.iter().map(|(_, standing)| standing.number).collect();
+        let taken: BTreeSet<u16> =
+            self.indexes.iter().map(|(_, standing)| standing.number).collect();
         let (first, after) = (Height::GENESIS.next(), self.chain.network_at(Height::GENESIS));
         let begin = |number| IndexProgress { number, next: first, after, part: first, places: 0 };
-        let new: Indexes = wanted.into_iter().zip((0..).filter(|number| !taken.contains(number)).map(begin)).collect();
+        let new: Indexes = wanted
+            .into_iter()
+            .zip((0..).filter(|number| !taken.contains(number)).map(begin))
+            .collect();
         if !new.is_empty() {
             let mut entries = Entries::new(&self.table, new, &registry, self.chain.state());
             for (subject, standing) in &entries.indexes {
-                // Removes the entries of a former index with this number, in case their removal was lost in a crash.
+                // Removes the entries of a former index with this number, in case their removal was
+                // lost in a crash.
                 entries.pending.batch.remove(subject, standing.number);
             }
             let new = finish(entries)?;
@@ -224,19 +240,20 @@ impl Indexer {
         }
     }
 
-    /// Indexes one batch for the index that is furthest behind, and one for that which is furthest ahead. Returns
-    /// whether there is more to do.
+    /// Indexes one batch for the index that is furthest behind, and one for that which is furthest
+    /// ahead. Returns whether there is more to do.
     pub fn step(&mut self, head: Height) -> Result<bool, FollowError> {
         let registry = self.chain.registry();
         if !Arc::ptr_eq(&registry, &self.registry) {
             self.adopt(registry)?;
         }
-        let nexts: BTreeSet<Height> = self.indexes.iter().map(|(_, standing)| standing.next).collect();
+        let nexts: BTreeSet<Height> =
+            self.indexes.iter().map(|(_, standing)| standing.next).collect();
         let mut nexts = nexts.into_iter();
         let (last, second) = (nexts.next().unwrap_or_default(), nexts.next());
         let furthest = nexts.next_back().or(second).unwrap_or(last);
-        // Up to the height of the next index. From there on both continue together. Otherwise the slower one would
-        // always be behind by the blocks that the other one indexes meanwhile.
+        // Up to the height of the next index. From there on both continue together. Otherwise the
+        // slower one would always be behind by the blocks that the other one indexes meanwhile.
         if let Some(to) = second.and_then(Height::previous) {
             self.batch(last, to)?;
         }
@@ -246,27 +263,33 @@ impl Indexer {
         Ok(self.indexes.iter().any(|(_, standing)| standing.next <= head))
     }
 
-    /// Indexes blocks for all indexes that have got as far as `from`: as many as fit into a batch, and at most up to
-    /// `to`.
+    /// Indexes blocks for all indexes that have got as far as `from`: as many as fit into a batch,
+    /// and at most up to `to`.
     fn batch(&mut self, from: Height, to: Height) -> Result<(), FollowError> {
-        let these = self.indexes.iter().filter(|(_, standing)| standing.next == from).cloned().collect();
+        let these =
+            self.indexes.iter().filter(|(_, standing)| standing.next == from).cloned().collect();
         let mut entries = Entries::new(&self.table, these, &self.registry, self.chain.state());
         let always = entries.has_always();
         let (mut height, mut read, mut last) = (from, 0, None);
         let before = from.previous().filter(|_| always);
         let mut total = self.table.transactions_up_to(before.unwrap_or_default())?;
-        let (mut piece_at, mut of_types) = (self.chain.pieces(), transactions_of_types(&self.table, &entries.indexes));
+        let (mut piece_at, mut of_types) =
+            (self.chain.pieces(), transactions_of_types(&self.table, &entries.indexes));
         for _ in 0..BATCH_BLOCKS {
             if height > to || read > BATCH_BYTES || entries.pending.batch.bytes() > BATCH_BYTES {
                 break;
             }
             if let Some(lists) = &mut of_types {
                 let earlier = |first: Height, rows: &mut Rows<'_>| {
-                    Ok::<_, IndexError>(rows.first_block(height)?.map_or(first, |found| found.min(first)))
+                    Ok::<_, IndexError>(
+                        rows.first_block(height)?.map_or(first, |found| found.min(first)),
+                    )
                 };
                 height = lists.iter_mut().try_fold(to, earlier)?;
             }
-            for (_, standing) in entries.indexes.iter_mut().filter(|(_, standing)| standing.places >= PART_PLACES) {
+            for (_, standing) in
+                entries.indexes.iter_mut().filter(|(_, standing)| standing.places >= PART_PLACES)
+            {
                 (standing.part, standing.places) = (height, 0);
             }
             let (header, count) = match self.chain.recent(height) {
@@ -276,14 +299,24 @@ impl Indexer {
                 }
                 None => {
                     let outline = self.chain.outline(height)?;
-                    let Outline { header, transactions } = outline.ok_or_else(|| broken(height, &"it is missing"))?;
-                    read += add_stored(&mut piece_at, height, transactions, &mut entries, &mut self.has_private)?;
+                    let Outline { header, transactions } =
+                        outline.ok_or_else(|| broken(height, &"it is missing"))?;
+                    read += add_stored(
+                        &mut piece_at,
+                        height,
+                        transactions,
+                        &mut entries,
+                        &mut self.has_private,
+                    )?;
                     (header, transactions)
                 }
             };
             if always {
                 total += u64::from(count);
-                entries.pending.batch.put_block(height, BlockFacts { created: header.created, transactions: total });
+                entries
+                    .pending
+                    .batch
+                    .put_block(height, BlockFacts { created: header.created, transactions: total });
             }
             last = Some(header.hash(&self.chain.network_at(height)));
             height = height.next();
@@ -292,7 +325,8 @@ impl Indexer {
         let Some(after) = last else { return Ok(()) };
         self.batches = self.batches.wrapping_add(1);
         let places = &entries.pending.places;
-        let is_due = self.batches.is_multiple_of(PUT_TOGETHER_EVERY) && places.len() <= PUT_TOGETHER_ROWS;
+        let is_due =
+            self.batches.is_multiple_of(PUT_TOGETHER_EVERY) && places.len() <= PUT_TOGETHER_ROWS;
         let added_to: Option<Vec<Vec<u8>>> = is_due.then(|| places.keys().cloned().collect());
         for (_, standing) in &mut entries.indexes {
             (standing.next, standing.after) = (height, after);
@@ -313,8 +347,11 @@ impl Indexer {
         let Self { has_private, removals, .. } = *self;
         let mut progress = Progress { failed, has_private, removals, ..Progress::default() };
         for (subject, standing) in &self.indexes {
-            let index =
-                FieldProgress { field: subject.field.clone(), height: up_to(standing), number: standing.number };
+            let index = FieldProgress {
+                field: subject.field.clone(),
+                height: up_to(standing),
+                number: standing.number,
+            };
             match &subject.record_type {
                 None if *subject == ALWAYS => progress.height = index.height,
                 None => progress.fields.push(index),
@@ -325,7 +362,10 @@ impl Indexer {
         progress.is_being_made = self.progress.borrow().is_being_made
             && progress.height.get() + (BATCH_BLOCKS as u64) < self.chain.head().get();
         self.observer.indexed(progress.height);
-        progress.fields.iter().for_each(|field| self.observer.field_indexed(&field.field, field.height));
+        progress
+            .fields
+            .iter()
+            .for_each(|field| self.observer.field_indexed(&field.field, field.height));
         self.progress.send_replace(progress);
     }
 }
@@ -341,15 +381,26 @@ fn finish(Entries { indexes, mut pending, .. }: Entries<'_>) -> Result<Indexes, 
     Ok(indexes)
 }
 
-/// The transactions that these indexes need, if each is of a type. They are then behind what is always indexed.
+/// The transactions that these indexes need, if each is of a type. They are then behind what is
+/// always indexed.
 fn transactions_of_types<'a>(table: &'a Table, indexes: &Indexes) -> Option<Vec<Rows<'a>>> {
-    let types: Option<BTreeSet<_>> = indexes.iter().map(|(subject, _)| subject.record_type.as_ref()).collect();
-    Some(types?.into_iter().map(|name| Rows::new(table, trait_key(Attribute::RecordType, name.as_str()))).collect())
+    let types: Option<BTreeSet<_>> =
+        indexes.iter().map(|(subject, _)| subject.record_type.as_ref()).collect();
+    Some(
+        types?
+            .into_iter()
+            .map(|name| Rows::new(table, trait_key(Attribute::RecordType, name.as_str())))
+            .collect(),
+    )
 }
 
-/// Adds the transactions of a block that is in memory. Their records are decoded only if they are needed. Returns their
-/// size.
-fn add_recent(block: &DecidedBlock, entries: &mut Entries<'_>, has_private: &mut bool) -> Result<usize, FollowError> {
+/// Adds the transactions of a block that is in memory. Their records are decoded only if they are
+/// needed. Returns their size.
+fn add_recent(
+    block: &DecidedBlock,
+    entries: &mut Entries<'_>,
+    has_private: &mut bool,
+) -> Result<usize, FollowError> {
     let (mut place, mut bytes) = (TransactionPosition::first_of(block.header.height), 0);
     for transaction in &block.transactions {
         let kind = transaction.effect.kind();

@@ -1,10 +1,12 @@
-//! Follows the links of a record, as they were at one moment: to what it names, and to what names it.
+//! Follows the links of a record, as they were at one moment: to what it names, and to what names
+//! it.
 //!
-//! A revision has its own links. For the other direction, the index has each record that ever named a target, and its
-//! revision at the moment says whether it did then.
+//! A revision has its own links. For the other direction, the index has each record that ever named
+//! a target, and its revision at the moment says whether it did then.
 //!
-//! A walk is by breadth, and in the order of keys. So it is the same at every node, and a page finds its beginning by
-//! walking again. One step needs no such repetition, and has no bound. An answer is whole, or refused.
+//! A walk is by breadth, and in the order of keys. So it is the same at every node, and a page
+//! finds its beginning by walking again. One step needs no such repetition, and has no bound. An
+//! answer is whole, or refused.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -87,15 +89,29 @@ pub(super) fn page(
     }
     let (state, mut page, mut bytes) = (chain.state(), LinkPage::default(), 0);
     let records = RecordTable::at(&*state, query.as_of.moment);
-    for &direction in query.directions.iter().filter(|direction| begin.is_none_or(|(first, _)| first <= *direction)) {
+    for &direction in query
+        .directions
+        .iter()
+        .filter(|direction| begin.is_none_or(|(first, _)| first <= *direction))
+    {
         let begin = begin.filter(|(first, _)| *first == direction).map(|(_, id)| id);
         // A deeper walk passes over what is before the page; one step begins there.
         let (from, mut awaited) = if query.depth == 1 { (begin, None) } else { (None, begin) };
-        let mut walk = Walk { table, records: &records, private, query, direction, seen: BTreeSet::new(), work: 0 };
+        let mut walk = Walk {
+            table,
+            records: &records,
+            private,
+            query,
+            direction,
+            seen: BTreeSet::new(),
+            work: 0,
+        };
         let stopped = walk.run(from, |id, links| {
             awaited.take_if(|first| **first == *id);
             if awaited.is_none() {
-                if !page.links.is_empty() && (page.links.len() + links.len() > limit || bytes >= PAGE_BYTES) {
+                if !page.links.is_empty()
+                    && (page.links.len() + links.len() > limit || bytes >= PAGE_BYTES)
+                {
                     return ControlFlow::Break(());
                 }
                 bytes += links.iter().map(|link| size(&link.revision)).sum::<usize>();
@@ -124,7 +140,8 @@ struct Walk<'a> {
 type Neighbours<'a> = Box<dyn Iterator<Item = Result<RecordId, SearchError>> + 'a>;
 
 impl<'a> Walk<'a> {
-    /// Passes on the records of each name that is reached. Returns the name at which the walk stopped early.
+    /// Passes on the records of each name that is reached. Returns the name at which the walk
+    /// stopped early.
     fn run(
         &mut self,
         from: Option<&RecordId>,
@@ -165,13 +182,17 @@ impl<'a> Walk<'a> {
         Ok(None)
     }
 
-    /// The records with this name. A reference to it means the public one, unless that is cancelled.
+    /// The records with this name. A reference to it means the public one, unless that is
+    /// cancelled.
     fn get(&self, id: &RecordId) -> Result<Vec<ViewedRecord>, SearchError> {
         if let Some(private) = self.private.filter(|_| *id == self.query.record) {
-            return Ok(Vec::from_iter(private.view.get(id)?.map(|start| private.complete(start)).transpose()?));
+            return Ok(Vec::from_iter(
+                private.view.get(id)?.map(|start| private.complete(start)).transpose()?,
+            ));
         }
         let public = self.records.get(id).map_err(ReadError::from)?;
-        let is_meant = self.direction == Direction::Out && public.as_ref().is_some_and(|found| !found.cancelled);
+        let is_meant = self.direction == Direction::Out
+            && public.as_ref().is_some_and(|found| !found.cancelled);
         let mut all = Vec::from_iter(public.map(|found| ViewedRecord::public(id.clone(), found)));
         if let Some(private) = self.private.filter(|_| !is_meant) {
             for found in private.get(id, &[])? {
@@ -188,17 +209,26 @@ impl<'a> Walk<'a> {
             return Ok(vec![]);
         }
         let mut found = self.get(id)?;
-        let work = found.iter().map(|one| size(&one.revision) / WORK_BYTES + private_cost(one) * RECORD_WORK);
+        let work = found
+            .iter()
+            .map(|one| size(&one.revision) / WORK_BYTES + private_cost(one) * RECORD_WORK);
         self.work += RECORD_WORK + work.sum::<usize>();
-        found.retain(|one| self.direction == Direction::Out || one.revision.links.binary_search(via).is_ok());
+        found.retain(|one| {
+            self.direction == Direction::Out || one.revision.links.binary_search(via).is_ok()
+        });
         self.seen.extend(found.first().map(|_| id.clone()));
         Ok(found)
     }
 
     /// The records that may be one step away, from `from` on.
-    fn neighbours(&self, of: &RecordId, from: Option<&RecordId>) -> Result<Neighbours<'a>, SearchError> {
+    fn neighbours(
+        &self,
+        of: &RecordId,
+        from: Option<&RecordId>,
+    ) -> Result<Neighbours<'a>, SearchError> {
         if self.direction == Direction::Out {
-            let mut links: BTreeSet<_> = self.get(of)?.into_iter().flat_map(|found| found.revision.links).collect();
+            let mut links: BTreeSet<_> =
+                self.get(of)?.into_iter().flat_map(|found| found.revision.links).collect();
             links.retain(|link| from <= Some(link));
             return Ok(Box::new(links.into_iter().map(Ok)));
         }
@@ -209,7 +239,10 @@ impl<'a> Walk<'a> {
         }
         let mut from = from.map(RecordId::state_key).unwrap_or_default();
         let mut next = move || -> Result<Option<RecordId>, SearchError> {
-            let firsts = lists.iter_mut().map(|list| list.seek(table, &from)).collect::<Result<Vec<_>, _>>()?;
+            let firsts = lists
+                .iter_mut()
+                .map(|list| list.seek(table, &from))
+                .collect::<Result<Vec<_>, _>>()?;
             let Some(first) = firsts.into_iter().flatten().min() else { return Ok(None) };
             let id = table.id_of(&first)?;
             from = behind(first);

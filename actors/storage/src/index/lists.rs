@@ -5,7 +5,9 @@ use rocksdb::DBRawIterator;
 
 use super::{
     query::Order,
-    table::{IndexError, PLACE_BYTES, Table, TransactionPosition, in_part, part_key, part_of, places_key},
+    table::{
+        IndexError, PLACE_BYTES, Table, TransactionPosition, in_part, part_key, part_of, places_key,
+    },
 };
 
 /// The places of transactions that meet one part of a query.
@@ -14,14 +16,15 @@ pub enum List<'a> {
     Any(Vec<Rows<'a>>),
     /// Transactions with a value in a range.
     Range(Range<'a>),
-    /// Transactions of a key, or with a value in a range, if they are few: all their places, in the order of the chain.
+    /// Transactions of a key, or with a value in a range, if they are few: all their places, in the
+    /// order of the chain.
     Few(Vec<TransactionPosition>),
     /// What is in a list, and the places of a trait or a value besides.
     Or(Box<List<'a>>, Rows<'a>),
 }
 
-/// Most rows and places of a range that are read and sorted at once. The latter are about as many as a part of the
-/// chain has.
+/// Most rows and places of a range that are read and sorted at once. The latter are about as many
+/// as a part of the chain has.
 const FEW_ROWS: usize = 256;
 const FEW_PLACES: usize = 10_000;
 
@@ -29,7 +32,8 @@ const FEW_PLACES: usize = 10_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Next {
     place: TransactionPosition,
-    /// If `false`, the list has nothing before this place, and it is not known yet what it has from there on.
+    /// If `false`, the list has nothing before this place, and it is not known yet what it has from
+    /// there on.
     is_found: bool,
 }
 
@@ -130,12 +134,15 @@ impl<'a> Rows<'a> {
 
     /// The first block from `from` on that has a place.
     pub fn first_block(&mut self, from: Height) -> Result<Option<Height>, IndexError> {
-        Ok(self.seek(TransactionPosition::first_of(from), Order::OldestFirst, &mut 0)?.map(|place| place.height))
+        Ok(self
+            .seek(TransactionPosition::first_of(from), Order::OldestFirst, &mut 0)?
+            .map(|place| place.height))
     }
 
     /// The number of places in these blocks. Stops counting at `most`.
     pub fn count(&mut self, from: Height, to: Height, most: u64) -> Result<u64, IndexError> {
-        let within = TransactionPosition::first_of(from).to_bytes()..=TransactionPosition::last_of(to).to_bytes();
+        let within = TransactionPosition::first_of(from).to_bytes()
+            ..=TransactionPosition::last_of(to).to_bytes();
         let mut count = 0;
         self.begin(from)?;
         while let Some((_, row)) = self.table.row(&self.rows)?.filter(|_| count < most) {
@@ -150,8 +157,8 @@ impl<'a> Rows<'a> {
     }
 }
 
-/// Reads the places of a range of values, one part of the chain after another. A part has few enough places to sort
-/// them.
+/// Reads the places of a range of values, one part of the chain after another. A part has few
+/// enough places to sort them.
 pub struct Range<'a> {
     table: &'a Table,
     rows: DBRawIterator<'a>,
@@ -169,11 +176,19 @@ const ROWS_PER_LOOK: usize = 32;
 
 impl<'a> Range<'a> {
     fn new(table: &'a Table, number: u16, keys: [Vec<u8>; 2]) -> Self {
-        let rows = table.keys(part_key(number, Height::GENESIS, &[]), part_key(number + 1, Height::GENESIS, &[]));
+        let rows = table.keys(
+            part_key(number, Height::GENESIS, &[]),
+            part_key(number + 1, Height::GENESIS, &[]),
+        );
         Self { table, rows, number, keys, part: None, places: Vec::new() }
     }
 
-    fn seek(&mut self, from: TransactionPosition, order: Order, cost: &mut usize) -> Result<Option<Next>, IndexError> {
+    fn seek(
+        &mut self,
+        from: TransactionPosition,
+        order: Order,
+        cost: &mut usize,
+    ) -> Result<Option<Next>, IndexError> {
         // The part that contains this place, if it has any rows.
         let own = self.part(from.height, Order::NewestFirst)?;
         let part = match (own, order) {
@@ -194,7 +209,8 @@ impl<'a> Range<'a> {
         Ok(behind.map(|height| Next { place: first_within(height, order), is_found: false }))
     }
 
-    /// The first part that begins at or after this block. For `NewestFirst`, the last one that begins at or before it.
+    /// The first part that begins at or after this block. For `NewestFirst`, the last one that
+    /// begins at or before it.
     fn part(&mut self, height: Height, order: Order) -> Result<Option<Height>, IndexError> {
         let height = if order == Order::NewestFirst { height.next() } else { height };
         seek(&mut self.rows, &part_key(self.number, height, &[]), order);
@@ -207,7 +223,9 @@ impl<'a> Range<'a> {
         self.places.clear();
         self.rows.seek(from);
         let mut read = 0;
-        while let Some((_, row)) = self.table.row(&self.rows)?.filter(|(key, _)| *key < to.as_slice()) {
+        while let Some((_, row)) =
+            self.table.row(&self.rows)?.filter(|(key, _)| *key < to.as_slice())
+        {
             self.places.extend(places(row));
             read += 1;
             self.rows.next();
@@ -222,7 +240,10 @@ impl<'a> Range<'a> {
 }
 
 fn places(row: &[u8]) -> impl Iterator<Item = TransactionPosition> {
-    row.as_chunks::<PLACE_BYTES>().0.iter().filter_map(|place| TransactionPosition::from_bytes(place))
+    row.as_chunks::<PLACE_BYTES>()
+        .0
+        .iter()
+        .filter_map(|place| TransactionPosition::from_bytes(place))
 }
 
 fn seek(rows: &mut DBRawIterator<'_>, key: &[u8], order: Order) {
@@ -240,21 +261,30 @@ impl<'a> List<'a> {
     }
 
     /// Where the list continues from this place on, in this order.
-    fn seek(&mut self, from: TransactionPosition, order: Order, cost: &mut usize) -> Result<Option<Next>, IndexError> {
+    fn seek(
+        &mut self,
+        from: TransactionPosition,
+        order: Order,
+        cost: &mut usize,
+    ) -> Result<Option<Next>, IndexError> {
         // The list within it counts the look.
         *cost += usize::from(!matches!(self, Self::Or(..)));
         let place = match self {
             Self::Any(lists) => {
                 let mut nearest = None;
                 for rows in lists {
-                    nearest =
-                        rows.seek(from, order, cost)?.into_iter().chain(nearest).reduce(|a, b| nearer(a, b, order));
+                    nearest = rows
+                        .seek(from, order, cost)?
+                        .into_iter()
+                        .chain(nearest)
+                        .reduce(|a, b| nearer(a, b, order));
                 }
                 nearest
             }
             Self::Range(range) => return range.seek(from, order, cost),
             Self::Or(list, others) => {
-                let other = others.seek(from, order, cost)?.map(|place| Next { place, is_found: true });
+                let other =
+                    others.seek(from, order, cost)?.map(|place| Next { place, is_found: true });
                 let both = list.seek(from, order, cost)?.into_iter().chain(other);
                 return Ok(both.reduce(|a, b| {
                     match (a.place == b.place, nearer(a.place, b.place, order) == a.place) {
@@ -271,7 +301,10 @@ impl<'a> List<'a> {
 }
 
 /// All places in these rows, sorted. `None` if there are too many.
-fn few(table: &Table, [from, to]: [Vec<u8>; 2]) -> Result<Option<Vec<TransactionPosition>>, IndexError> {
+fn few(
+    table: &Table,
+    [from, to]: [Vec<u8>; 2],
+) -> Result<Option<Vec<TransactionPosition>>, IndexError> {
     let (mut rows, mut found) = (table.keys(from, to), Vec::new());
     rows.seek_to_first();
     for _ in 0..FEW_ROWS {
@@ -331,8 +364,8 @@ pub enum SearchOutcome {
     Nothing,
 }
 
-/// The first place from `from` on that is in all lists. Adds the number of looks into lists to `cost`. Stops when that
-/// reaches `most`, but not before the search has advanced.
+/// The first place from `from` on that is in all lists. Adds the number of looks into lists to
+/// `cost`. Stops when that reaches `most`, but not before the search has advanced.
 pub fn in_all(
     lists: &mut [List<'_>],
     from: TransactionPosition,

@@ -1,4 +1,5 @@
-//! Finds transactions, and keyed records, by their content and links, with indexes that each node makes for itself.
+//! Finds transactions, and keyed records, by their content and links, with indexes that each node
+//! makes for itself.
 //!
 //! | module | contains |
 //! |---|---|
@@ -16,9 +17,9 @@
 //! | [`private`] | the private records in both |
 //! | [`private_indexer`] | the thread that writes their encrypted index |
 //!
-//! Each node indexes the fields that record types name, and those that it chooses (`indexes` in its configuration).
-//! Whatever a node has chosen, it gives the same answers as the others, or refuses. An answer that lacks the latest
-//! blocks says so.
+//! Each node indexes the fields that record types name, and those that it chooses (`indexes` in its
+//! configuration). Whatever a node has chosen, it gives the same answers as the others, or refuses.
+//! An answer that lacks the latest blocks says so.
 
 mod entries;
 mod indexer;
@@ -74,7 +75,8 @@ use crate::{
 /// The name of its directory within a node's data directory.
 pub const DIRECTORY: &str = "index";
 
-/// Reads the piece that contains the transaction at a place. `None` if the block has fewer transactions.
+/// Reads the piece that contains the transaction at a place. `None` if the block has fewer
+/// transactions.
 pub type Pieces<'a> = Box<dyn FnMut(TransactionPosition) -> Result<Option<Piece>, ReadError> + 'a>;
 
 /// The chain that is indexed, and from which transactions are read.
@@ -145,11 +147,11 @@ impl Chain for Reader {
 /// The progress of the indexes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// The height up to which everything is indexed that always is: times, authors, organisations, operations, record
-    /// types, contracts and links.
+    /// The height up to which everything is indexed that always is: times, authors, organisations,
+    /// operations, record types, contracts and links.
     pub height: Height,
-    /// Whether the indexes are still being made from old blocks: they have not come near the head since the node
-    /// started.
+    /// Whether the indexes are still being made from old blocks: they have not come near the head
+    /// since the node started.
     pub is_being_made: bool,
     /// Whether there may be private records. Otherwise no query needs to look for them.
     has_private: bool,
@@ -172,8 +174,8 @@ pub struct FieldProgress {
 }
 
 impl FieldProgress {
-    /// Whether this index is still being made: together with all others, or later than they, because it was added
-    /// later.
+    /// Whether this index is still being made: together with all others, or later than they,
+    /// because it was added later.
     pub fn is_being_made(&self, progress: &Progress) -> bool {
         progress.is_being_made || self.height < progress.height
     }
@@ -205,11 +207,14 @@ pub fn open(
     observer: Arc<dyn Observer>,
 ) -> Result<(Index, Indexer), IndexError> {
     let table = Arc::new(Table::open(&settings.directory)?);
-    let follower =
-        Indexer::new(table.clone(), chain.clone(), &settings.fields, observer).map_err(|error| match error {
+    let follower = Indexer::new(table.clone(), chain.clone(), &settings.fields, observer).map_err(
+        |error| match error {
             FollowError::Index(error) => error,
-            error => IndexError::Unusable { path: settings.directory.clone(), reason: error.to_string() },
-        })?;
+            error => {
+                IndexError::Unusable { path: settings.directory.clone(), reason: error.to_string() }
+            }
+        },
+    )?;
     let (progress, asked) = follower.handles();
     Ok((Index { table, chain, progress, asked }, follower))
 }
@@ -219,8 +224,9 @@ impl Index {
         self.progress.borrow().clone()
     }
 
-    /// Waits until the index has reached the current head, or `to` if that is lower, but no longer than `most`. Does
-    /// not wait while the whole index is being made. Returns the height that was to be reached.
+    /// Waits until the index has reached the current head, or `to` if that is lower, but no longer
+    /// than `most`. Does not wait while the whole index is being made. Returns the height that was
+    /// to be reached.
     pub async fn reach(&self, to: Option<Height>, most: Duration) -> Height {
         let head = self.chain.head();
         let wanted = to.map_or(head, |to| to.min(head));
@@ -233,14 +239,16 @@ impl Index {
             return wanted;
         }
         self.asked.notify_one();
-        let reached = progress.wait_for(|progress| progress.height >= wanted || progress.failed.is_some());
+        let reached =
+            progress.wait_for(|progress| progress.height >= wanted || progress.failed.is_some());
         // If the index has not got there, the answer tells how far it goes.
         let _late = tokio::time::timeout(most, reached).await;
         wanted
     }
 
-    /// Returns at most `limit` transactions that match a query, from `begin` on. `private` has the private records that
-    /// the asker may see. This reads much, so it must not run on an event loop.
+    /// Returns at most `limit` transactions that match a query, from `begin` on. `private` has the
+    /// private records that the asker may see. This reads much, so it must not run on an event
+    /// loop.
     pub fn search(
         &self,
         question: &TransactionQuery,
@@ -249,7 +257,9 @@ impl Index {
         private: Option<MemberView<'_>>,
     ) -> Result<Page, SearchError> {
         let (table, chain) = (&*self.table, &*self.chain);
-        self.answer(|progress| Search { table, chain, progress, question, private }.page(begin, limit))
+        self.answer(|progress| {
+            Search { table, chain, progress, question, private }.page(begin, limit)
+        })
     }
 
     /// Like [`Self::search`], for the records of a type with a key.
@@ -261,7 +271,9 @@ impl Index {
         private: Option<&PrivateSource<'_>>,
     ) -> Result<RecordPage, SearchError> {
         let (table, chain) = (&*self.table, &*self.chain);
-        self.answer(|progress| Listing { table, chain, progress, query, private }.page(begin, limit))
+        self.answer(|progress| {
+            Listing { table, chain, progress, query, private }.page(begin, limit)
+        })
     }
 
     /// Like [`Self::search`], for the links of a record.
@@ -276,14 +288,17 @@ impl Index {
         links::page((&self.table, &*self.chain, indexed), query, begin, limit, private)
     }
 
-    /// The first block from `from` on that may have records of a type. Any may that is not indexed yet.
+    /// The first block from `from` on that may have records of a type. Any may that is not indexed
+    /// yet.
     pub fn next_block_of(&self, record_type: &Name, from: Height) -> Result<Height, SearchError> {
         let unknown = from.max(self.progress.borrow().height.next());
-        let found = Rows::new(&self.table, trait_key(Attribute::RecordType, record_type.as_str())).first_block(from)?;
+        let found = Rows::new(&self.table, trait_key(Attribute::RecordType, record_type.as_str()))
+            .first_block(from)?;
         Ok(found.map_or(unknown, |found| found.min(unknown)))
     }
 
-    /// Answers again if a changed type has lost an index meanwhile: its entries may have been missed.
+    /// Answers again if a changed type has lost an index meanwhile: its entries may have been
+    /// missed.
     fn answer<T>(&self, by: impl Fn(&Progress) -> T) -> T {
         loop {
             let progress = self.progress();

@@ -6,10 +6,12 @@ use thiserror::Error;
 use super::table::IndexError;
 use crate::{ledger::reader::ReadError, vault::VaultError};
 
-/// Limit: most transactions that are read for a query without an index. Beyond it: 409, with the missing fields.
+/// Limit: most transactions that are read for a query without an index. Beyond it: 409, with the
+/// missing fields.
 pub const SCANNED_TRANSACTIONS: u64 = 20_000;
-/// Limit: most work for a page, in looks of about ten microseconds. A list costs one. So does a transaction or a record
-/// with a key, with more for its size. Then the page ends, with a place to continue from.
+/// Limit: most work for a page, in looks of about ten microseconds. A list costs one. So does a
+/// transaction or a record with a key, with more for its size. Then the page ends, with a place to
+/// continue from.
 pub const COST: usize = 20_000;
 /// What is read costs one more look for each so many bytes.
 pub const LOOK_BYTES: usize = 1 << 10;
@@ -28,16 +30,19 @@ pub enum SearchError {
     #[error("block {0} does not read: {1}")]
     Block(Height, String),
     #[error(
-        "this node has no index of {}, and there are more than {SCANNED_TRANSACTIONS} transactions to look through: have \
-         its operator add one to 'indexes' in its file, ask another node, or ask for fewer blocks ('from' and 'to', \
-         'since' and 'until')", .0.join(" or ")
+        "this node has no index of {}, and there are more than {SCANNED_TRANSACTIONS} transactions \
+         to look through: have its operator add one to 'indexes' in its file, ask another node, or \
+         ask for fewer blocks ('from' and 'to', 'since' and 'until')", .0.join(" or ")
     )]
     NotIndexed(Vec<String>),
-    #[error("this node's index goes only up to block {indexed}, and the answer needs block {asked}; ask again soon")]
+    #[error(
+        "this node's index goes only up to block {indexed}, and the answer needs block {asked}; \
+         ask again soon"
+    )]
     Behind { indexed: Height, asked: Height },
     #[error(
-        "the links lead further than one walk may go: {0} records, or fewer large ones. Ask with depth=1, \
-         which has no bound, and again for each record that is found"
+        "the links lead further than one walk may go: {0} records, or fewer large ones. Ask with \
+         depth=1, which has no bound, and again for each record that is found"
     )]
     TooManyLinks(usize),
     #[error("{0}")]

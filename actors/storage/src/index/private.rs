@@ -22,7 +22,8 @@ use crate::vault::{
 pub struct PrivateSource<'a> {
     pub(super) view: &'a RecordView<'a, SharedReader>,
     pub(super) contents: &'a IndexedContents<'a>,
-    /// The records that were skipped, or left without links, and of which no missing revision can be named.
+    /// The records that were skipped, or left without links, and of which no missing revision can
+    /// be named.
     incomplete: Cell<usize>,
 }
 
@@ -43,7 +44,11 @@ impl<'a> PrivateSource<'a> {
     }
 
     /// The records with this id, of these holders or of any.
-    pub(super) fn get(&self, id: &RecordId, holders: &[Name]) -> Result<Vec<ViewedRecord>, HoldingsError> {
+    pub(super) fn get(
+        &self,
+        id: &RecordId,
+        holders: &[Name],
+    ) -> Result<Vec<ViewedRecord>, HoldingsError> {
         let mut found = Vec::new();
         let all = RecordView { holders, ..*self.view }.namesakes(id)?;
         for held in all.iter().filter(|held| held.id == *id) {
@@ -57,17 +62,29 @@ impl<'a> PrivateSource<'a> {
         Ok(self.available(&found.id, self.view.complete(found.clone()))?.unwrap_or(found))
     }
 
-    fn available<T>(&self, id: &RecordId, read: Result<T, HoldingsError>) -> Result<Option<T>, HoldingsError> {
+    fn available<T>(
+        &self,
+        id: &RecordId,
+        read: Result<T, HoldingsError>,
+    ) -> Result<Option<T>, HoldingsError> {
         match read {
-            Err(HoldingsError::Refused(PrivateRefused::NotHere)) if self.contents.note_missed(&id.record_type)? => {}
-            Err(HoldingsError::Refused(PrivateRefused::NotHere)) => self.incomplete.set(self.incomplete.get() + 1),
-            Err(HoldingsError::Refused(refused)) if refused == PrivateRefused::from(EditRefusal::Purged) => {}
+            Err(HoldingsError::Refused(PrivateRefused::NotHere))
+                if self.contents.note_missed(&id.record_type)? => {}
+            Err(HoldingsError::Refused(PrivateRefused::NotHere)) => {
+                self.incomplete.set(self.incomplete.get() + 1)
+            }
+            Err(HoldingsError::Refused(refused))
+                if refused == PrivateRefused::from(EditRefusal::Purged) => {}
             other => return other.map(Some),
         }
         Ok(None)
     }
 
-    pub(super) fn is_indexed(&self, record_type: &Name, subject: &[u8]) -> Result<bool, HoldingsError> {
+    pub(super) fn is_indexed(
+        &self,
+        record_type: &Name,
+        subject: &[u8],
+    ) -> Result<bool, HoldingsError> {
         Ok(self
             .contents
             .scan(&self.contents.prefix(record_type, &[COMPLETE, subject]), &[])
@@ -76,12 +93,20 @@ impl<'a> PrivateSource<'a> {
             .is_some())
     }
 
-    /// The first record from `from` on in a list of the index. Both are given as keys of public records in the state.
-    pub(super) fn seek(&self, (record_type, list): &List, from: &[u8]) -> Result<Option<Vec<u8>>, HoldingsError> {
+    /// The first record from `from` on in a list of the index. Both are given as keys of public
+    /// records in the state.
+    pub(super) fn seek(
+        &self,
+        (record_type, list): &List,
+        from: &[u8],
+    ) -> Result<Option<Vec<u8>>, HoldingsError> {
         let (start, list) = (start_of(record_type), self.contents.prefix(record_type, &[list]));
-        let Some(name) = from.max(start.as_slice()).strip_prefix(start.as_slice()) else { return Ok(None) };
+        let Some(name) = from.max(start.as_slice()).strip_prefix(start.as_slice()) else {
+            return Ok(None);
+        };
         for entry in self.contents.scan(&list, &[list.as_slice(), name].concat()) {
-            if let Some(key) = state_key(record_type, &entry?).filter(|key| key.as_slice() >= from) {
+            if let Some(key) = state_key(record_type, &entry?).filter(|key| key.as_slice() >= from)
+            {
                 return Ok(Some(key));
             }
         }

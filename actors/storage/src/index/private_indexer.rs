@@ -1,8 +1,8 @@
 //! Writes the [index of private records](crate::vault::index) on a thread of its own.
 //!
-//! It reads the blocks in order. A revision whose content is not here gets an entry that awaits it. The marker moves past
-//! a block together with its entries, which also note its purges, and every step can be repeated. So a crash loses
-//! nothing.
+//! It reads the blocks in order. A revision whose content is not here gets an entry that awaits it.
+//! The marker moves past a block together with its entries, which also note its purges, and every
+//! step can be repeated. So a crash loses nothing.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,8 +36,8 @@ use crate::{
     vault::{
         Vault, VaultError,
         index::{
-            AWAITED_AS_HOLDER, AWAITED_AS_READER, COMPLETE, KEYS, LINKS, PRESENT, PURGED, Partition, Status, Trace,
-            VALUES, entry, location, purged_scope, subject, target,
+            AWAITED_AS_HOLDER, AWAITED_AS_READER, COMPLETE, KEYS, LINKS, PRESENT, PURGED,
+            Partition, Status, Trace, VALUES, entry, location, purged_scope, subject, target,
         },
         sorted_set::{MAX_ENTRY_BYTES, SetError},
     },
@@ -45,7 +45,8 @@ use crate::{
 
 /// An index of another format is rebuilt.
 const FORMAT: u8 = 2;
-/// Most blocks between two markers. A node that starts is not ready before it has read those after the last one again.
+/// Most blocks between two markers. A node that starts is not ready before it has read those after
+/// the last one again.
 const MARK_EVERY: u64 = 32;
 /// Most records of one step, and most blocks that the index lacks before it counts as being built.
 const AT_ONCE: usize = 1_024;
@@ -79,7 +80,9 @@ impl PrivateIndexer {
         vault.index.status().is_running = Some(true);
         vault.index.wake();
         let shared = vault.clone();
-        let thread = thread::Builder::new().name("private-indexer".into()).spawn(move || run(&shared, &ledger))?;
+        let thread = thread::Builder::new()
+            .name("private-indexer".into())
+            .spawn(move || run(&shared, &ledger))?;
         Ok(Self { vault, thread: Some(thread) })
     }
 }
@@ -99,8 +102,12 @@ fn is_stopped(status: &Status) -> bool {
 fn run(vault: &Vault, ledger: &Reader) {
     while !is_stopped(&vault.index.status()) {
         if let Err(error) = Writer::resume(vault, ledger).and_then(Writer::follow) {
-            log::error!(error:%; "private records cannot be indexed: {error}; trying again in {} s", PAUSE.as_secs());
-            vault.index.status().is_damaged |= matches!(&error, Failure::Set(cause) if cause.is_damage());
+            log::error!(
+                error:%;
+                "private records cannot be indexed: {error}; trying again in {} s", PAUSE.as_secs()
+            );
+            vault.index.status().is_damaged |=
+                matches!(&error, Failure::Set(cause) if cause.is_damage());
             vault.index.wait(PAUSE, is_stopped);
         }
     }
@@ -111,7 +118,12 @@ fn run(vault: &Vault, ledger: &Reader) {
 fn marker(ledger: &Reader, height: Height, arrivals: u64) -> Result<Vec<u8>, ReadError> {
     let network = ledger.lineage().network_at(height);
     let block = if height == Height::GENESIS { None } else { ledger.outline(height)? };
-    Ok(codec::encode(&(FORMAT, height, block.map_or(network, |block| block.header.hash(&network)), arrivals)))
+    Ok(codec::encode(&(
+        FORMAT,
+        height,
+        block.map_or(network, |block| block.header.hash(&network)),
+        arrivals,
+    )))
 }
 
 fn trace(scope: &Scope, tag: &Hash) -> Trace {
@@ -135,8 +147,15 @@ fn scope_of(partition: &Partition, location: &Location) -> Scope {
 }
 
 /// The entries which say that all indexes of a type are complete.
-fn completions(partition: &Partition, record_type: &RecordType, registry: &Registry) -> BTreeSet<Vec<u8>> {
-    let links = registry.references_of(&partition.record_type).into_iter().map(|(field, _)| subject(LINKS, field));
+fn completions(
+    partition: &Partition,
+    record_type: &RecordType,
+    registry: &Registry,
+) -> BTreeSet<Vec<u8>> {
+    let links = registry
+        .references_of(&partition.record_type)
+        .into_iter()
+        .map(|(field, _)| subject(LINKS, field));
     let all = fields_of(record_type).map(|field| subject(VALUES, field)).chain(links);
     all.map(|subject| partition.prefix(&[COMPLETE, &subject])).collect()
 }
@@ -156,7 +175,8 @@ struct Writer<'a> {
     partitions: BTreeMap<Partition, Vec<String>>,
     /// The partitions with a new index, each with the entry of the next record to add to it.
     backlog: BTreeMap<Partition, Vec<u8>>,
-    /// The partitions that may have entries of purged records: those being removed, and the next entry to check.
+    /// The partitions that may have entries of purged records: those being removed, and the next
+    /// entry to check.
     sweeps: BTreeMap<Partition, (PurgedRecords, Vec<u8>)>,
     /// What is not written yet.
     entries: Vec<Vec<u8>>,
@@ -168,16 +188,26 @@ impl<'a> Writer<'a> {
     fn resume(vault: &'a Vault, ledger: &'a Reader) -> Result<Self, Failure> {
         let (index, mut height) = (&vault.index, Height::GENESIS);
         let registry = ledger.registry();
-        let (is_damaged, moved) = (index.status().is_damaged, registry.tenants(&vault.own).arrivals());
+        let (is_damaged, moved) =
+            (index.status().is_damaged, registry.tenants(&vault.own).arrivals());
         let found = if is_damaged { vec![] } else { index.set.marker()? };
         match codec::decode::<(u8, Height, Hash, u64)>(&found, MAX_ENTRY_BYTES) {
-            Ok((_, last, ..)) if last <= ledger.head().height && found == marker(ledger, last, moved)? => height = last,
+            Ok((_, last, ..))
+                if last <= ledger.head().height && found == marker(ledger, last, moved)? =>
+            {
+                height = last
+            }
             _ if found.is_empty() && !is_damaged => {}
             decoded => {
                 if decoded.is_ok_and(|(format, ..)| format != FORMAT) {
-                    log::info!("the index of private records is from another release, and is rebuilt");
+                    log::info!(
+                        "the index of private records is from another release, and is rebuilt"
+                    );
                 } else {
-                    log::warn!("the index of private records is damaged or does not match the ledger, and is rebuilt");
+                    log::warn!(
+                        "the index of private records is damaged or does not match the ledger, and \
+                         is rebuilt"
+                    );
                 }
                 // Only those who were served can have read it.
                 index.update(|status| status.generation += u64::from(status.served > 0));
@@ -204,7 +234,8 @@ impl<'a> Writer<'a> {
             purged,
         };
         let mut from = Vec::new();
-        while let Some(found) = index.set.scan(&[], &from).next().transpose()?.as_deref().and_then(Partition::of_entry)
+        while let Some(found) =
+            index.set.scan(&[], &from).next().transpose()?.as_deref().and_then(Partition::of_entry)
         {
             from = found.prefix(&[&[u8::MAX]]);
             writer.awaiting.insert(found.clone());
@@ -217,7 +248,8 @@ impl<'a> Writer<'a> {
     fn follow(mut self) -> Result<(), Failure> {
         let index = &self.vault.index;
         while !self.is_interrupted() {
-            let (call, arrivals) = index.update(|status| (status.requested, status.arrivals.replace(vec![])));
+            let (call, arrivals) =
+                index.update(|status| (status.requested, status.arrivals.replace(vec![])));
             let (head, registry) = (self.ledger.head().height, self.ledger.registry());
             self.state = self.ledger.state();
             if !Arc::ptr_eq(&registry, &self.registry) {
@@ -225,8 +257,9 @@ impl<'a> Writer<'a> {
                     break;
                 }
                 let before = mem::replace(&mut self.registry, registry).record_types.clone();
-                let is_changed =
-                    |one: &&Partition| before.get(&one.record_type) != self.registry.record_types.get(&one.record_type);
+                let is_changed = |one: &&Partition| {
+                    before.get(&one.record_type) != self.registry.record_types.get(&one.record_type)
+                };
                 Vec::from_iter(self.partitions.keys().filter(is_changed).cloned())
                     .into_iter()
                     .try_for_each(|one| self.adopt(one))?;
@@ -254,11 +287,13 @@ impl<'a> Writer<'a> {
         Ok(self.vault.index.set.scan(prefix, &[]).next().transpose()?.is_some())
     }
 
-    /// Starts new indexes, and retires those that were dropped. Their entries stay, since a request may be reading them.
+    /// Starts new indexes, and retires those that were dropped. Their entries stay, since a request
+    /// may be reading them.
     fn adopt(&mut self, partition: Partition) -> Result<(), Failure> {
         let (set, name) = (&self.vault.index.set, &partition.record_type);
         let Some(record_type) = self.registry.record_types.get(name) else { return Ok(()) };
-        let (wanted, all) = (completions(&partition, record_type, &self.registry), partition.prefix(&[COMPLETE]));
+        let (wanted, all) =
+            (completions(&partition, record_type, &self.registry), partition.prefix(&[COMPLETE]));
         set.remove_where(&all, |entry| !wanted.contains(entry))?;
         if set.scan(&all, &[]).collect::<Result<BTreeSet<_>, _>>()? != wanted {
             log::info!("adding the private records of the type {name} to its new indexes");
@@ -273,7 +308,8 @@ impl<'a> Writer<'a> {
         if self.registry.rules < PrivateRecord::SINCE {
             self.height = head;
         }
-        self.vault.index.status().building_to = (head.get() > self.height.get() + AT_ONCE as u64).then_some(head);
+        self.vault.index.status().building_to =
+            (head.get() > self.height.get() + AT_ONCE as u64).then_some(head);
         let mut reported = Instant::now();
         while self.height < head && !self.is_interrupted() {
             let height = self.height.next();
@@ -283,7 +319,10 @@ impl<'a> Writer<'a> {
                 self.write()?;
             }
             if reported.elapsed() >= PAUSE {
-                log::info!(height = height.get(); "private records are indexed up to block {height} of {head}");
+                log::info!(
+                    height = height.get();
+                    "private records are indexed up to block {height} of {head}"
+                );
                 reported = Instant::now();
             }
         }
@@ -292,7 +331,9 @@ impl<'a> Writer<'a> {
 
     fn add_block(&mut self, height: Height) -> Result<(), Failure> {
         let ledger = self.ledger;
-        ledger.inventory_updates(height, |update| update.changes.iter().try_for_each(|change| self.apply(change)))
+        ledger.inventory_updates(height, |update| {
+            update.changes.iter().try_for_each(|change| self.apply(change))
+        })
     }
 
     fn apply(&mut self, change: &InventoryChange<'_>) -> Result<(), Failure> {
@@ -300,9 +341,13 @@ impl<'a> Writer<'a> {
         let tenants = registry.tenants(&self.vault.own);
         let mut served = change.recipients().filter(|one| tenants.contains(one));
         match change {
-            InventoryChange::Store(new) => served.try_for_each(|to| self.add_committed(&new.id, &new.record, to)),
+            InventoryChange::Store(new) => {
+                served.try_for_each(|to| self.add_committed(&new.id, &new.record, to))
+            }
             InventoryChange::Share(share) => {
-                let Some(shared) = self.ledger.private_record(&share.record)? else { return Ok(()) };
+                let Some(shared) = self.ledger.private_record(&share.record)? else {
+                    return Ok(());
+                };
                 served.try_for_each(|to| self.add_committed(&share.record, &shared.record, to))
             }
             InventoryChange::Purge(purge) => self.note_purge(purge),
@@ -314,21 +359,35 @@ impl<'a> Writer<'a> {
         if let Some(named) = self.ledger.private_record(&purge.record)?
             && let Some(scope) = Scope::of(&named.record)
             && let Some(tag) = named.record.keyed.as_ref().and_then(|keyed| keyed.tag())
-            && let Some(first) = TagTable::at(&self.state, Moment::LATEST).get(&scope, Some(tag), 1)?
+            && let Some(first) =
+                TagTable::at(&self.state, Moment::LATEST).get(&scope, Some(tag), 1)?
         {
-            let location = Location { owner: first.owner, first_holders: scope.holders.clone(), tag: *tag };
+            let location =
+                Location { owner: first.owner, first_holders: scope.holders.clone(), tag: *tag };
             if self.registry.tenants(&self.vault.own).contains_any(&scope.holders) {
                 self.entries.push(purged_scope(&scope));
             }
-            self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag), location);
+            self.purged
+                .entry(scope.record_type.clone())
+                .or_default()
+                .insert(trace(&scope, tag), location);
         }
         Ok(())
     }
 
-    fn add_committed(&mut self, id: &Hash, private: &PrivateRecord, to: &Name) -> Result<(), Failure> {
+    fn add_committed(
+        &mut self,
+        id: &Hash,
+        private: &PrivateRecord,
+        to: &Name,
+    ) -> Result<(), Failure> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(()) };
-        let (Some(tag), table) = (keyed.tag(), TagTable::at(&self.state, Moment::LATEST)) else { return Ok(()) };
-        let Some(last) = table.last_near(&scope, Some(tag), keyed.revision())? else { return Ok(()) };
+        let (Some(tag), table) = (keyed.tag(), TagTable::at(&self.state, Moment::LATEST)) else {
+            return Ok(());
+        };
+        let Some(last) = table.last_near(&scope, Some(tag), keyed.revision())? else {
+            return Ok(());
+        };
         let is_purged = last.standing == Standing::Purged;
         let made = if last.revision == keyed.revision() {
             Some(last)
@@ -338,7 +397,8 @@ impl<'a> Writer<'a> {
         // The loser of a race has the tag of the winner.
         let Some(made) = made.filter(|made| made.content().record == *id) else { return Ok(()) };
         let partition = self.vault.partition(&scope.record_type, to);
-        let location = Location { owner: made.owner.clone(), first_holders: scope.holders, tag: *tag };
+        let location =
+            Location { owner: made.owner.clone(), first_holders: scope.holders, tag: *tag };
         if !(is_purged && self.is_erased(&partition, &location, &made.content())?) {
             self.add_kept(&partition, &location, &made.content(), awaited_as(to, &made.readers))?;
         }
@@ -354,7 +414,8 @@ impl<'a> Writer<'a> {
         awaited: &[u8],
     ) -> Result<bool, Failure> {
         // The vault may not have seen the purge yet, and a sweep would miss new entries.
-        Ok(self.is_erased(partition, location, id)? || self.add_kept(partition, location, id, awaited)?)
+        Ok(self.is_erased(partition, location, id)?
+            || self.add_kept(partition, location, id, awaited)?)
     }
 
     /// The same for a revision that no purge erases.
@@ -369,7 +430,9 @@ impl<'a> Writer<'a> {
         if content.is_none() && self.vault.is_purged(&id.record)? {
             return Ok(true);
         }
-        let Some(record_type) = self.registry.record_types.get(&partition.record_type) else { return Ok(true) };
+        let Some(record_type) = self.registry.record_types.get(&partition.record_type) else {
+            return Ok(true);
+        };
         self.partitions.entry(partition.clone()).or_insert_with(|| {
             self.entries.extend(completions(partition, record_type, &self.registry));
             fields_of(record_type).cloned().collect()
@@ -386,13 +449,22 @@ impl<'a> Writer<'a> {
         Ok(content.is_some())
     }
 
-    fn is_erased(&self, partition: &Partition, location: &Location, id: &ContentId) -> Result<bool, Failure> {
-        let purges = TagTable::at(&self.state, Moment::LATEST).purges(&scope_of(partition, location), &location.tag)?;
+    fn is_erased(
+        &self,
+        partition: &Partition,
+        location: &Location,
+        id: &ContentId,
+    ) -> Result<bool, Failure> {
+        let purges = TagTable::at(&self.state, Moment::LATEST)
+            .purges(&scope_of(partition, location), &location.tag)?;
         let own = partition.hosted.as_ref().unwrap_or(&self.vault.own);
         if purges.is_empty() || purges.binds(own) {
             return Ok(purges.binds(own));
         }
-        Ok(self.ledger.private_record(&id.record)?.is_none_or(|revision| purges.erases(&revision.record, own)))
+        Ok(self
+            .ledger
+            .private_record(&id.record)?
+            .is_none_or(|revision| purges.erases(&revision.record, own)))
     }
 
     /// The entries of a revision. Without its content, it is awaited in this list.
@@ -403,30 +475,50 @@ impl<'a> Writer<'a> {
         (id, awaited): (&ContentId, &[u8]),
         content: Option<&Content>,
     ) -> Vec<Vec<u8>> {
-        let rules = self.registry.record_types.get(&partition.record_type).and_then(|found| found.keyed.as_ref());
-        let Some((rules, fields)) = rules.zip(self.partitions.get(partition)) else { return vec![] };
+        let rules = self
+            .registry
+            .record_types
+            .get(&partition.record_type)
+            .and_then(|found| found.keyed.as_ref());
+        let Some((rules, fields)) = rules.zip(self.partitions.get(partition)) else {
+            return vec![];
+        };
         let trace = trace(&scope_of(partition, location), &location.tag);
         let mut new = vec![partition.prefix(&[PRESENT, &trace])];
         if content.is_none() {
-            new.push(entry(&partition.prefix(&[awaited, &id.to_bytes()]), &[0], Some(location), &trace));
+            new.push(entry(
+                &partition.prefix(&[awaited, &id.to_bytes()]),
+                &[0],
+                Some(location),
+                &trace,
+            ));
         }
         // Dishonest holders can give a reader anything. A content without a key cannot be found.
         if let Some(content) = content
-            && let Ok(record) = Edit::create(partition.record_type.clone(), content.clone()).id(rules, &location.owner)
+            && let Ok(record) = Edit::create(partition.record_type.clone(), content.clone())
+                .id(rules, &location.owner)
             && let Ok(json) = content.in_place()
         {
-            let record = format!("{}\0{}", record.key, record.owner.as_ref().map_or("", Name::as_str)).into_bytes();
-            let under =
-                |subject: &[u8], value: &[u8]| entry(&partition.prefix(&[subject, value]), &record, None, &trace);
+            let record =
+                format!("{}\0{}", record.key, record.owner.as_ref().map_or("", Name::as_str))
+                    .into_bytes();
+            let under = |subject: &[u8], value: &[u8]| {
+                entry(&partition.prefix(&[subject, value]), &record, None, &trace)
+            };
             new.push(entry(&partition.prefix(&[KEYS]), &record, Some(location), &trace));
             for field in fields {
-                new.extend(keys(json, field).iter().map(|value| under(&subject(VALUES, field), value)));
+                new.extend(
+                    keys(json, field).iter().map(|value| under(&subject(VALUES, field), value)),
+                );
             }
             // These are only candidates, so the revision's own version need not be known.
-            let mut versions =
-                Vec::from_iter(self.registry.rules_by_version(&partition.record_type).map(|(_, rules)| rules));
+            let mut versions = Vec::from_iter(
+                self.registry.rules_by_version(&partition.record_type).map(|(_, rules)| rules),
+            );
             versions.dedup_by(|later, earlier| later.references == earlier.references);
-            let named = versions.into_iter().flat_map(|rules| references(rules, content).unwrap_or_default());
+            let named = versions
+                .into_iter()
+                .flat_map(|rules| references(rules, content).unwrap_or_default());
             new.extend(BTreeSet::from_iter(
                 named.map(|(field, _, name)| under(&subject(LINKS, field), &target(&name))),
             ));
@@ -435,14 +527,17 @@ impl<'a> Writer<'a> {
         new
     }
 
-    /// The entries that a sweep must leave: those of the revisions that a purge does not erase for this partition.
+    /// The entries that a sweep must leave: those of the revisions that a purge does not erase for
+    /// this partition.
     fn spared(&self, partition: &Partition, location: &Location) -> Result<Vec<Vec<u8>>, Failure> {
         let table = TagTable::at(&self.state, Moment::LATEST);
         let scope = scope_of(partition, location);
         let purges = table.purges(&scope, &location.tag)?;
         let own = partition.hosted.as_ref().unwrap_or(&self.vault.own);
         let mut spared = Vec::new();
-        for revision in table.revisions_from(&scope, &location.tag, 1).take_while(|_| !purges.binds(own)) {
+        for revision in
+            table.revisions_from(&scope, &location.tag, 1).take_while(|_| !purges.binds(own))
+        {
             let (made, holders) = revision?;
             if !purges.erases_held_by(&holders, own) {
                 let awaited = (&made.content(), awaited_as(own, &made.readers));
@@ -461,7 +556,9 @@ impl<'a> Writer<'a> {
         let own = partition.hosted.as_ref().unwrap_or(&vault.own);
         let state = self.state.clone();
         let scope = scope_of(partition, location);
-        for revision in TagTable::at(&state, Moment::LATEST).revisions_from(&scope, &location.tag, 1) {
+        for revision in
+            TagTable::at(&state, Moment::LATEST).revisions_from(&scope, &location.tag, 1)
+        {
             let (made, holders) = revision?;
             let id = made.content();
             if holders.contains(own) || made.readers.contains(own) || vault.is_shared(&id, own)? {
@@ -474,20 +571,24 @@ impl<'a> Writer<'a> {
     /// Indexes those of these contents that are awaited. `None` stands for all.
     fn add_arrivals(&mut self, arrivals: Option<&[ContentId]>) -> Result<(), Failure> {
         let (vault, mut done) = (self.vault, Vec::new());
-        let lists = mem::take(&mut self.awaiting)
-            .into_iter()
-            .flat_map(|partition| [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (partition.clone(), it)));
+        let lists = mem::take(&mut self.awaiting).into_iter().flat_map(|partition| {
+            [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (partition.clone(), it))
+        });
         for (partition, awaited) in Vec::from_iter(lists) {
             let all = partition.prefix(&[awaited]);
             let prefixes: BTreeSet<Vec<u8>> = match arrivals {
                 _ if !self.has(&all)? => continue,
-                Some(ids) => ids.iter().map(|id| partition.prefix(&[awaited, &id.to_bytes()])).collect(),
+                Some(ids) => {
+                    ids.iter().map(|id| partition.prefix(&[awaited, &id.to_bytes()])).collect()
+                }
                 None => [all.clone()].into(),
             };
             self.awaiting.insert(partition.clone());
             for entry in prefixes.iter().flat_map(|prefix| vault.index.set.scan(prefix, &[])) {
                 let entry = entry?;
-                let id = entry.get(all.len()..all.len() + size_of::<ContentId>()).and_then(ContentId::from_bytes);
+                let id = entry
+                    .get(all.len()..all.len() + size_of::<ContentId>())
+                    .and_then(ContentId::from_bytes);
                 if let Some((id, location)) = id.zip(location(&entry))
                     && vault.holds(&id)?
                     && self.add(&partition, &location, &id, awaited)?
@@ -522,13 +623,17 @@ impl<'a> Writer<'a> {
         if let Some(next) = records.next().transpose()? {
             self.backlog.insert(partition, next);
         } else if let Some(record_type) = self.registry.record_types.get(&partition.record_type) {
-            log::info!("the indexes of the type {} have all its private records", partition.record_type);
+            log::info!(
+                "the indexes of the type {} have all its private records",
+                partition.record_type
+            );
             self.entries.extend(completions(&partition, record_type, &self.registry));
         }
         self.write()
     }
 
-    /// Removes some entries of purged records. That takes a pass over their type, so requests are served between steps.
+    /// Removes some entries of purged records. That takes a pass over their type, so requests are
+    /// served between steps.
     fn sweep(&mut self) -> Result<(), Failure> {
         let set = &self.vault.index.set;
         for (partition, (mut traces, from)) in mem::take(&mut self.sweeps) {
@@ -547,7 +652,8 @@ impl<'a> Writer<'a> {
             found.retain(|entry| belongs_to(entry, &traces) && !entry.starts_with(&notes));
             let next = entries.next().transpose()?;
             let mut spared = BTreeSet::new();
-            let affected: BTreeSet<&Trace> = found.iter().filter_map(|entry| entry.last_chunk()).collect();
+            let affected: BTreeSet<&Trace> =
+                found.iter().filter_map(|entry| entry.last_chunk()).collect();
             for location in affected.into_iter().filter_map(|trace| traces.get(trace)?.as_ref()) {
                 spared.extend(self.spared(&partition, location)?);
             }
@@ -557,8 +663,12 @@ impl<'a> Writer<'a> {
             }
             // The notes go last, so that the sweep is repeated after a crash.
             if next.is_none() {
-                // A kept revision whose content is damaged has lost its entries, and must be awaited.
-                traces.values().flatten().try_for_each(|location| self.add_record(&partition, location))?;
+                // A kept revision whose content is damaged has lost its entries, and must be
+                // awaited.
+                traces
+                    .values()
+                    .flatten()
+                    .try_for_each(|location| self.add_record(&partition, location))?;
                 self.write()?;
                 set.remove_where(&notes, |note| belongs_to(note, &traces))?;
             }
@@ -571,9 +681,16 @@ impl<'a> Writer<'a> {
         let set = &self.vault.index.set;
         for (name, traces) in mem::take(&mut self.purged) {
             let of_type = self.partitions.keys().filter(|one| one.record_type == name);
-            for (partition, (trace, location)) in of_type.flat_map(|one| traces.iter().map(move |trace| (one, trace))) {
+            for (partition, (trace, location)) in
+                of_type.flat_map(|one| traces.iter().map(move |trace| (one, trace)))
+            {
                 if self.has(&partition.prefix(&[PRESENT, trace]))? {
-                    self.entries.push(entry(&partition.prefix(&[PURGED]), &[0], Some(location), trace));
+                    self.entries.push(entry(
+                        &partition.prefix(&[PURGED]),
+                        &[0],
+                        Some(location),
+                        trace,
+                    ));
                     // A further purge may erase what a running sweep has spared.
                     let (running, from) = self.sweeps.entry(partition.clone()).or_default();
                     if running.contains_key(trace) {
@@ -583,6 +700,7 @@ impl<'a> Writer<'a> {
             }
         }
         self.bytes = 0;
-        Ok(set.insert(mem::take(&mut self.entries), &marker(self.ledger, self.height, self.moved)?)?)
+        Ok(set
+            .insert(mem::take(&mut self.entries), &marker(self.ledger, self.height, self.moved)?)?)
     }
 }

@@ -10,10 +10,11 @@ use minidlt_wire::conditions::{Condition, Test, bounds, meets};
 
 use super::scalar::IndexKey as _;
 
-/// The range of keys that may meet the bounds on a field, if it has any: the first one, and the first one after it.
+/// The range of keys that may meet the bounds on a field, if it has any: the first one, and the
+/// first one after it.
 pub fn key_range(conditions: &[Condition], field: &str) -> Option<[Vec<u8>; 2]> {
-    /// Appended to a key, it gives a key after all those that begin in the same way, whatever follows: the rest of a
-    /// long text's key, the height of a part, or a record.
+    /// Appended to a key, it gives a key after all those that begin in the same way, whatever
+    /// follows: the rest of a long text's key, the height of a part, or a record.
     const BEHIND: [u8; 32] = [0xff; 32];
     let behind = |key: Vec<u8>| [key.as_slice(), &BEHIND].concat();
     // Conditions on values of different kinds give an empty range.
@@ -34,7 +35,8 @@ pub fn key_range(conditions: &[Condition], field: &str) -> Option<[Vec<u8>; 2]> 
     keys.reduce(both)
 }
 
-/// A property of a transaction besides the content of its records. A new kind of operation adds its own here.
+/// A property of a transaction besides the content of its records. A new kind of operation adds its
+/// own here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Attribute {
     Author,
@@ -67,7 +69,9 @@ pub fn traits<'a>(author: &'a Identity, kind: Kind<'a>) -> Vec<(Attribute, Cow<'
         (Attribute::Organisation, author.organisation.as_str().into()),
     ];
     traits.extend(kind.names().map(|name| (Attribute::Operation, name.into())));
-    traits.extend(kind.record_types().into_iter().map(|name| (Attribute::RecordType, name.as_str().into())));
+    traits.extend(
+        kind.record_types().into_iter().map(|name| (Attribute::RecordType, name.as_str().into())),
+    );
     traits.extend(kind.contract().map(|name| (Attribute::Contract, name.as_str().into())));
     traits
 }
@@ -75,7 +79,8 @@ pub fn traits<'a>(author: &'a Identity, kind: Kind<'a>) -> Vec<(Attribute, Cow<'
 /// A record in a transaction: its type, and its content.
 pub type TypedContent<'a> = (Option<&'a Name>, Option<&'a Content>);
 
-/// The public records of a transaction. An edit stands for its new content, and a cancellation for the last one.
+/// The public records of a transaction. An edit stands for its new content, and a cancellation for
+/// the last one.
 pub fn contents(body: &Body) -> Vec<TypedContent<'_>> {
     match &body.operation {
         Operation::Record { record_type, contents, .. } => {
@@ -114,7 +119,8 @@ impl TransactionQuery {
     /// Whether a transaction has all traits that the query asks for.
     pub fn has_traits(&self, body: &Body) -> bool {
         let known = traits(&body.author, body.operation.kind());
-        let wanted = |(kind, name): &(Attribute, String)| known.iter().any(|(k, n)| k == kind && n == name);
+        let wanted =
+            |(kind, name): &(Attribute, String)| known.iter().any(|(k, n)| k == kind && n == name);
         self.traits.iter().all(wanted)
     }
 
@@ -123,8 +129,8 @@ impl TransactionQuery {
         self.traits.iter().find(|(kind, _)| *kind == Attribute::RecordType)?.1.parse().ok()
     }
 
-    /// The positions of the records that meet the conditions, and are of the type. `None` if there are none. Without
-    /// conditions, the records are not read, and the list is empty.
+    /// The positions of the records that meet the conditions, and are of the type. `None` if there
+    /// are none. Without conditions, the records are not read, and the list is empty.
     pub fn matching(&self, records: &[TypedContent<'_>]) -> Option<Vec<usize>> {
         if self.conditions.is_empty() {
             return Some(Vec::new());

@@ -1,9 +1,11 @@
 //! Lists the records of a type with a key, as they were at one moment, in the order of their keys.
 //!
-//! The records are read from the state, and each is checked. An index only says which can be passed over. So the answer
-//! is the same with any indexes, or none, and a page can follow that of another node. Without one, [`COST`] ends a page.
+//! The records are read from the state, and each is checked. An index only says which can be passed
+//! over. So the answer is the same with any indexes, or none, and a page can follow that of another
+//! node. Without one, [`COST`] ends a page.
 //!
-//! Public and private records are merged. Those with one name stay on one page, even if they exceed its limit.
+//! Public and private records are merged. Those with one name stay on one page, even if they exceed
+//! its limit.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -31,10 +33,11 @@ use crate::{
     vault::index::{KEYS, VALUES, subject},
 };
 
-/// Limit: most entries of a range of values that a page reads and sorts. A wider range is looked for record by record.
+/// Limit: most entries of a range of values that a page reads and sorts. A wider range is looked
+/// for record by record.
 pub const RANGE_ENTRIES: usize = 100_000;
-/// Ranges are read only when so many records have not matched, besides [`MISSES_PER_HIT`] for each that has. A page of
-/// a wide range is full sooner.
+/// Ranges are read only when so many records have not matched, besides [`MISSES_PER_HIT`] for each
+/// that has. A page of a wide range is full sooner.
 const MISSES: usize = 64;
 const MISSES_PER_HIT: usize = 8;
 /// Records that are read from the state at once.
@@ -84,7 +87,10 @@ impl Candidates<'_> {
     pub fn seek(&mut self, table: &Table, from: &[u8]) -> Result<Option<Vec<u8>>, SearchError> {
         match self {
             Self::Private(private, lists) => {
-                let firsts = lists.iter().map(|list| private.seek(list, from)).collect::<Result<Vec<_>, _>>()?;
+                let firsts = lists
+                    .iter()
+                    .map(|list| private.seek(list, from))
+                    .collect::<Result<Vec<_>, _>>()?;
                 Ok(firsts.into_iter().flatten().min())
             }
             Self::Few(keys) => Ok(keys.range(from.to_vec()..).next().cloned()),
@@ -129,16 +135,25 @@ impl<'a> Listing<'a> {
         let mut from = begin.map(RecordId::state_key).unwrap_or_default().max(first);
         let (mut sides, ahead) = (Vec::new(), VecDeque::new);
         if self.private.is_none_or(|private| private.view.holders.is_empty()) {
-            sides.push(Side { private: None, lists: self.of_values(&records, key)?, ahead: ahead() });
+            sides.push(Side {
+                private: None,
+                lists: self.of_values(&records, key)?,
+                ahead: ahead(),
+            });
         }
         if let Some(private) = self.private
             && private.contents.has(&self.query.record_type)?
         {
-            sides.push(Side { private: Some(private), lists: self.of_private_values(private, key)?, ahead: ahead() });
+            sides.push(Side {
+                private: Some(private),
+                lists: self.of_private_values(private, key)?,
+                ahead: ahead(),
+            });
         }
         let (mut page, mut cost, mut bytes, mut has_ranges) = (RecordPage::default(), 0, 0, false);
         while from < end {
-            let needs_ranges = !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len();
+            let needs_ranges =
+                !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len();
             has_ranges |= needs_ranges;
             for side in &mut sides {
                 match side.private {
@@ -153,13 +168,22 @@ impl<'a> Listing<'a> {
             sides.retain(|side| !side.ahead.is_empty());
             let Some(id) = sides.iter().map(|side| &side.ahead[0].0).min().cloned() else { break };
             // The first is read whatever it costs, so each page gets further than the one before.
-            if page.records.len() >= limit || bytes >= PAGE_BYTES || (cost >= COST && page.looked_at > 0) {
+            if page.records.len() >= limit
+                || bytes >= PAGE_BYTES
+                || (cost >= COST && page.looked_at > 0)
+            {
                 return Ok(RecordPage { next: Some(id), ..page });
             }
-            let next = sides.iter_mut().filter(|side| side.ahead[0].0 == id).filter_map(|side| side.ahead.pop_front());
+            let next = sides
+                .iter_mut()
+                .filter(|side| side.ahead[0].0 == id)
+                .filter_map(|side| side.ahead.pop_front());
             let mut found: Vec<ViewedRecord> = next.flat_map(|(_, found)| found).collect();
             page.looked_at += 1;
-            cost += 1 + found.iter().map(|one| size(&one.revision) / LOOK_BYTES + private_cost(one)).sum::<usize>();
+            cost += 1 + found
+                .iter()
+                .map(|one| size(&one.revision) / LOOK_BYTES + private_cost(one))
+                .sum::<usize>();
             found.retain(|one| self.matches(&one.revision));
             if !page.records.is_empty() && page.records.len() + found.len() > limit {
                 return Ok(RecordPage { next: Some(id), ..page });
@@ -186,7 +210,10 @@ impl<'a> Listing<'a> {
         cost: &mut usize,
     ) -> Result<(), SearchError> {
         let public = |(id, revision): (RecordId, Option<Revision>)| {
-            (id.clone(), Vec::from_iter(revision.map(|revision| ViewedRecord::public(id, revision))))
+            (
+                id.clone(),
+                Vec::from_iter(revision.map(|revision| ViewedRecord::public(id, revision))),
+            )
         };
         if side.lists.is_empty() {
             let some = records.between(from, end, RECORDS_AT_ONCE).map_err(ReadError::from)?;
@@ -207,8 +234,8 @@ impl<'a> Listing<'a> {
             && meets(conditions, &revision.content)
     }
 
-    /// The part of the state to look at: its first key, and the first one after it. Bounds of text narrow it, if they
-    /// are on the field of the key.
+    /// The part of the state to look at: its first key, and the first one after it. Bounds of text
+    /// narrow it, if they are on the field of the key.
     fn span(&self, key: Option<&str>) -> [Vec<u8>; 2] {
         let prefix = start_of(&self.query.record_type);
         let with = |text: &str, end: &[u8]| [&prefix, text.as_bytes(), end].concat();
@@ -222,7 +249,9 @@ impl<'a> Listing<'a> {
                 Test::AtMost { most: Scalar::Text(most), .. } if begins_with_date(most) => {
                     end = end.min(with(&days_around(most).unwrap_or_default()[1], &[u8::MAX]));
                 }
-                Test::AtLeast { least: Scalar::Text(least), .. } => first = first.max(with(least, &[])),
+                Test::AtLeast { least: Scalar::Text(least), .. } => {
+                    first = first.max(with(least, &[]))
+                }
                 // A key ends with a zero byte, which must not be taken for one in the bound.
                 Test::AtMost { most: Scalar::Text(most), .. } if !most.contains('\0') => {
                     end = end.min(with(most, &[1]))
@@ -241,7 +270,11 @@ impl<'a> Listing<'a> {
     }
 
     /// A list for each condition of equality on the key, or on a field with an index.
-    fn of_values(&self, records: &Records<'_>, key: Option<&str>) -> Result<Vec<Candidates<'a>>, SearchError> {
+    fn of_values(
+        &self,
+        records: &Records<'_>,
+        key: Option<&str>,
+    ) -> Result<Vec<Candidates<'a>>, SearchError> {
         let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
         for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
             let found = with_key(records, record_type, values)?;
@@ -249,8 +282,11 @@ impl<'a> Listing<'a> {
         }
         for (field, number) in self.indexed() {
             for values in equalities(conditions, field) {
-                let prefixes =
-                    values.iter().map(Scalar::key).chain([MANY.to_vec()]).map(|key| records_key(number, &key));
+                let prefixes = values
+                    .iter()
+                    .map(Scalar::key)
+                    .chain([MANY.to_vec()])
+                    .map(|key| records_key(number, &key));
                 let rows = prefixes.map(|prefix| (prefix.clone(), self.table.parts(&prefix)));
                 lists.push(Candidates::Rows(rows.collect()));
             }
@@ -260,19 +296,31 @@ impl<'a> Listing<'a> {
 
     /// A list for each field with bounds and an index, unless its range is too wide.
     fn of_ranges(&self, from: &[u8]) -> Result<Vec<Candidates<'a>>, IndexError> {
-        let ranges =
-            self.indexed().filter_map(|(field, number)| Some((number, key_range(&self.query.conditions, field)?)));
-        ranges.filter_map(|(number, range)| self.of_range(number, range, from).transpose()).collect()
+        let ranges = self.indexed().filter_map(|(field, number)| {
+            Some((number, key_range(&self.query.conditions, field)?))
+        });
+        ranges
+            .filter_map(|(number, range)| self.of_range(number, range, from).transpose())
+            .collect()
     }
 
-    fn of_range(&self, number: u16, range: [Vec<u8>; 2], from: &[u8]) -> Result<Option<Candidates<'a>>, IndexError> {
+    fn of_range(
+        &self,
+        number: u16,
+        range: [Vec<u8>; 2],
+        from: &[u8],
+    ) -> Result<Option<Candidates<'a>>, IndexError> {
         let [first, end] = range.map(|key| records_key(number, &key));
         let (mut found, mut read) = (Vec::new(), 0);
         let many = Some(self.table.parts(&records_key(number, MANY)));
         for mut rows in many.into_iter().chain((first < end).then(|| self.table.keys(first, end))) {
             rows.seek_to_first();
             while let Some(row) = self.table.row(&rows)? {
-                found.extend(Some(self.table.record_of(row)?).filter(|record| *record >= from).map(<[u8]>::to_vec));
+                found.extend(
+                    Some(self.table.record_of(row)?)
+                        .filter(|record| *record >= from)
+                        .map(<[u8]>::to_vec),
+                );
                 read += 1;
                 if read > RANGE_ENTRIES {
                     return Ok(None);
@@ -284,10 +332,15 @@ impl<'a> Listing<'a> {
     }
 
     /// The fields whose private indexes are complete.
-    fn privately_indexed(&self, private: &'a PrivateSource<'a>) -> Result<Vec<&'a str>, SearchError> {
+    fn privately_indexed(
+        &self,
+        private: &'a PrivateSource<'a>,
+    ) -> Result<Vec<&'a str>, SearchError> {
         let (name, mut fields) = (&self.query.record_type, Vec::new());
         for field in private.view.registry.record_types.get(name).into_iter().flat_map(fields_of) {
-            fields.extend(private.is_indexed(name, &subject(VALUES, field))?.then_some(field.as_str()));
+            fields.extend(
+                private.is_indexed(name, &subject(VALUES, field))?.then_some(field.as_str()),
+            );
         }
         Ok(fields)
     }
@@ -302,7 +355,11 @@ impl<'a> Listing<'a> {
         for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
             let mut found = BTreeSet::new();
             for key in values.iter().filter_map(Scalar::record_key) {
-                let all = private.view.namesakes(&RecordId { record_type: record_type.clone(), key, owner: None })?;
+                let all = private.view.namesakes(&RecordId {
+                    record_type: record_type.clone(),
+                    key,
+                    owner: None,
+                })?;
                 found.extend(all.iter().map(|held| held.id.state_key()));
             }
             lists.push(Candidates::Few(found));
@@ -310,7 +367,8 @@ impl<'a> Listing<'a> {
         for field in self.privately_indexed(private)? {
             for values in equalities(conditions, field) {
                 let keys = values.iter().map(Scalar::key).chain([MANY.to_vec()]);
-                let any = keys.map(|key| (record_type.clone(), [subject(VALUES, field), key].concat()));
+                let any =
+                    keys.map(|key| (record_type.clone(), [subject(VALUES, field), key].concat()));
                 lists.push(Candidates::Private(private, any.collect()));
             }
         }
@@ -321,15 +379,21 @@ impl<'a> Listing<'a> {
     }
 
     /// As [`Self::of_ranges`].
-    fn of_private_ranges(&self, private: &'a PrivateSource<'a>) -> Result<Vec<Candidates<'a>>, SearchError> {
+    fn of_private_ranges(
+        &self,
+        private: &'a PrivateSource<'a>,
+    ) -> Result<Vec<Candidates<'a>>, SearchError> {
         let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
         for field in self.privately_indexed(private)? {
-            let under = |key: &[u8]| private.contents.prefix(record_type, &[&subject(VALUES, field), key]);
+            let under =
+                |key: &[u8]| private.contents.prefix(record_type, &[&subject(VALUES, field), key]);
             let Some(range) = key_range(conditions, field) else { continue };
             let [first, end] = range.map(|key| under(&key));
             let within = private.contents.scan(&under(&[]), &first);
-            let within = within.take_while(|entry| !entry.as_ref().is_ok_and(|entry| *entry >= end));
-            let all = private.contents.scan(&under(MANY), &[]).chain(within).take(RANGE_ENTRIES + 1);
+            let within =
+                within.take_while(|entry| !entry.as_ref().is_ok_and(|entry| *entry >= end));
+            let all =
+                private.contents.scan(&under(MANY), &[]).chain(within).take(RANGE_ENTRIES + 1);
             let all = all.collect::<Result<Vec<_>, _>>()?;
             if all.len() <= RANGE_ENTRIES {
                 lists.push(Candidates::Few(
@@ -340,7 +404,8 @@ impl<'a> Listing<'a> {
         Ok(lists)
     }
 
-    /// The first record in a span that is in all lists. If that costs too much, an earlier one that is in some.
+    /// The first record in a span that is in all lists. If that costs too much, an earlier one that
+    /// is in some.
     fn candidate(
         &self,
         lists: &mut [Candidates<'_>],
@@ -349,7 +414,9 @@ impl<'a> Listing<'a> {
     ) -> Result<Option<RecordId>, SearchError> {
         let (mut at, mut agreeing) = (from.to_vec(), 0);
         for turn in (0..lists.len()).cycle() {
-            let Some(found) = lists[turn].seek(self.table, &at)?.filter(|found| found.as_slice() < end) else {
+            let Some(found) =
+                lists[turn].seek(self.table, &at)?.filter(|found| found.as_slice() < end)
+            else {
                 return Ok(None);
             };
             agreeing = if found == at { agreeing + 1 } else { 1 };
@@ -363,7 +430,8 @@ impl<'a> Listing<'a> {
     }
 }
 
-/// The records whose key has one field, with one of these values: at most one of each organisation for a value.
+/// The records whose key has one field, with one of these values: at most one of each organisation
+/// for a value.
 pub(super) fn with_key(
     records: &Records<'_>,
     record_type: &Name,
@@ -371,7 +439,11 @@ pub(super) fn with_key(
 ) -> Result<Vec<(RecordId, Revision)>, ReadError> {
     let mut found = Vec::new();
     for key in values.iter().filter_map(Scalar::record_key).collect::<BTreeSet<_>>() {
-        found.extend(records.namesakes(&RecordId { record_type: record_type.clone(), key, owner: None })?);
+        found.extend(records.namesakes(&RecordId {
+            record_type: record_type.clone(),
+            key,
+            owner: None,
+        })?);
     }
     Ok(found)
 }
@@ -380,7 +452,8 @@ fn begins_with_date(text: &str) -> bool {
     text.get(..10).and_then(|date| numbers(date, "0000-00-00")).is_some()
 }
 
-/// The days before and after the date with which a text begins. `None` if the calendar lacks one of the three.
+/// The days before and after the date with which a text begins. `None` if the calendar lacks one of
+/// the three.
 fn days_around(text: &str) -> Option<[String; 2]> {
     let date = text.get(..10)?;
     let day = |time: &str| in_utc(&format!("{date}T{time}")).map(|utc| utc[..10].to_owned());
@@ -393,11 +466,13 @@ pub(super) fn behind(mut key: Vec<u8>) -> Vec<u8> {
     key
 }
 
-/// The looks that a private record may cost more than a public one: its links and documents need earlier revisions.
-/// Finding the latest one takes up to two lookbacks, and completing it another.
+/// The looks that a private record may cost more than a public one: its links and documents need
+/// earlier revisions. Finding the latest one takes up to two lookbacks, and completing it another.
 pub(super) fn private_cost(found: &ViewedRecord) -> usize {
-    let revisions =
-        found.private.as_ref().map_or(0, |private| private.record.last.revision.min(3 * MAX_LOOKBACK) as usize);
+    let revisions = found
+        .private
+        .as_ref()
+        .map_or(0, |private| private.record.last.revision.min(3 * MAX_LOOKBACK) as usize);
     revisions * (PRIVATE_LOOKS + size(&found.revision) / LOOK_BYTES)
 }
 

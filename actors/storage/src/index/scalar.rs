@@ -9,8 +9,8 @@
 //! | text | 4, its bytes with each zero byte as `00 ff`, then `00 00` | by code points |
 //! | longer text | 4, its first [`KEY_TEXT_BYTES`], `00 01`, 8 bytes of its SHA-256 | the same, for these first bytes |
 //!
-//! No key is the beginning of another one. If a key does not contain the whole value, the transaction itself is
-//! checked.
+//! No key is the beginning of another one. If a key does not contain the whole value, the
+//! transaction itself is checked.
 
 use minidlt_wire::conditions::Scalar;
 use openssl::sha::sha256;
@@ -33,8 +33,8 @@ pub trait IndexKey {
     fn has_whole_key(&self) -> bool;
     fn put_key(&self, key: &mut Vec<u8>);
     fn key(&self) -> Vec<u8>;
-    /// The key from which all values that are not below this one begin. If the key does not contain the whole value,
-    /// some values below it may follow, too.
+    /// The key from which all values that are not below this one begin. If the key does not contain
+    /// the whole value, some values below it may follow, too.
     fn least_key(&self) -> Vec<u8>;
     /// The range of all keys of this kind: the first one, and the first one after it.
     fn kind_keys(&self) -> [Vec<u8>; 2];
@@ -50,7 +50,9 @@ impl IndexKey for Scalar<'_> {
         match self {
             Self::Null => {}
             Self::Bool(value) => key.push(u8::from(*value)),
-            Self::Number(amount) | Self::Decimal(amount) => key.extend_from_slice(amount.as_bytes()),
+            Self::Number(amount) | Self::Decimal(amount) => {
+                key.extend_from_slice(amount.as_bytes())
+            }
             Self::Text(text) if self.has_whole_key() => {
                 put_escaped(key, text.as_bytes());
                 key.extend_from_slice(&[0, 0]);
@@ -119,7 +121,8 @@ mod tests {
 
     /// Compares numbers exactly. An integer is first compared with the whole part of a float.
     fn compare(a: &Number, b: &Number) -> Ordering {
-        let integer = |n: &Number| n.as_u64().map(i128::from).or_else(|| n.as_i64().map(i128::from));
+        let integer =
+            |n: &Number| n.as_u64().map(i128::from).or_else(|| n.as_i64().map(i128::from));
         match (integer(a), integer(b)) {
             (Some(a), Some(b)) => a.cmp(&b),
             (None, None) => a.as_f64().unwrap().partial_cmp(&b.as_f64().unwrap()).unwrap(),
@@ -141,7 +144,8 @@ mod tests {
     fn number() -> impl Strategy<Value = Number> {
         let near = |at: f64| {
             (-3i32..=3).prop_map(move |steps| {
-                let step = |value: f64, _| if steps < 0 { value.next_down() } else { value.next_up() };
+                let step =
+                    |value: f64, _| if steps < 0 { value.next_down() } else { value.next_up() };
                 Number::from_f64((0..steps.abs()).fold(at, step)).unwrap()
             })
         };

@@ -1,22 +1,24 @@
 //! Answers queries for transactions.
 //!
-//! 1. **Blocks.** The answer goes up to the head. If an index that it needs is still being made, it goes as far as
-//!    that.
-//! 2. **Lists.** For each indexed field, there is a list with the places of a value or a range. For author,
-//!    organisation, operation, type and contract, there are lists of their transactions. With a type, the
-//!    indexes of its fields serve, too; and the revisions of a record name the transactions of its key.
-//! 3. **Transactions.** Those that are in all lists are read from the chain, one after another. Each is checked
-//!    completely, because lists may contain too much.
+//! 1. **Blocks.** The answer goes up to the head. If an index that it needs is still being made, it
+//!    goes as far as that.
+//! 2. **Lists.** For each indexed field, there is a list with the places of a value or a range. For
+//!    author, organisation, operation, type and contract, there are lists of their transactions.
+//!    With a type, the indexes of its fields serve, too; and the revisions of a record name the
+//!    transactions of its key.
+//! 3. **Transactions.** Those that are in all lists are read from the chain, one after another.
+//!    Each is checked completely, because lists may contain too much.
 //!
-//! If no condition on content has an index, all transactions in the other lists are read, or all of the blocks, if
-//! these are at most [`SCANNED_TRANSACTIONS`]. Otherwise the query is refused, with the fields that this node would
-//! have to index.
+//! If no condition on content has an index, all transactions in the other lists are read, or all of
+//! the blocks, if these are at most [`SCANNED_TRANSACTIONS`]. Otherwise the query is refused, with
+//! the fields that this node would have to index.
 //!
-//! The contents of private records are in no index, because a value there would outlive its record. If the asker may see
-//! them, all private records in the other lists are read, too, and each is decrypted.
+//! The contents of private records are in no index, because a value there would outlive its record.
+//! If the asker may see them, all private records in the other lists are read, too, and each is
+//! decrypted.
 //!
-//! [`COST`] limits the work for one page. A page that ends because of it may be empty, and has a place to continue
-//! from.
+//! [`COST`] limits the work for one page. A page that ends because of it may be empty, and has a
+//! place to continue from.
 
 use std::{collections::BTreeSet, fmt::Display};
 
@@ -46,10 +48,11 @@ use crate::{
 
 /// A transaction costs one more look for each so many records.
 const LOOK_RECORDS: usize = 16;
-/// The whole piece that contains the transaction is read, too. It costs one look for each so many bytes: less, because
-/// its other transactions are not decoded.
+/// The whole piece that contains the transaction is read, too. It costs one look for each so many
+/// bytes: less, because its other transactions are not decoded.
 const PIECE_BYTES: usize = 16 << 10;
-/// Limit: most revisions that are read to find the transactions of a key. With more, all of its type are looked at.
+/// Limit: most revisions that are read to find the transactions of a key. With more, all of its
+/// type are looked at.
 const KEY_REVISIONS: u64 = 10_000;
 
 /// A transaction that matches a query.
@@ -75,7 +78,8 @@ pub struct Page {
     pub is_partial: bool,
     /// The number of transactions that were read.
     pub looked_at: usize,
-    /// The private records among them that this node is still getting, so that it cannot tell whether they match.
+    /// The private records among them that this node is still getting, so that it cannot tell
+    /// whether they match.
     pub lacking: usize,
     /// All that are missing among them, also those of hits.
     pub gaps: Gaps,
@@ -116,7 +120,11 @@ struct PageBuilder<'a> {
 
 impl Search<'_> {
     /// The first transactions from `begin` on that match the query.
-    pub fn page(&self, begin: Option<TransactionPosition>, limit: usize) -> Result<Page, SearchError> {
+    pub fn page(
+        &self,
+        begin: Option<TransactionPosition>,
+        limit: usize,
+    ) -> Result<Page, SearchError> {
         let Plan { lists, from, to, is_partial } = self.plan()?;
         let page = Page {
             hits: Vec::new(),
@@ -133,7 +141,17 @@ impl Search<'_> {
             Order::NewestFirst => begin.into_iter().chain([TransactionPosition::last_of(to)]).min(),
         };
         let (piece_at, blocks) = (self.chain.pieces(), Blocks::new(self.table));
-        let mut making = PageBuilder { search: self, lists, piece_at, blocks, limit, first, cost: 0, bytes: 0, page };
+        let mut making = PageBuilder {
+            search: self,
+            lists,
+            piece_at,
+            blocks,
+            limit,
+            first,
+            cost: 0,
+            bytes: 0,
+            page,
+        };
         making.go_on()?;
         Ok(making.page)
     }
@@ -142,28 +160,40 @@ impl Search<'_> {
         let Self { table, chain, progress, question, .. } = self;
         let head = chain.head();
         let asked = question.to.map_or(head, |to| to.min(head));
-        let (mut from, mut to) = (question.from.max(Height::GENESIS.next()), asked.min(progress.height));
+        let (mut from, mut to) =
+            (question.from.max(Height::GENESIS.next()), asked.min(progress.height));
         if let Some(since) = question.since {
             from = from.max(self.first_created(|created| created >= since)?);
         }
         if let Some(until) = question.until {
-            to = to.min(self.first_created(|created| created > until)?.previous().unwrap_or_default());
+            to = to
+                .min(self.first_created(|created| created > until)?.previous().unwrap_or_default());
         }
         let mut is_partial = asked > progress.height && to == progress.height;
         let rows = |(kind, name): &(_, String)| Rows::new(table, trait_key(*kind, name));
-        let mut lists: Vec<List<'_>> = question.traits.iter().map(|of| List::Any(vec![rows(of)])).collect();
-        let fields: BTreeSet<&str> = question.conditions.iter().map(|condition| condition.field.as_str()).collect();
+        let mut lists: Vec<List<'_>> =
+            question.traits.iter().map(|of| List::Any(vec![rows(of)])).collect();
+        let fields: BTreeSet<&str> =
+            question.conditions.iter().map(|condition| condition.field.as_str()).collect();
         let record_type = question.record_type();
-        let of_type = record_type.as_ref().and_then(|name| progress.of_types.get(name)).into_iter().flatten();
-        let indexed = progress.fields.iter().chain(of_type).filter(|index| fields.contains(index.field.as_str()));
-        let mut has_index = record_type.map_or(Ok(false), |name| self.add_list_of_key(&name, &mut lists))?;
+        let of_type =
+            record_type.as_ref().and_then(|name| progress.of_types.get(name)).into_iter().flatten();
+        let indexed = progress
+            .fields
+            .iter()
+            .chain(of_type)
+            .filter(|index| fields.contains(index.field.as_str()));
+        let mut has_index =
+            record_type.map_or(Ok(false), |name| self.add_list_of_key(&name, &mut lists))?;
         for index in indexed.clone().filter(|index| index.height >= to) {
             lists.extend(self.lists(&index.field, index.number)?);
             has_index = true;
         }
         if !fields.is_empty() && !has_index && !self.can_look_through(from, to)? {
             let Some(index) = indexed.max_by_key(|index| index.height) else {
-                return Err(SearchError::NotIndexed(fields.into_iter().map(str::to_owned).collect()));
+                return Err(SearchError::NotIndexed(
+                    fields.into_iter().map(str::to_owned).collect(),
+                ));
             };
             (to, is_partial) = (index.height, true);
             lists.extend(self.lists(&index.field, index.number)?);
@@ -171,19 +201,24 @@ impl Search<'_> {
         Ok(Plan { lists, from, to, is_partial })
     }
 
-    /// The first block for whose time `holds` is true, found by binary search. It must then be true for all later
-    /// blocks, too. If there is none, the height after the last one.
+    /// The first block for whose time `holds` is true, found by binary search. It must then be true
+    /// for all later blocks, too. If there is none, the height after the last one.
     fn first_created(&self, holds: impl Fn(Timestamp) -> bool) -> Result<Height, SearchError> {
         let (mut below, mut from) = (0, self.progress.height.get() + 1);
         let mut blocks = Blocks::new(self.table);
         while from - below > 1 {
             let middle = below + (from - below) / 2;
-            if holds(blocks.at(Height::new(middle))?.created) { from = middle } else { below = middle }
+            if holds(blocks.at(Height::new(middle))?.created) {
+                from = middle
+            } else {
+                below = middle
+            }
         }
         Ok(Height::new(from))
     }
 
-    /// Whether these blocks have few enough transactions, or few enough with one of the traits in the query.
+    /// Whether these blocks have few enough transactions, or few enough with one of the traits in
+    /// the query.
     fn can_look_through(&self, from: Height, to: Height) -> Result<bool, SearchError> {
         if from > to {
             return Ok(true);
@@ -201,33 +236,45 @@ impl Search<'_> {
         Ok(false)
     }
 
-    /// The places where a field has what the query asks for: a list for each equality, or else one for the bounds.
+    /// The places where a field has what the query asks for: a list for each equality, or else one
+    /// for the bounds.
     fn lists(&self, field: &str, number: u16) -> Result<Vec<List<'_>>, IndexError> {
         let conditions = &self.question.conditions;
         let places = |key: &[u8]| Rows::new(self.table, places_key(number, key));
-        let any = |values: &[Scalar<'_>]| List::Any(values.iter().map(|value| places(&value.key())).collect());
+        let any = |values: &[Scalar<'_>]| {
+            List::Any(values.iter().map(|value| places(&value.key())).collect())
+        };
         let mut lists: Vec<List<'_>> = equalities(conditions, field).map(any).collect();
         if let Some(range) = key_range(conditions, field).filter(|_| lists.is_empty()) {
             lists.push(List::of_range(self.table, number, range)?);
         }
-        Ok(lists.into_iter().map(|list| self.or_private(List::Or(list.into(), places(MANY)))).collect())
+        Ok(lists
+            .into_iter()
+            .map(|list| self.or_private(List::Or(list.into(), places(MANY))))
+            .collect())
     }
 
     fn or_private<'l>(&'l self, list: List<'l>) -> List<'l> {
         match self.private {
-            Some(_) if self.progress.has_private => {
-                List::Or(list.into(), Rows::new(self.table, trait_key(Attribute::Operation, PRIVATE)))
-            }
+            Some(_) if self.progress.has_private => List::Or(
+                list.into(),
+                Rows::new(self.table, trait_key(Attribute::Operation, PRIVATE)),
+            ),
             _ => list,
         }
     }
 
-    /// Adds the places of a record's revisions, if the query asks for a value of a key with one field. Returns whether
-    /// it does.
-    fn add_list_of_key<'l>(&'l self, record_type: &Name, lists: &mut Vec<List<'l>>) -> Result<bool, ReadError> {
+    /// Adds the places of a record's revisions, if the query asks for a value of a key with one
+    /// field. Returns whether it does.
+    fn add_list_of_key<'l>(
+        &'l self,
+        record_type: &Name,
+        lists: &mut Vec<List<'l>>,
+    ) -> Result<bool, ReadError> {
         let (registry, state) = (self.chain.registry(), self.chain.state());
         let key = registry.record_types.get(record_type).and_then(sole_key);
-        let Some(values) = key.and_then(|key| equalities(&self.question.conditions, key).next()) else {
+        let Some(values) = key.and_then(|key| equalities(&self.question.conditions, key).next())
+        else {
             return Ok(false);
         };
         let records = RecordTable::at(&*state, Moment::LATEST);
@@ -241,7 +288,10 @@ impl Search<'_> {
             for revision in earlier.chain([Ok(latest)]) {
                 // One from before a recovery is not on this chain.
                 let Some(at) = self.chain.locate(&revision?.transaction)? else { continue };
-                places.insert(TransactionPosition { height: at.height, position: at.position as u32 });
+                places.insert(TransactionPosition {
+                    height: at.height,
+                    position: at.position as u32,
+                });
             }
         }
         lists.push(self.or_private(List::Few(places.into_iter().collect())));
@@ -262,7 +312,9 @@ impl PageBuilder<'_> {
                 let outline = chain.outline(height)?.ok_or_else(|| broken(&"it is missing"))?;
                 let last = outline.transactions.checked_sub(1);
                 at = match last {
-                    Some(last) if place.position <= last => return Err(broken(&"some of it is missing")),
+                    Some(last) if place.position <= last => {
+                        return Err(broken(&"some of it is missing"));
+                    }
                     Some(last) if question.order == Order::NewestFirst => {
                         Some(TransactionPosition { height, position: last })
                     }
@@ -273,7 +325,9 @@ impl PageBuilder<'_> {
             let (first, transactions) = piece.open().map_err(|error| broken(&error))?;
             self.cost += piece.encoded.len() / PIECE_BYTES;
             while let Some(place) = at.filter(|place| place.height == height) {
-                let Some(bytes) = place.position.checked_sub(first).and_then(|at| transactions.get(at as usize)) else {
+                let Some(bytes) =
+                    place.position.checked_sub(first).and_then(|at| transactions.get(at as usize))
+                else {
                     break;
                 };
                 self.look(place, bytes)?;
@@ -292,12 +346,16 @@ impl PageBuilder<'_> {
         self.page.from <= place.height && place.height <= self.page.to
     }
 
-    /// The next place that is in all lists. `None` if there is none, or if this page has cost too much: then the next
-    /// page begins there.
-    fn seek(&mut self, from: Option<TransactionPosition>) -> Result<Option<TransactionPosition>, SearchError> {
+    /// The next place that is in all lists. `None` if there is none, or if this page has cost too
+    /// much: then the next page begins there.
+    fn seek(
+        &mut self,
+        from: Option<TransactionPosition>,
+    ) -> Result<Option<TransactionPosition>, SearchError> {
         let Some(from) = from.filter(|from| self.is_within(*from)) else { return Ok(None) };
         match in_all(&mut self.lists, from, self.search.question.order, &mut self.cost, COST)? {
-            // The first place is read whatever it costs, so each page gets further than the one before.
+            // The first place is read whatever it costs, so each page gets further than the one
+            // before.
             SearchOutcome::At(place) if self.cost < COST || Some(place) == self.first => {
                 Ok(Some(place).filter(|place| self.is_within(*place)))
             }
@@ -322,17 +380,21 @@ impl PageBuilder<'_> {
         let private = self.private(id, &body)?;
         let mut private_bytes = 0;
         for (record, seen) in body.operation.private_records().iter().zip(&private) {
-            let content = if let Visibility::Content(content) = seen { Some(content) } else { None };
+            let content =
+                if let Visibility::Content(content) = seen { Some(content) } else { None };
             private_bytes += content.map_or(0, |content| content.size());
             records.push((record.record_type.as_ref(), content.map(|content| &content.record)));
         }
-        if let Some(view) =
-            self.search.private.filter(|_| private.iter().any(|seen| matches!(seen, Visibility::NotHere)))
+        if let Some(view) = self
+            .search
+            .private
+            .filter(|_| private.iter().any(|seen| matches!(seen, Visibility::NotHere)))
         {
             let all = body.operation.private_ids(id()).zip(&private);
             for ((id, record), _) in all.filter(|(_, seen)| matches!(seen, Visibility::NotHere)) {
                 let gap = view.gap(id, record.record_type.as_ref())?;
-                self.page.lacking += usize::from(!gap.written_off && !self.search.question.conditions.is_empty());
+                self.page.lacking +=
+                    usize::from(!gap.written_off && !self.search.question.conditions.is_empty());
                 self.page.gaps.add(gap);
             }
         }
@@ -367,7 +429,9 @@ impl PageBuilder<'_> {
 
     /// What the caller sees of each private record.
     fn private(&self, id: impl Fn() -> Hash, body: &Body) -> Result<Vec<Visibility>, VaultError> {
-        let Some(view) = self.search.private.filter(|_| !body.operation.private_records().is_empty()) else {
+        let Some(view) =
+            self.search.private.filter(|_| !body.operation.private_records().is_empty())
+        else {
             return Ok(Vec::new());
         };
         body.operation.private_ids(id()).map(|(id, private)| view.content(&id, private)).collect()
@@ -379,7 +443,9 @@ fn next_place(
     order: Order,
 ) -> Option<TransactionPosition> {
     match order {
-        Order::OldestFirst => Some(TransactionPosition { height, position: position.saturating_add(1) }),
+        Order::OldestFirst => {
+            Some(TransactionPosition { height, position: position.saturating_add(1) })
+        }
         Order::NewestFirst => match position.checked_sub(1) {
             Some(position) => Some(TransactionPosition { height, position }),
             None => next_block(height, order),

@@ -11,21 +11,22 @@
 //! | 6, number of a type's field, key of a value, a record's key in the state | the length of the latter (2 bytes) |
 //! | 7, a record's key in the state, a zero byte, the key of a record that names it | likewise |
 //!
-//! **Parts.** The chain is divided into parts with about [`PART_PLACES`] places each. The rows of 2 are for single
-//! values. To find the next place of a range of values, all of its rows there would have to be read. In 5, only those
-//! of one part have to be read, which takes a moment. Places that are in two lists are found quickly, too: a row of 2
-//! or 4 has all places of a part.
+//! **Parts.** The chain is divided into parts with about [`PART_PLACES`] places each. The rows of 2
+//! are for single values. To find the next place of a range of values, all of its rows there would
+//! have to be read. In 5, only those of one part have to be read, which takes a moment. Places that
+//! are in two lists are found quickly, too: a row of 2 or 4 has all places of a part.
 //!
-//! **Why not in the ledger's database.** The whole index can be made again. So it is not synced, it is not in backups,
-//! and if it is damaged, it is deleted. In the ledger's database, each commit would have to sync the writes of the
-//! index, too.
+//! **Why not in the ledger's database.** The whole index can be made again. So it is not synced, it
+//! is not in backups, and if it is damaged, it is deleted. In the ledger's database, each commit
+//! would have to sync the writes of the index, too.
 //!
-//! **Damage.** An index that cannot be opened, or that has no readable `IndexProgress`, is made again. If damage is
-//! found later, the query gets an error, and a note makes the next start create a new index. Errors that may be
-//! temporary, such as too many open files, do not delete an index.
+//! **Damage.** An index that cannot be opened, or that has no readable `IndexProgress`, is made
+//! again. If damage is found later, the query gets an error, and a note makes the next start create
+//! a new index. Errors that may be temporary, such as too many open files, do not delete an index.
 //!
-//! **Crashes.** Entries and the progress are one write. Of writes that were not synced, RocksDB keeps all up to some
-//! point. So after a crash, the index is that of an earlier height, and continues from there.
+//! **Crashes.** Entries and the progress are one write. Of writes that were not synced, RocksDB
+//! keeps all up to some point. So after a crash, the index is that of an earlier height, and
+//! continues from there.
 
 use std::{
     fmt::Display,
@@ -40,8 +41,8 @@ use minidlt_protocol::{
     types::{Hash, Height, Timestamp},
 };
 use rocksdb::{
-    Cache, DB, DBCompressionType, DBRawIterator, Direction, ErrorKind, IteratorMode, MergeOperands, Options,
-    ReadOptions, WriteBatch,
+    Cache, DB, DBCompressionType, DBRawIterator, Direction, ErrorKind, IteratorMode, MergeOperands,
+    Options, ReadOptions, WriteBatch,
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -63,7 +64,8 @@ const PARTS: u8 = 5;
 const RECORDS: u8 = 6;
 const LINKS: u8 = 7;
 
-/// A part of the chain ends with the block with which it reaches so many transactions, or places of a field's values.
+/// A part of the chain ends with the block with which it reaches so many transactions, or places of
+/// a field's values.
 pub const PART_PLACES: u32 = 10_000;
 
 /// Most bytes of an encoded [`IndexProgress`].
@@ -84,9 +86,13 @@ const DAMAGED_FILE: &str = "damaged";
 /// Why the index cannot be used.
 #[derive(Debug, Error)]
 pub enum IndexError {
-    #[error("the index {}: {reason}; if that does not pass, start the node again without that directory", path.display())]
+    #[error("the index {}: {reason}; if that does not pass, start the node again without that \
+             directory", path.display())]
     Unusable { path: PathBuf, reason: String },
-    #[error("the index {} is damaged: {reason}; the node rebuilds it at its next start", path.display())]
+    #[error(
+        "the index {} is damaged: {reason}; the node rebuilds it at its next start",
+        path.display()
+    )]
     Damaged { path: PathBuf, reason: String },
 }
 
@@ -168,9 +174,11 @@ impl Table {
                     path:% = directory.display(), error:% = reason;
                     "the index {} is rebuilt: {reason}", directory.display()
                 );
-                let unusable = |reason: String| IndexError::Unusable { path: directory.into(), reason };
+                let unusable =
+                    |reason: String| IndexError::Unusable { path: directory.into(), reason };
                 // Only its own files: the directory may be a disk of its own.
-                DB::destroy(&Options::default(), directory).map_err(|error| unusable(error.to_string()))?;
+                DB::destroy(&Options::default(), directory)
+                    .map_err(|error| unusable(error.to_string()))?;
                 if let Err(error) = fs::remove_file(directory.join(DAMAGED_FILE))
                     && error.kind() != io::ErrorKind::NotFound
                 {
@@ -213,7 +221,8 @@ impl Table {
         }
     }
 
-    /// The error for content that was never written. It is noted, so that the next start makes the index again.
+    /// The error for content that was never written. It is noted, so that the next start makes the
+    /// index again.
     pub fn damaged(&self, reason: impl Display) -> IndexError {
         let reason = reason.to_string();
         self.noted.call_once(|| {
@@ -238,8 +247,10 @@ impl Table {
             let (key, value) = row.map_err(|error| self.unusable(error))?;
             let Some(subject) = key.strip_prefix(&[STANDINGS]) else { break };
             let subject = std::str::from_utf8(subject).ok().and_then(Subject::from_text);
-            let subject = subject.ok_or_else(|| self.damaged("the name of an index does not read"))?;
-            let standing = codec::decode(&value, MAX_STANDING_BYTES).map_err(|error| self.damaged(error))?;
+            let subject =
+                subject.ok_or_else(|| self.damaged("the name of an index does not read"))?;
+            let standing =
+                codec::decode(&value, MAX_STANDING_BYTES).map_err(|error| self.damaged(error))?;
             standings.push((subject, standing));
         }
         Ok(standings)
@@ -249,8 +260,8 @@ impl Table {
         self.db.write(batch).map_err(|error| self.unusable(error))
     }
 
-    /// Writes rows as a whole, so that readers need not merge all additions to them each time. Only the thread that
-    /// writes the index may call this: an addition made meanwhile would be lost.
+    /// Writes rows as a whole, so that readers need not merge all additions to them each time. Only
+    /// the thread that writes the index may call this: an addition made meanwhile would be lost.
     pub fn put_together(&self, keys: &[Vec<u8>]) -> Result<(), IndexError> {
         let mut batch = WriteBatch::default();
         for key in keys {
@@ -263,7 +274,11 @@ impl Table {
 
     /// The number of transactions up to an indexed block.
     pub fn transactions_up_to(&self, height: Height) -> Result<u64, IndexError> {
-        if height == Height::GENESIS { Ok(0) } else { Blocks::new(self).at(height).map(|facts| facts.transactions) }
+        if height == Height::GENESIS {
+            Ok(0)
+        } else {
+            Blocks::new(self).at(height).map(|facts| facts.transactions)
+        }
     }
 
     /// An iterator over the keys from `from` on and before `to`.
@@ -274,7 +289,8 @@ impl Table {
         self.db.raw_iterator_opt(options)
     }
 
-    /// An iterator over the rows of a value, a trait or a target of links. All their keys begin with `prefix`.
+    /// An iterator over the rows of a value, a trait or a target of links. All their keys begin
+    /// with `prefix`.
     pub fn parts(&self, prefix: &[u8]) -> DBRawIterator<'_> {
         self.keys(prefix.to_vec(), [prefix, &[0xff; PLACE_BYTES]].concat())
     }
@@ -288,7 +304,10 @@ impl Table {
 
     /// The key in the state with which a row of records or links ends.
     pub fn record_of<'r>(&self, (key, length): IndexRow<'r>) -> Result<&'r [u8], IndexError> {
-        let begin = length.try_into().ok().and_then(|length| key.len().checked_sub(u16::from_be_bytes(length).into()));
+        let begin = length
+            .try_into()
+            .ok()
+            .and_then(|length| key.len().checked_sub(u16::from_be_bytes(length).into()));
         begin.map(|begin| &key[begin..]).ok_or_else(|| self.damaged("an entry names no record"))
     }
 
@@ -327,11 +346,17 @@ impl<'a> Blocks<'a> {
         let key = block_key(height);
         self.rows.seek(key);
         let row = self.table.row(&self.rows)?.filter(|(found, _)| *found == key);
-        let facts = row.and_then(|(_, row)| row.split_first_chunk::<8>()).and_then(|(created, transactions)| {
-            let transactions = u64::from_be_bytes(transactions.try_into().ok()?);
-            Some(BlockFacts { created: Timestamp::from_millis(u64::from_be_bytes(*created)), transactions })
-        });
-        let facts = facts.ok_or_else(|| self.table.damaged(format_args!("it has no entry of block {height}")))?;
+        let facts = row.and_then(|(_, row)| row.split_first_chunk::<8>()).and_then(
+            |(created, transactions)| {
+                let transactions = u64::from_be_bytes(transactions.try_into().ok()?);
+                Some(BlockFacts {
+                    created: Timestamp::from_millis(u64::from_be_bytes(*created)),
+                    transactions,
+                })
+            },
+        );
+        let facts = facts
+            .ok_or_else(|| self.table.damaged(format_args!("it has no entry of block {height}")))?;
         self.last = Some((height, facts));
         Ok(facts)
     }
@@ -358,7 +383,10 @@ impl Batch {
         self.0.delete(standing_key(subject));
         self.0.delete_range(records_key(number, &[]), records_key(number + 1, &[]));
         self.0.delete_range(places_key(number, &[]), places_key(number + 1, &[]));
-        self.0.delete_range(part_key(number, Height::GENESIS, &[]), part_key(number + 1, Height::GENESIS, &[]));
+        self.0.delete_range(
+            part_key(number, Height::GENESIS, &[]),
+            part_key(number + 1, Height::GENESIS, &[]),
+        );
     }
 
     pub fn put_block(&mut self, height: Height, BlockFacts { created, transactions }: BlockFacts) {
@@ -438,8 +466,8 @@ fn open_sound(directory: &Path) -> Result<DB, ManifestError> {
     DB::open(&options(), directory).map_err(|error| classify(&error))
 }
 
-/// Converts an error of RocksDB. Missing files are damage, like wrong content. Other errors of the system may be
-/// temporary.
+/// Converts an error of RocksDB. Missing files are damage, like wrong content. Other errors of the
+/// system may be temporary.
 fn classify(error: &rocksdb::Error) -> ManifestError {
     let reason = error.to_string();
     match error.kind() {
@@ -449,7 +477,8 @@ fn classify(error: &rocksdb::Error) -> ManifestError {
     }
 }
 
-/// Appends places to a row. Places that are added again, after a crash or a failure, change nothing.
+/// Appends places to a row. Places that are added again, after a crash or a failure, change
+/// nothing.
 fn add(_: &[u8], there: Option<&[u8]>, added: &MergeOperands) -> Option<Vec<u8>> {
     // Readers of many short rows spend most of their time here, so it allocates once.
     let parts = || there.into_iter().chain(added);

@@ -1,7 +1,8 @@
 //! Blocks in the database: a row with the header, and the transactions in pieces.
 //!
-//! A block can have 4 MiB, but most readers need only its header or one transaction. To read one transaction, they read
-//! one piece. It has about [`PIECE_BYTES`], or more if the transaction is larger.
+//! A block can have 4 MiB, but most readers need only its header or one transaction. To read one
+//! transaction, they read one piece. It has about [`PIECE_BYTES`], or more if the transaction is
+//! larger.
 
 use minidlt_protocol::{
     block::{Block, Header},
@@ -50,10 +51,11 @@ impl Piece {
         Self { last, encoded: codec::encode(&transactions) }
     }
 
-    /// Decodes the piece. Returns the position of its first transaction, and all transactions. They are not copied,
-    /// because the caller often needs only one.
+    /// Decodes the piece. Returns the position of its first transaction, and all transactions. They
+    /// are not copied, because the caller often needs only one.
     pub fn open(&self) -> Result<(u32, Vec<&[u8]>), CodecError> {
-        let transactions: Vec<&[u8]> = codec::decode_in_place(&self.encoded, MAX_BLOCK_BYTES + BLOCK_OVERHEAD_BYTES)?;
+        let transactions: Vec<&[u8]> =
+            codec::decode_in_place(&self.encoded, MAX_BLOCK_BYTES + BLOCK_OVERHEAD_BYTES)?;
         Ok((self.last.saturating_add(1).saturating_sub(transactions.len() as u32), transactions))
     }
 }
@@ -77,8 +79,9 @@ pub fn cut<'a>(transactions: impl IntoIterator<Item = &'a TransactionBytes>) -> 
     pieces
 }
 
-/// The key of a piece: the height and the position of its last transaction, big-endian. So the first key from the
-/// position of a transaction on is that of its piece, and RocksDB reads no other.
+/// The key of a piece: the height and the position of its last transaction, big-endian. So the
+/// first key from the position of a transaction on is that of its piece, and RocksDB reads no
+/// other.
 pub fn piece_key(height: Height, last: u32) -> [u8; 12] {
     let mut key = [0; 12];
     key[..8].copy_from_slice(&height_key(height));
@@ -95,7 +98,8 @@ pub fn outline(db: &DB, height: Height) -> Result<Option<Outline>, ReadError> {
     found.map(|bytes| Outline::decode(&bytes).map_err(|error| broken(height, error))).transpose()
 }
 
-/// The position of the last transaction in a piece, from its key. `None` if the key belongs to another block.
+/// The position of the last transaction in a piece, from its key. `None` if the key belongs to
+/// another block.
 fn last_of(key: &[u8], height: Height) -> Result<Option<u32>, ReadError> {
     let Some(last) = key.strip_prefix(&height_key(height)) else { return Ok(None) };
     let last = last.try_into().map_err(|_| broken(height, "one of its pieces is misplaced"))?;
@@ -126,13 +130,18 @@ fn pieces(db: &DB, height: Height) -> impl Iterator<Item = Result<Piece, ReadErr
     let mode = IteratorMode::From(&height_key(height), Direction::Forward);
     db.iterator_cf_opt(handle(db, Family::Bodies), options, mode).map(move |row| {
         let (key, encoded) = row?;
-        let last = last_of(&key, height)?.ok_or_else(|| broken(height, "one of its pieces is misplaced"))?;
+        let last = last_of(&key, height)?
+            .ok_or_else(|| broken(height, "one of its pieces is misplaced"))?;
         Ok(Piece { last, encoded: encoded.into_vec() })
     })
 }
 
 /// A transaction by its position. `None` if the block has fewer transactions.
-pub fn transaction(db: &DB, height: Height, position: u32) -> Result<Option<TransactionBytes>, ReadError> {
+pub fn transaction(
+    db: &DB,
+    height: Height,
+    position: u32,
+) -> Result<Option<TransactionBytes>, ReadError> {
     let Some(piece) = Pieces::new(db).at(height, position)? else { return Ok(None) };
     let (first, transactions) = piece.open().map_err(|error| broken(height, error))?;
     let found = position.checked_sub(first).and_then(|at| transactions.get(at as usize));
@@ -140,7 +149,9 @@ pub fn transaction(db: &DB, height: Height, position: u32) -> Result<Option<Tran
 }
 
 pub fn block(db: &DB, height: Height) -> Result<Option<Block>, ReadError> {
-    let Some(Outline { header, transactions: count }) = outline(db, height)? else { return Ok(None) };
+    let Some(Outline { header, transactions: count }) = outline(db, height)? else {
+        return Ok(None);
+    };
     let mut transactions: Vec<TransactionBytes> = Vec::new();
     for piece in pieces(db, height) {
         let piece = piece?;
@@ -151,7 +162,10 @@ pub fn block(db: &DB, height: Height) -> Result<Option<Block>, ReadError> {
         transactions.extend(more.into_iter().map(|bytes| bytes.to_vec().into()));
     }
     if transactions.len() != count as usize {
-        return Err(broken(height, format_args!("it has {count} transactions, and {} are there", transactions.len())));
+        return Err(broken(
+            height,
+            format_args!("it has {count} transactions, and {} are there", transactions.len()),
+        ));
     }
     Ok(Some(Block { header, transactions }))
 }

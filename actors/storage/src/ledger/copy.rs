@@ -1,8 +1,8 @@
 //! Copies a ledger and makes the copy the ledger of another node. Only the copy is written to.
 //!
-//! The contents of a ledger are the same on every node, and proven from genesis. Only two things belong to a node: its
-//! identity in the `meta` entries, and the write mark. The mark must be secret (`mark.rs`), but whoever made the copy
-//! knows it. So both are replaced.
+//! The contents of a ledger are the same on every node, and proven from genesis. Only two things
+//! belong to a node: its identity in the `meta` entries, and the write mark. The mark must be
+//! secret (`mark.rs`), but whoever made the copy knows it. So both are replaced.
 
 use std::{
     collections::BTreeMap,
@@ -20,7 +20,9 @@ use thiserror::Error;
 use super::{
     database::handle,
     mark::Mark,
-    open::{LOCK_FILE, OpenError, check_begins, cut_torn_write, lock_to_read, open_to_write, refused},
+    open::{
+        LOCK_FILE, OpenError, check_begins, cut_torn_write, lock_to_read, open_to_write, refused,
+    },
     schema::{Family, meta, seal},
     verify::{Options, Progress, Stage},
     writer::synced,
@@ -29,8 +31,8 @@ use super::{
 /// Only the owner may read a ledger.
 const DIRECTORY_MODE: u32 = 0o700;
 const FILE_MODE: u32 = 0o600;
-/// RocksDB's lock file and the node's. RocksDB's text logs, whose names begin with `INFO_LOG`, are not copied either:
-/// they contain no data.
+/// RocksDB's lock file and the node's. RocksDB's text logs, whose names begin with `INFO_LOG`, are
+/// not copied either: they contain no data.
 const NOT_COPIED: [&str; 2] = ["LOCK", LOCK_FILE];
 const INFO_LOG: &str = "LOG";
 
@@ -49,9 +51,15 @@ fn failed(path: &Path) -> impl Fn(io::Error) -> CopyError {
     move |error| CopyError::Io { path: path.to_owned(), error }
 }
 
-/// Copies the files of a backup, or of a ledger that no node is using, into the new directory `to`, and makes them the
-/// ledger of `node`. When this returns, all of it is on disk, except for the name of `to`.
-pub fn copy_as(from: &Path, to: &Path, node: &Identity, options: &Options<'_>) -> Result<(), CopyError> {
+/// Copies the files of a backup, or of a ledger that no node is using, into the new directory `to`,
+/// and makes them the ledger of `node`. When this returns, all of it is on disk, except for the
+/// name of `to`.
+pub fn copy_as(
+    from: &Path,
+    to: &Path,
+    node: &Identity,
+    options: &Options<'_>,
+) -> Result<(), CopyError> {
     let _until_copied = lock_to_read(from)?;
     let files = files(from)?;
     DirBuilder::new().mode(DIRECTORY_MODE).create(to).map_err(failed(to))?;
@@ -65,7 +73,8 @@ pub fn copy_as(from: &Path, to: &Path, node: &Identity, options: &Options<'_>) -
     File::open(to).and_then(|directory| directory.sync_all()).map_err(failed(to))
 }
 
-/// The names, sizes and times of the files that [`copy_as`] would copy. They tell whether it is still the same ledger.
+/// The names, sizes and times of the files that [`copy_as`] would copy. They tell whether it is
+/// still the same ledger.
 pub fn describe_copy(from: &Path) -> Result<String, CopyError> {
     let _until_listed = lock_to_read(from)?;
     let line = |(name, file): (OsString, Metadata)| {
@@ -80,9 +89,17 @@ fn files(from: &Path) -> Result<BTreeMap<OsString, Metadata>, CopyError> {
     for entry in fs::read_dir(from).map_err(failed(from))? {
         let entry = entry.map_err(failed(from))?;
         let name = entry.file_name();
-        let beside = NOT_COPIED.iter().any(|other| name == *other) || name.to_string_lossy().starts_with(INFO_LOG);
+        let beside = NOT_COPIED.iter().any(|other| name == *other)
+            || name.to_string_lossy().starts_with(INFO_LOG);
         // A ledger contains no directories.
-        files.extend(entry.path().metadata().ok().filter(|file| !beside && file.is_file()).map(|file| (name, file)));
+        files.extend(
+            entry
+                .path()
+                .metadata()
+                .ok()
+                .filter(|file| !beside && file.is_file())
+                .map(|file| (name, file)),
+        );
     }
     Ok(files)
 }
@@ -93,7 +110,8 @@ fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
     copy.sync_all()
 }
 
-/// Makes the copy the ledger of `node`. Data that is only in the log, under the old mark, is first written to tables.
+/// Makes the copy the ledger of `node`. Data that is only in the log, under the old mark, is first
+/// written to tables.
 fn adopt(directory: &Path, node: &Identity) -> Result<(), CopyError> {
     cut_torn_write(directory)?;
     flush(directory, &open_to_write(directory)?)?;
@@ -106,8 +124,8 @@ fn adopt(directory: &Path, node: &Identity) -> Result<(), CopyError> {
     flush(directory, &db)
 }
 
-/// Writes the tables of a verified copy anew. The check has read their rows, but not their Bloom filters, with which
-/// whoever made the copy could hide a row from this node alone.
+/// Writes the tables of a verified copy anew. The check has read their rows, but not their Bloom
+/// filters, with which whoever made the copy could hide a row from this node alone.
 pub fn renew_filters(directory: &Path) -> Result<(), CopyError> {
     let (db, mut options) = (open_to_write(directory)?, CompactOptions::default());
     options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);

@@ -6,10 +6,15 @@ use minidlt_protocol::{
     state::{Entry, StateError},
     types::Identity,
 };
-use rocksdb::{ColumnFamily, DB, DBPinnableSlice, Direction, IteratorMode, ReadOptions, WriteBatch, WriteOptions};
+use rocksdb::{
+    ColumnFamily, DB, DBPinnableSlice, Direction, IteratorMode, ReadOptions, WriteBatch,
+    WriteOptions,
+};
 use thiserror::Error;
 
-use super::{mark::Mark, recent::Recent, replaced_pages::ReplacedPages, schema::Family, tag_cache::TagCache};
+use super::{
+    mark::Mark, recent::Recent, replaced_pages::ReplacedPages, schema::Family, tag_cache::TagCache,
+};
 
 /// The writer and all readers share the database. It is closed when the last of them is dropped.
 pub struct Database {
@@ -32,7 +37,13 @@ pub fn handle(db: &DB, family: Family) -> &ColumnFamily {
 }
 
 impl Database {
-    pub fn new(db: DB, mark: Option<Mark>, lineage: Lineage, node: Identity, lock: Option<Lock>) -> Self {
+    pub fn new(
+        db: DB,
+        mark: Option<Mark>,
+        lineage: Lineage,
+        node: Identity,
+        lock: Option<Lock>,
+    ) -> Self {
         Self {
             db,
             mark,
@@ -45,8 +56,8 @@ impl Database {
         }
     }
 
-    /// A new batch, which begins with the write mark. RocksDB writes such log data in the order of the batch, and only
-    /// to its log. It has room for so many bytes before it grows.
+    /// A new batch, which begins with the write mark. RocksDB writes such log data in the order of
+    /// the batch, and only to its log. It has room for so many bytes before it grows.
     pub fn batch(&self, bytes: usize) -> WriteBatch {
         let mut batch = WriteBatch::with_capacity_bytes(bytes);
         if let Some(mark) = &self.mark {
@@ -61,12 +72,22 @@ impl Database {
         self.db.write_opt(batch, options)
     }
 
-    pub fn get(&self, family: Family, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
+    pub fn get(
+        &self,
+        family: Family,
+        key: &[u8],
+    ) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
         self.db.get_pinned_cf(handle(&self.db, family), key)
     }
 
     /// The first rows from `from` (included) to `to` (excluded), at most `limit`.
-    pub fn rows(&self, family: Family, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    pub fn rows(
+        &self,
+        family: Family,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         let mut options = ReadOptions::default();
         options.set_iterate_upper_bound(to);
         let mode = IteratorMode::From(from, Direction::Forward);

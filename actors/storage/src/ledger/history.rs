@@ -1,5 +1,6 @@
-//! The history of the state. It tells which blocks made a new version of the state, which transactions changed an entry
-//! of the registry or a key of a contract, and which made a contract emit events.
+//! The history of the state. It tells which blocks made a new version of the state, which
+//! transactions changed an entry of the registry or a key of a contract, and which made a contract
+//! emit events.
 
 use minidlt_protocol::{
     state::{ContractCall, Execution},
@@ -19,24 +20,32 @@ pub struct ChangePosition {
     pub position: u64,
 }
 
-/// The rows that are written beside a block. `version` is the new version of the state, if the block made one.
-pub fn entries(height: Height, execution: &Execution, version: Option<u64>) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
-    let version = version.map(|version| (Family::Versions, height_key(height).to_vec(), seal(&version)));
+/// The rows that are written beside a block. `version` is the new version of the state, if the
+/// block made one.
+pub fn entries(
+    height: Height,
+    execution: &Execution,
+    version: Option<u64>,
+) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
+    let version =
+        version.map(|version| (Family::Versions, height_key(height).to_vec(), seal(&version)));
     let nothing = seal(&());
     let row = |key: &[u8], position: u64| {
         let place = [key, END_OF_KEY, &height_key(height), &position.to_be_bytes()].concat();
         (Family::History, place, nothing.clone())
     };
     let changed = execution.changed.iter().map(|(key, position)| row(&key.to_bytes(), *position));
-    let called = execution.called.iter().flat_map(|ContractCall { position, contract, keys, has_events }| {
-        let events = has_events.then(|| row(&events_of(contract), *position));
-        keys.iter().map(|key| row(key, *position)).chain(events)
-    });
+    let called = execution.called.iter().flat_map(
+        |ContractCall { position, contract, keys, has_events }| {
+            let events = has_events.then(|| row(&events_of(contract), *position));
+            keys.iter().map(|key| row(key, *position)).chain(events)
+        },
+    );
     version.into_iter().chain(changed).chain(called).collect()
 }
 
-/// The key under which the history has the transactions that made a contract emit events. No key of the state begins
-/// like this.
+/// The key under which the history has the transactions that made a contract emit events. No key of
+/// the state begins like this.
 pub fn events_of(contract: &Name) -> Vec<u8> {
     format!("event/{contract}").into_bytes()
 }
@@ -54,9 +63,8 @@ impl Database {
         let key = height_key(height);
         let mode = IteratorMode::From(&key, Direction::Reverse);
         match self.db.iterator_cf(handle(&self.db, Family::Versions), mode).next().transpose()? {
-            Some((_, value)) => {
-                unseal(&value).map_err(|reason| ReadError(format!("versions, up to {height}: {reason}")))
-            }
+            Some((_, value)) => unseal(&value)
+                .map_err(|reason| ReadError(format!("versions, up to {height}: {reason}"))),
             None => Ok(0),
         }
     }

@@ -1,5 +1,5 @@
-//! Checks RocksDB's manifest, the list of its files, before RocksDB reads it. One flipped bit can change a record into
-//! a kind that only recycled logs have. RocksDB (11.8) then reads for ever.
+//! Checks RocksDB's manifest, the list of its files, before RocksDB reads it. One flipped bit can
+//! change a record into a kind that only recycled logs have. RocksDB (11.8) then reads for ever.
 //!
 //! ```text
 //! file   := block*                                    32 KiB each, the last may be shorter
@@ -7,13 +7,15 @@
 //! record := checksum(4) length(2, little-endian) kind(1) bytes
 //! ```
 //!
-//! The format is defined in `db/log_format.h` of RocksDB's source. RocksDB itself checks the checksums and contents.
+//! The format is defined in `db/log_format.h` of RocksDB's source. RocksDB itself checks the
+//! checksums and contents.
 
 use std::{fs, io, path::Path};
 
 const BLOCK_BYTES: usize = 32 << 10;
 const HEAD_BYTES: usize = 7;
-/// The kinds of records: a whole one, or the first, a middle or the last part of one. 0 is preallocated space.
+/// The kinds of records: a whole one, or the first, a middle or the last part of one. 0 is
+/// preallocated space.
 const KINDS: std::ops::RangeInclusive<u8> = 0..=4;
 
 /// Why a manifest cannot be used.
@@ -33,8 +35,8 @@ pub fn check(directory: &Path, current_file: &str) -> Result<(), ManifestError> 
         return Err(ManifestError::Damaged(format!("its file {current_file}")));
     };
     let name = name.trim_end();
-    // RocksDB checks the file that this names. Here it is only important that the name does not lead out of the
-    // directory.
+    // RocksDB checks the file that this names. Here it is only important that the name does not
+    // lead out of the directory.
     if name.is_empty() || name.contains('/') {
         return Ok(());
     }

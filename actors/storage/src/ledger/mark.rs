@@ -1,8 +1,10 @@
-//! The write mark: random bytes that only this ledger has. Each write to RocksDB's log begins with them.
+//! The write mark: random bytes that only this ledger has. Each write to RocksDB's log begins with
+//! them.
 //!
-//! The log contains bytes that others chose, such as a submitter's text, and RocksDB's checksums have no key. So
-//! anybody can make bytes that look like a record. Nobody outside knows the mark, so it shows where a write really
-//! begins (`wal.rs`). It is on disk before the first write. RocksDB stores it only in the log.
+//! The log contains bytes that others chose, such as a submitter's text, and RocksDB's checksums
+//! have no key. So anybody can make bytes that look like a record. Nobody outside knows the mark,
+//! so it shows where a write really begins (`wal.rs`). It is on disk before the first write.
+//! RocksDB stores it only in the log.
 
 use std::{
     fs, io,
@@ -38,8 +40,8 @@ impl AsRef<[u8]> for Mark {
 }
 
 impl Mark {
-    /// Must be held for each write. RocksDB would join the batches of two threads into one write, and if that were
-    /// torn, its second mark would make it look like damage.
+    /// Must be held for each write. RocksDB would join the batches of two threads into one write,
+    /// and if that were torn, its second mark would make it look like damage.
     pub fn lock(&self) -> MutexGuard<'_, ()> {
         self.1.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -40,7 +40,10 @@ pub use self::{
     copy::{CopyError, copy_as, describe_copy, renew_filters},
     history::{ChangePosition, events_of},
     manifest::ManifestError,
-    open::{OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy, peek},
+    open::{
+        OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy,
+        peek,
+    },
     pruner::{PruneError, Pruner, PrunerHandle},
     schema::{MAX_OPEN_FILES, table_options},
     writer::{CommitError, Writer, thread_time},

@@ -1,5 +1,5 @@
-//! Opens a ledger, or creates one at genesis. It reads only a few entries, so a long chain opens as fast as a short
-//! one. `verify` reads everything.
+//! Opens a ledger, or creates one at genesis. It reads only a few entries, so a long chain opens as
+//! fast as a short one. `verify` reads everything.
 
 use std::{
     fs::{self, File, TryLockError},
@@ -43,7 +43,8 @@ pub struct Settings {
     /// Already checked. Its id is the id of the network.
     pub genesis: Arc<Genesis>,
     pub node: Identity,
-    /// The directory for compiled contracts, so that they are not compiled again. Created if it does not exist.
+    /// The directory for compiled contracts, so that they are not compiled again. Created if it
+    /// does not exist.
     pub contracts: Option<PathBuf>,
     pub observer: Arc<dyn Observer>,
 }
@@ -65,48 +66,52 @@ pub enum OpenError {
     #[error("{}: another process is using this ledger", .0.display())]
     Locked(PathBuf),
     #[error(
-        "{}: the ledger of network {found}; the genesis file's is {expected}. If the genesis file is the right one, move this \
-         ledger away, and also signer-0.log and signer-1.log beside it, and start again. If this node has never run in the \
-         network of the genesis file, start it with --vote-from 1",
+        "{}: the ledger of network {found}; the genesis file's is {expected}. If the genesis file \
+         is the right one, move this ledger away, and also signer-0.log and signer-1.log beside \
+         it, and start again. If this node has never run in the network of the genesis file, start \
+         it with --vote-from 1",
         path.display()
     )]
     OtherNetwork { path: PathBuf, found: Hash, expected: Hash },
     #[error(
-        "{}: the ledger of network {found}, which the genesis file's carries on. 'minidlt restore DIR --from {}' takes \
-         it over. If this directory comes from a backup or a snapshot, first remove signer-0.log and \
-         signer-1.log beside it",
+        "{}: the ledger of network {found}, which the genesis file's carries on. 'minidlt restore \
+         DIR --from {}' takes it over. If this directory comes from a backup or a snapshot, first \
+         remove signer-0.log and signer-1.log beside it",
         path.display(), minidlt_config::typed(path)
     )]
     NetworkBefore { path: PathBuf, found: Hash },
     #[error(
-        "{}: the ledger of node {found}; this is {expected}. 'minidlt restore' makes a copy of it this node's",
+        "{}: the ledger of node {found}; this is {expected}. 'minidlt restore' makes a copy of it \
+         this node's",
         path.display()
     )]
     OtherNode { path: PathBuf, found: Identity, expected: Identity },
     #[error(
-        "{}: written by a newer version of this program ({found}; this one knows schema {}): it takes {takes} or later",
+        "{}: written by a newer version of this program ({found}; this one knows schema {}): it \
+         takes {takes} or later",
         path.display(), SCHEMAS.end()
     )]
     NewerSchema { path: PathBuf, found: String, takes: String },
     #[error(
-        "{}: written by an older version of this program (schema {found}; this one knows schema {}): read it with \
-         that version, or begin with an empty directory",
+        "{}: written by an older version of this program (schema {found}; this one knows schema \
+         {}): read it with that version, or begin with an empty directory",
         path.display(), SCHEMAS.start()
     )]
     OlderSchema { path: PathBuf, found: u32 },
     #[error("{}: cannot be read: {reason}", path.display())]
     Unreadable { path: PathBuf, reason: String },
     #[error(
-        "{}: damaged: {reason}. Where other nodes hold its chain, move this directory away, but not the signer's log \
-         beside it, and start again",
+        "{}: damaged: {reason}. Where other nodes hold its chain, move this directory away, but \
+         not the signer's log beside it, and start again",
         path.display()
     )]
     Damaged { path: PathBuf, reason: String },
     #[error("{}: cannot be made: {reason}", path.display())]
     CannotMake { path: PathBuf, reason: String },
     #[error(
-        "contracts cannot run here, and so no node: {0}. It needs 130 GiB of address space, none of it memory (no 'ulimit -v', \
-         no LimitAS= of its service), and to make memory executable (no MemoryDenyWriteExecute=)"
+        "contracts cannot run here, and so no node: {0}. It needs 130 GiB of address space, none \
+         of it memory (no 'ulimit -v', no LimitAS= of its service), and to make memory executable \
+         (no MemoryDenyWriteExecute=)"
     )]
     Contracts(String),
     #[error("{}: the genesis file does not fit this ledger: {reason}", path.display())]
@@ -117,15 +122,20 @@ pub enum OpenError {
 
 /// The file that is locked while a process uses the ledger.
 pub(super) const LOCK_FILE: &str = "in-use.lock";
-/// RocksDB's file with the name of its manifest. If it is missing, RocksDB creates an empty database.
+/// RocksDB's file with the name of its manifest. If it is missing, RocksDB creates an empty
+/// database.
 pub(crate) const CURRENT_FILE: &str = "CURRENT";
 
-/// Opens the ledger. Creates it at genesis if there is none. Only one process at a time can open it.
+/// Opens the ledger. Creates it at genesis if there is none. Only one process at a time can open
+/// it.
 pub fn open(settings: Settings) -> Result<(Writer, Reader), OpenError> {
     open_with(settings, &schema::database_options())
 }
 
-pub(super) fn open_with(settings: Settings, options: &Options) -> Result<(Writer, Reader), OpenError> {
+pub(super) fn open_with(
+    settings: Settings,
+    options: &Options,
+) -> Result<(Writer, Reader), OpenError> {
     let Settings { directory, genesis, node, contracts, observer } = settings;
     let lock = prepare(&directory)?;
     check_families(&directory)?;
@@ -134,37 +144,50 @@ pub(super) fn open_with(settings: Settings, options: &Options) -> Result<(Writer
     let db = DB::open_cf_descriptors(options, &directory, schema::families())
         .map_err(|error| refused(&directory, &error))?;
     let lineage = Lineage::shared(genesis);
-    let cannot =
-        |path: &Path, error: io::Error| OpenError::CannotMake { path: path.to_owned(), reason: error.to_string() };
-    let compiled_modules =
-        contracts.map(|path| CompiledModules::at(path.clone()).map_err(|error| cannot(&path, error))).transpose()?;
+    let cannot = |path: &Path, error: io::Error| OpenError::CannotMake {
+        path: path.to_owned(),
+        reason: error.to_string(),
+    };
+    let compiled_modules = contracts
+        .map(|path| CompiledModules::at(path.clone()).map_err(|error| cannot(&path, error)))
+        .transpose()?;
     let database = Database::new(db, Some(mark), lineage, node, Some(lock));
     let head = match stored_schema(&directory, &database.db)? {
         Some(()) => stored_head(&directory, &database)?,
         None => make_genesis(&directory, &database)?,
     };
     let registry = registry_at(&directory, &database, &head)?;
-    let engine =
-        Arc::new(compiled_modules.clone().map_or_else(Engine::default, |stored| Engine::default().with(stored)));
+    let engine = Arc::new(
+        compiled_modules
+            .clone()
+            .map_or_else(Engine::default, |stored| Engine::default().with(stored)),
+    );
     engine.check_node().map_err(|StateError(reason)| OpenError::Contracts(reason))?;
-    let (database, compiler) = (Arc::new(database), Compiler::new(engine.clone()).with(compiled_modules));
+    let (database, compiler) =
+        (Arc::new(database), Compiler::new(engine.clone()).with(compiled_modules));
     compiler.prepare(&*database, &registry, head.state_version);
     let (tips, tip) = watch::channel(registry);
     let (heads, head) = watch::channel(head);
-    let writer = Writer::new(database.clone(), (engine.clone(), compiler.clone()), heads, tips, observer);
+    let writer =
+        Writer::new(database.clone(), (engine.clone(), compiler.clone()), heads, tips, observer);
     Ok((writer, Reader::new(database, (engine, compiler), head, tip)))
 }
 
-fn registry_at(directory: &Path, database: &Database, head: &Head) -> Result<Arc<Registry>, OpenError> {
+fn registry_at(
+    directory: &Path,
+    database: &Database,
+    head: &Head,
+) -> Result<Arc<Registry>, OpenError> {
     let (genesis, path) = (database.lineage.genesis(), || directory.to_owned());
     let registry = state::registry(database, head.state_version, genesis.consensus);
-    let registry = registry.map_err(|error| OpenError::Damaged { path: path(), reason: error.to_string() })?;
+    let registry =
+        registry.map_err(|error| OpenError::Damaged { path: path(), reason: error.to_string() })?;
     carry_on(genesis, head, registry.into())
         .map_err(|reason| OpenError::Recovery { path: path(), reason: reason.into() })
 }
 
-/// Opens a backup, or the ledger of any node of this network that is not running, only for reading. No byte of it is
-/// changed.
+/// Opens a backup, or the ledger of any node of this network that is not running, only for reading.
+/// No byte of it is changed.
 pub fn open_copy(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
     reader_of(directory, open_read_only(directory)?, genesis)
 }
@@ -174,8 +197,13 @@ pub fn peek(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, OpenError
     reader_of(directory, (read_up_to_tear(directory)?, None), genesis)
 }
 
-fn reader_of(directory: &Path, (db, lock): (DB, Option<Lock>), genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
-    let node = read_meta(directory, &db, meta::NODE)?.ok_or_else(|| missing(directory, meta::NODE))?;
+fn reader_of(
+    directory: &Path,
+    (db, lock): (DB, Option<Lock>),
+    genesis: Arc<Genesis>,
+) -> Result<Reader, OpenError> {
+    let node =
+        read_meta(directory, &db, meta::NODE)?.ok_or_else(|| missing(directory, meta::NODE))?;
     let lineage = Lineage::shared(genesis);
     let database = Database::new(db, None, lineage, node, lock);
     let head = stored_head(directory, &database)?;
@@ -189,8 +217,10 @@ fn reader_of(directory: &Path, (db, lock): (DB, Option<Lock>), genesis: Arc<Gene
 /// The id of the network in a backup, or in a ledger that no node is using.
 pub fn network_of(directory: &Path) -> Result<Hash, OpenError> {
     let _lock = lock_to_read(directory)?;
-    // A torn last write says nothing about the network. Whoever copies or verifies the ledger checks its log.
-    read_meta(directory, &read_up_to_tear(directory)?, meta::NETWORK)?.ok_or_else(|| missing(directory, meta::NETWORK))
+    // A torn last write says nothing about the network. Whoever copies or verifies the ledger
+    // checks its log.
+    read_meta(directory, &read_up_to_tear(directory)?, meta::NETWORK)?
+        .ok_or_else(|| missing(directory, meta::NETWORK))
 }
 
 fn read_up_to_tear(directory: &Path) -> Result<DB, OpenError> {
@@ -224,7 +254,8 @@ fn read_only(directory: &Path, mut options: Options) -> Result<DB, OpenError> {
     Ok(db)
 }
 
-/// Locks an existing ledger, so that no node can start on it. A backup has no lock file, and needs none.
+/// Locks an existing ledger, so that no node can start on it. A backup has no lock file, and needs
+/// none.
 pub(super) fn lock_to_read(directory: &Path) -> Result<Option<Lock>, OpenError> {
     if !directory.exists() {
         return Err(OpenError::Missing(directory.to_owned()));
@@ -252,15 +283,15 @@ pub(super) fn check_begins(directory: &Path) -> Result<(), OpenError> {
     }
 }
 
-/// Opens an existing ledger for writing, whichever node it belongs to. [`cut_torn_write`] must have checked its log
-/// before.
+/// Opens an existing ledger for writing, whichever node it belongs to. [`cut_torn_write`] must have
+/// checked its log before.
 pub(super) fn open_to_write(directory: &Path) -> Result<DB, OpenError> {
     check_families(directory)?;
     let mut options = schema::database_options();
     options.create_if_missing(false);
     options.create_missing_column_families(false);
-    let db =
-        DB::open_cf_descriptors(&options, directory, schema::families()).map_err(|error| refused(directory, &error))?;
+    let db = DB::open_cf_descriptors(&options, directory, schema::families())
+        .map_err(|error| refused(directory, &error))?;
     stored_schema(directory, &db)?.ok_or_else(|| OpenError::Missing(directory.to_owned()))?;
     Ok(db)
 }
@@ -281,20 +312,23 @@ pub(super) fn cut_torn_write(directory: &Path) -> Result<Option<Mark>, OpenError
     if let Some((path, at)) = wal::torn_end(directory, mark.as_ref()).map_err(unfit)? {
         log::warn!(
             path:% = path.display();
-            "{}: the last write, at byte {at}, was torn; it had not been acknowledged", path.display()
+            "{}: the last write, at byte {at}, was torn; it had not been acknowledged",
+            path.display()
         );
         wal::cut(&path, at).map_err(unfit)?;
     }
     Ok(mark)
 }
 
-/// Cuts off a torn last write of a ledger that no node is using, so that it can be verified where it is.
+/// Cuts off a torn last write of a ledger that no node is using, so that it can be verified where
+/// it is.
 pub fn mend(directory: &Path) -> Result<(), OpenError> {
     let _lock = prepare(directory)?;
     cut_torn_write(directory).map(drop)
 }
 
-/// Like [`cut_torn_write`], but refuses a torn write instead of cutting it off, because nothing may be changed.
+/// Like [`cut_torn_write`], but refuses a torn write instead of cutting it off, because nothing may
+/// be changed.
 fn check_log(directory: &Path, mark: Option<&Mark>) -> Result<(), OpenError> {
     match wal::torn_end(directory, mark).map_err(|trouble| unfit_log(directory, trouble))? {
         None => Ok(()),
@@ -311,7 +345,9 @@ fn check_log(directory: &Path, mark: Option<&Mark>) -> Result<(), OpenError> {
 fn unfit_log(directory: &Path, trouble: wal::WalError) -> OpenError {
     let path = directory.to_owned();
     match trouble {
-        wal::WalError::Io(file, error) => OpenError::Unreadable { path, reason: format!("{}: {error}", name(&file)) },
+        wal::WalError::Io(file, error) => {
+            OpenError::Unreadable { path, reason: format!("{}: {error}", name(&file)) }
+        }
         wal::WalError::Damaged(file, at) => OpenError::Damaged {
             path,
             reason: format!("its log {}, at byte {at}, in what had been synced", name(&file)),
@@ -332,7 +368,10 @@ fn read_mark(directory: &Path) -> Result<Option<Mark>, OpenError> {
 }
 
 fn make_mark(directory: &Path) -> Result<Mark, OpenError> {
-    let cannot = |error: io::Error| OpenError::CannotMake { path: directory.to_owned(), reason: error.to_string() };
+    let cannot = |error: io::Error| OpenError::CannotMake {
+        path: directory.to_owned(),
+        reason: error.to_string(),
+    };
     Mark::make(directory).map_err(cannot)
 }
 
@@ -340,11 +379,15 @@ fn prepare(directory: &Path) -> Result<Lock, OpenError> {
     if directory.exists() && !directory.is_dir() {
         return Err(OpenError::NotADirectory(directory.to_owned()));
     }
-    let cannot = |error: io::Error| OpenError::CannotMake { path: directory.to_owned(), reason: error.to_string() };
+    let cannot = |error: io::Error| OpenError::CannotMake {
+        path: directory.to_owned(),
+        reason: error.to_string(),
+    };
     fs::create_dir_all(directory).map_err(cannot)?;
     check_current(directory)?;
     let path = directory.join(LOCK_FILE);
-    let lock = File::options().create(true).truncate(false).write(true).open(path).map_err(cannot)?;
+    let lock =
+        File::options().create(true).truncate(false).write(true).open(path).map_err(cannot)?;
     match Lock::alone(lock) {
         Ok(lock) => Ok(lock),
         Err(TryLockError::WouldBlock) => Err(OpenError::Locked(directory.to_owned())),
@@ -352,8 +395,9 @@ fn prepare(directory: &Path) -> Result<Lock, OpenError> {
     }
 }
 
-/// Checks the files that RocksDB reads first. Tables without the file that names their manifest are damage: RocksDB
-/// would delete them. A process that was killed while it created a ledger leaves no tables.
+/// Checks the files that RocksDB reads first. Tables without the file that names their manifest are
+/// damage: RocksDB would delete them. A process that was killed while it created a ledger leaves no
+/// tables.
 fn check_current(directory: &Path) -> Result<(), OpenError> {
     let path = || directory.to_owned();
     let unreadable = |reason: String| OpenError::Unreadable { path: path(), reason };
@@ -366,7 +410,10 @@ fn check_current(directory: &Path) -> Result<(), OpenError> {
     for entry in fs::read_dir(directory).map_err(|error| unreadable(error.to_string()))? {
         let entry = entry.map_err(|error| unreadable(error.to_string()))?;
         if entry.path().extension().is_some_and(|extension| extension == "sst") {
-            return Err(OpenError::Damaged { path: path(), reason: format!("its file {CURRENT_FILE} is missing") });
+            return Err(OpenError::Damaged {
+                path: path(),
+                reason: format!("its file {CURRENT_FILE} is missing"),
+            });
         }
     }
     Ok(())
@@ -377,15 +424,18 @@ pub fn check_list_of_files(directory: &Path) -> Result<(), manifest::ManifestErr
     manifest::check(directory, CURRENT_FILE)
 }
 
-/// Checks the column families, since RocksDB can only open all of them together. An unknown one was made by a newer
-/// version of this program. If one is missing, the ledger was made by an older version.
+/// Checks the column families, since RocksDB can only open all of them together. An unknown one was
+/// made by a newer version of this program. If one is missing, the ledger was made by an older
+/// version.
 fn check_families(directory: &Path) -> Result<(), OpenError> {
     if !directory.join(CURRENT_FILE).exists() {
         return Ok(());
     }
-    let names = DB::list_cf(&schema::database_options(), directory).map_err(|error| refused(directory, &error))?;
+    let names = DB::list_cf(&schema::database_options(), directory)
+        .map_err(|error| refused(directory, &error))?;
     if Family::ALL.iter().any(|family| !names.iter().any(|name| name == family.name())) {
-        // Either an older version made it, which its schema shows, or a process was killed while it created the ledger.
+        // Either an older version made it, which its schema shows, or a process was killed while it
+        // created the ledger.
         let db = DB::open_cf_for_read_only(&schema::database_options(), directory, &names, false);
         stored_schema(directory, &db.map_err(|error| refused(directory, &error))?)?;
     }
@@ -398,20 +448,29 @@ fn check_families(directory: &Path) -> Result<(), OpenError> {
     }
 }
 
-/// Whether a ledger was completely created here. `None` also if a process was killed while it created one.
+/// Whether a ledger was completely created here. `None` also if a process was killed while it
+/// created one.
 fn stored_schema(directory: &Path, db: &DB) -> Result<Option<()>, OpenError> {
     match read_meta::<u32>(directory, db, meta::SCHEMA)? {
         Some(found) if SCHEMAS.contains(&found) => Ok(Some(())),
-        Some(found) if found < *SCHEMAS.start() => Err(OpenError::OlderSchema { path: directory.to_owned(), found }),
+        Some(found) if found < *SCHEMAS.start() => {
+            Err(OpenError::OlderSchema { path: directory.to_owned(), found })
+        }
         Some(found) => {
             let takes = format!("minidlt {}", schema::rules_of(found).release());
-            Err(OpenError::NewerSchema { path: directory.to_owned(), found: format!("schema {found}"), takes })
+            Err(OpenError::NewerSchema {
+                path: directory.to_owned(),
+                found: format!("schema {found}"),
+                takes,
+            })
         }
-        // The genesis state is a single write. So if there is no schema, there must be nothing else either.
+        // The genesis state is a single write. So if there is no schema, there must be nothing else
+        // either.
         None if read_meta::<Head>(directory, db, meta::HEAD)?.is_none() => Ok(None),
-        None => {
-            Err(OpenError::Damaged { path: directory.to_owned(), reason: "its entry 'schema' is missing".to_owned() })
-        }
+        None => Err(OpenError::Damaged {
+            path: directory.to_owned(),
+            reason: "its entry 'schema' is missing".to_owned(),
+        }),
     }
 }
 
@@ -419,7 +478,9 @@ fn read_meta<T>(directory: &Path, db: &DB, key: &[u8]) -> Result<Option<T>, Open
 where
     T: serde::de::DeserializeOwned + serde::Serialize,
 {
-    let found = db.get_pinned_cf(handle(db, Family::Meta), key).map_err(|error| refused(directory, &error))?;
+    let found = db
+        .get_pinned_cf(handle(db, Family::Meta), key)
+        .map_err(|error| refused(directory, &error))?;
     let named = |reason| OpenError::Damaged {
         path: directory.to_owned(),
         reason: format!("its entry '{}': {reason}", String::from_utf8_lossy(key)),
@@ -430,7 +491,8 @@ where
 fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError> {
     let path = directory.to_owned();
     let missing = |key: &[u8]| missing(directory, key);
-    let found = read_meta(directory, &database.db, meta::NETWORK)?.ok_or_else(|| missing(meta::NETWORK))?;
+    let found =
+        read_meta(directory, &database.db, meta::NETWORK)?.ok_or_else(|| missing(meta::NETWORK))?;
     let expected = database.lineage.network();
     if found != expected {
         return Err(match database.lineage.genesis().of_network(&found) {
@@ -438,11 +500,13 @@ fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError>
             None => OpenError::OtherNetwork { path, found, expected },
         });
     }
-    let found = read_meta(directory, &database.db, meta::NODE)?.ok_or_else(|| missing(meta::NODE))?;
+    let found =
+        read_meta(directory, &database.db, meta::NODE)?.ok_or_else(|| missing(meta::NODE))?;
     if found != database.node {
         return Err(OpenError::OtherNode { path, found, expected: database.node.clone() });
     }
-    let head: Head = read_meta(directory, &database.db, meta::HEAD)?.ok_or_else(|| missing(meta::HEAD))?;
+    let head: Head =
+        read_meta(directory, &database.db, meta::HEAD)?.ok_or_else(|| missing(meta::HEAD))?;
     let indexed = database.get(Family::Hashes, head.hash.as_bytes());
     let indexed = indexed.map_err(|error| refused(directory, &error))?;
     if head.height != Height::GENESIS && indexed.as_deref() != Some(&height_key(head.height)[..]) {
@@ -463,6 +527,9 @@ fn make_genesis(directory: &Path, database: &Database) -> Result<Head, OpenError
     batch.put_cf(meta_family, meta::HEAD, seal(&head));
     put_state(&database.db, &mut batch, &update);
     let made = database.db.write_opt(batch, &synced());
-    made.map_err(|error| OpenError::CannotMake { path: directory.to_owned(), reason: error.to_string() })?;
+    made.map_err(|error| OpenError::CannotMake {
+        path: directory.to_owned(),
+        reason: error.to_string(),
+    })?;
     Ok(head)
 }

@@ -1,7 +1,8 @@
-//! Drops the pages that only old versions of the state have, and writes [what is left](super::pruned) of these.
+//! Drops the pages that only old versions of the state have, and writes [what is
+//! left](super::pruned) of these.
 //!
-//! It goes through the blocks, and needs nothing but what they wrote. So a ledger of an earlier release is pruned from
-//! its first block on. Each batch is one synced write with the new position.
+//! It goes through the blocks, and needs nothing but what they wrote. So a ledger of an earlier
+//! release is pruned from its first block on. Each batch is one synced write with the new position.
 //!
 //! Its thread has the usual priority: commits wait while it writes, and it must keep up with them.
 
@@ -34,10 +35,12 @@ use super::{
 };
 use crate::{fatal, observer::Observer};
 
-/// Limit: a batch ends with the block with which it has read or written so many blocks, transactions and rows.
+/// Limit: a batch ends with the block with which it has read or written so many blocks,
+/// transactions and rows.
 const BATCH_WORK: usize = 4_096;
 const PAGES: Family = Family::State(Table::Pages);
-/// Pages are compacted once so many deletions wait, and at least one for every [`PAGES_FOR_DELETION`] rows.
+/// Pages are compacted once so many deletions wait, and at least one for every
+/// [`PAGES_FOR_DELETION`] rows.
 const LEAST_DELETIONS: u64 = 2_048;
 const PAGES_FOR_DELETION: u64 = 16;
 /// After compacting, it pauses for so many times as long.
@@ -81,7 +84,11 @@ impl Pruner {
     }
 
     /// Starts the thread. It leaves readers at least the time `after` for what a head certifies.
-    pub fn start(mut self, after: Duration, observer: Arc<dyn Observer>) -> io::Result<PrunerHandle> {
+    pub fn start(
+        mut self,
+        after: Duration,
+        observer: Arc<dyn Observer>,
+    ) -> io::Result<PrunerHandle> {
         let (stop, stopped) = mpsc::channel();
         let goes_on = move |pause| stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout);
         let run = move || match self.run(after, &*observer, goes_on) {
@@ -89,7 +96,8 @@ impl Pruner {
             // Nobody knows how the log ends.
             Err(error @ PruneError::Write(_)) => fatal::stop(format_args!("pruning: {error}")),
             Err(error) => {
-                log::error!(error:%; "pruning has stopped, so the ledger grows faster: {error}. Run 'minidlt verify'");
+                log::error!(error:%; "pruning has stopped, so the ledger grows faster: {error}. \
+                                      Run 'minidlt verify'");
             }
         };
         Ok(PrunerHandle { stop, thread: thread::Builder::new().name("pruner".into()).spawn(run)? })
@@ -107,7 +115,8 @@ impl Pruner {
         let (mut due, mut next) = (done, note(&self.reader));
         loop {
             observer.pruned(done);
-            let pause = if done < due { Duration::ZERO } else { after.saturating_sub(next.1.elapsed()) };
+            let pause =
+                if done < due { Duration::ZERO } else { after.saturating_sub(next.1.elapsed()) };
             if !goes_on(pause) {
                 return Ok(());
             }
@@ -128,12 +137,17 @@ impl Pruner {
         }
     }
 
-    /// Writes one batch on the way to the block at `to`. Returns the height up to which nothing is left to do.
+    /// Writes one batch on the way to the block at `to`. Returns the height up to which nothing is
+    /// left to do.
     pub fn step(&mut self, to: Height) -> Result<Height, PruneError> {
         self.step_with(to, &synced())
     }
 
-    pub(super) fn step_with(&mut self, to: Height, options: &WriteOptions) -> Result<Height, PruneError> {
+    pub(super) fn step_with(
+        &mut self,
+        to: Height,
+        options: &WriteOptions,
+    ) -> Result<Height, PruneError> {
         let database = &*self.reader.database;
         let certified = |height: Height| database.version_at(height.previous().unwrap_or_default());
         let mut position = database.pruned()?;
@@ -147,7 +161,8 @@ impl Pruner {
             let height = position.height.next();
             let version = certified(height)?;
             for version in position.version + 1..=version {
-                let mut stale = state::stale_with(database, version, database.replaced_pages.take(version))?;
+                let mut stale =
+                    state::stale_with(database, version, database.replaced_pages.take(version))?;
                 // In order, they are added to the sorted table in memory in less time.
                 stale.pages.sort_unstable();
                 stale.pages.iter().for_each(|page| batch.delete_cf(pages, page));
@@ -155,7 +170,10 @@ impl Pruner {
                     batch.put_cf(history, key, value);
                 }
             }
-            let block = self.reader.block(height)?.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
+            let block = self
+                .reader
+                .block(height)?
+                .ok_or_else(|| ReadError(format!("block {height} is missing")))?;
             for entry in kept_entries(height, signers(&block)?) {
                 if let Some((key, value)) = self.paths.row(database, database, version, entry)? {
                     batch.put_cf(history, key, value);
@@ -169,11 +187,12 @@ impl Pruner {
         Ok(position.height)
     }
 
-    /// RocksDB frees the space of deleted pages only as new ones push the deletions down to them. That does not happen
-    /// in a quiet network, and a deletion is far smaller than its page.
+    /// RocksDB frees the space of deleted pages only as new ones push the deletions down to them.
+    /// That does not happen in a quiet network, and a deletion is far smaller than its page.
     fn is_worth_compacting(&self) -> Result<bool, ReadError> {
         let db = &self.reader.database.db;
-        let in_memory = db.property_int_value_cf(handle(db, PAGES), properties::NUM_DELETES_ACTIVE_MEM_TABLE)?;
+        let in_memory =
+            db.property_int_value_cf(handle(db, PAGES), properties::NUM_DELETES_ACTIVE_MEM_TABLE)?;
         let (mut deletions, mut rows) = (in_memory.unwrap_or(0), 0);
         for file in db.live_files()?.iter().filter(|file| file.column_family_name == PAGES.name()) {
             deletions += file.num_deletions;
@@ -182,15 +201,16 @@ impl Pruner {
         Ok(deletions >= LEAST_DELETIONS.max(rows / PAGES_FOR_DELETION))
     }
 
-    /// A file that was being read when its compaction ended would stay until the next flush, which a quiet network never
-    /// makes. RocksDB looks for such files when deletions are enabled again.
+    /// A file that was being read when its compaction ended would stay until the next flush, which
+    /// a quiet network never makes. RocksDB looks for such files when deletions are enabled again.
     fn remove_replaced_files(&self) -> Result<(), ReadError> {
         let db = &self.reader.database.db;
         db.disable_file_deletions()?;
         Ok(db.enable_file_deletions()?)
     }
 
-    /// On a thread of its own, because it cannot be interrupted, and a node that stops must not wait for it.
+    /// On a thread of its own, because it cannot be interrupted, and a node that stops must not
+    /// wait for it.
     fn compact_in_background(&self) -> Option<JoinHandle<()>> {
         let database = self.reader.database.clone();
         let work = move || {
@@ -207,7 +227,8 @@ impl Pruner {
 fn signers(block: &Block) -> Result<BTreeSet<Identity>, ReadError> {
     let (height, mut signers) = (block.header.height, BTreeSet::new());
     for bytes in &block.transactions {
-        let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
+        let (signed, body) = open(bytes.as_slice())
+            .map_err(|error| ReadError(format!("block {height}: {error}")))?;
         signers.insert(body.author);
         signers.extend(signed.endorsements.into_iter().map(|endorsement| endorsement.endorser));
     }
@@ -219,5 +240,10 @@ fn compact(database: &Database) {
     let mut options = CompactOptions::default();
     options.set_exclusive_manual_compaction(false);
     options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
-    database.db.compact_range_cf_opt(handle(&database.db, PAGES), None::<&[u8]>, None::<&[u8]>, &options);
+    database.db.compact_range_cf_opt(
+        handle(&database.db, PAGES),
+        None::<&[u8]>,
+        None::<&[u8]>,
+        &options,
+    );
 }

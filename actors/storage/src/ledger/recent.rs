@@ -1,5 +1,5 @@
-//! The latest blocks in memory, as they were committed. Whoever follows the head finds them here, and need not read and
-//! decode again what this process has just written.
+//! The latest blocks in memory, as they were committed. Whoever follows the head finds them here,
+//! and need not read and decode again what this process has just written.
 
 use std::{
     collections::{HashSet, VecDeque},
@@ -27,8 +27,8 @@ struct RecentBlock {
 pub struct Recent(Mutex<VecDeque<RecentBlock>>);
 
 impl Recent {
-    /// Adds the block that was just committed. Must be called before the new head is published, so that whoever sees the
-    /// head finds its block.
+    /// Adds the block that was just committed. Must be called before the new head is published, so
+    /// that whoever sees the head finds its block.
     pub fn add(&self, block: DecidedBlock) {
         let ids = block.transactions.iter().map(|transaction| transaction.id).collect();
         let bytes = block.transactions.iter().map(|transaction| transaction.size()).sum();
@@ -41,13 +41,18 @@ impl Recent {
     }
 
     pub fn get(&self, height: Height) -> Option<Arc<DecidedBlock>> {
-        self.lock().iter().find(|one| one.block.header.height == height).map(|one| one.block.clone())
+        self.lock()
+            .iter()
+            .find(|one| one.block.header.height == height)
+            .map(|one| one.block.clone())
     }
 
-    /// Which of these transactions are in a block after `height`. `None` if not all of these blocks are kept.
+    /// Which of these transactions are in a block after `height`. `None` if not all of these blocks
+    /// are kept.
     pub fn contain_after(&self, height: Height, ids: &[Hash]) -> Option<Vec<bool>> {
         let kept = self.lock();
-        let reaches_back = kept.front().is_some_and(|oldest| oldest.block.header.height <= height.next());
+        let reaches_back =
+            kept.front().is_some_and(|oldest| oldest.block.header.height <= height.next());
         let later = || kept.iter().filter(|one| one.block.header.height > height);
         reaches_back.then(|| ids.iter().map(|id| later().any(|one| one.ids.contains(id))).collect())
     }

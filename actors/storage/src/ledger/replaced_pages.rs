@@ -1,12 +1,13 @@
-//! The pages that recent commits have replaced, on their way to the pruner. With scattered keys, finding them again would
-//! take two to six reads from the disk for each record.
+//! The pages that recent commits have replaced, on their way to the pruner. With scattered keys,
+//! finding them again would take two to six reads from the disk for each record.
 
 use std::{
     collections::BTreeMap,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-/// Limit: memory for the keys of replaced pages. The pruner finds further ones by comparing versions.
+/// Limit: memory for the keys of replaced pages. The pruner finds further ones by comparing
+/// versions.
 const REPLACED_KEY_BYTES: usize = 8 << 20;
 /// The memory for a version besides its keys, about.
 const VERSION_BYTES: usize = 64;

@@ -1,4 +1,5 @@
-//! The layout of the database. Each value is either sealed with its hash, or recomputed by `verify`.
+//! The layout of the database. Each value is either sealed with its hash, or recomputed by
+//! `verify`.
 //!
 //! | family | key | value |
 //! |---|---|---|
@@ -25,12 +26,13 @@ use minidlt_protocol::{
     vote::Certificate,
 };
 use rocksdb::{
-    BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, DBRecoveryMode, Options,
+    BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType,
+    DBRecoveryMode, Options,
 };
 use serde::{Serialize, de::DeserializeOwned};
 
-/// The version of this layout that goes with a version of the rules. It changes with the rules also where the layout
-/// stays. So a program that does not know the rules of a ledger does not open it.
+/// The version of this layout that goes with a version of the rules. It changes with the rules also
+/// where the layout stays. So a program that does not know the rules of a ledger does not open it.
 pub const fn schema_of(rules: RulesVersion) -> u32 {
     BEFORE_RULES + rules.get()
 }
@@ -43,7 +45,8 @@ pub const fn rules_of(schema: u32) -> RulesVersion {
 /// The last schema before the first release.
 const BEFORE_RULES: u32 = 5;
 /// The schemas that this program opens.
-pub const SCHEMAS: RangeInclusive<u32> = schema_of(RulesVersion::FIRST)..=schema_of(RulesVersion::LATEST);
+pub const SCHEMAS: RangeInclusive<u32> =
+    schema_of(RulesVersion::FIRST)..=schema_of(RulesVersion::LATEST);
 
 /// A column family. RocksDB always has `default`, so it is used, too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,7 +60,8 @@ pub enum Family {
     State(Table),
     /// The versions of the state, by the blocks that made them.
     Versions,
-    /// The transactions that changed an entry of the registry or a key of a contract, or made one emit events.
+    /// The transactions that changed an entry of the registry or a key of a contract, or made one
+    /// emit events.
     History,
 }
 
@@ -77,7 +81,8 @@ impl Family {
     ];
 
     /// Lookups in these often find nothing, so they have Bloom filters.
-    pub const WITH_FILTER: [Self; 3] = [Self::Transactions, Self::Hashes, Self::State(Table::Current)];
+    pub const WITH_FILTER: [Self; 3] =
+        [Self::Transactions, Self::Hashes, Self::State(Table::Current)];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -110,15 +115,17 @@ pub mod meta {
 /// The height of a transaction, its position in the block from 0, and its execution result.
 pub type Place = (Height, u32, ExecutionResult);
 
-/// Limit: most bytes of an entry in an index or in `meta`. The longest part is what a contract returned, with its
-/// events. A larger one is taken for damage.
+/// Limit: most bytes of an entry in an index or in `meta`. The longest part is what a contract
+/// returned, with its events. A larger one is taken for damage.
 const MAX_ENTRY_BYTES: usize = 128 << 10;
 
-const _: () = assert!(MAX_OUTPUT_BYTES + MAX_EVENTS * (MAX_EVENT_BYTES + 128) + 1_024 <= MAX_ENTRY_BYTES);
+const _: () =
+    assert!(MAX_OUTPUT_BYTES + MAX_EVENTS * (MAX_EVENT_BYTES + 128) + 1_024 <= MAX_ENTRY_BYTES);
 
 const SEAL_BYTES: usize = 32;
 
-/// Encodes a value and appends its hash. Used for entries that nothing in the chain could prove wrong.
+/// Encodes a value and appends its hash. Used for entries that nothing in the chain could prove
+/// wrong.
 pub fn seal<T: Serialize>(value: &T) -> Vec<u8> {
     let mut bytes = codec::encode(value);
     let seal = merkle::leaf_hash(&bytes);
@@ -154,16 +161,20 @@ pub fn decode_height(bytes: &[u8]) -> Option<Height> {
 /// Limit: the cache of the ledger's database. With the write buffers, it takes about 100 MiB.
 const BLOCK_CACHE_BYTES: usize = 32 << 20;
 const WRITE_BUFFER_BYTES: usize = 16 << 20;
-/// Limit: all its write buffers, each of at most [`WRITE_BUFFER_BYTES`]. Then they are written to tables.
+/// Limit: all its write buffers, each of at most [`WRITE_BUFFER_BYTES`]. Then they are written to
+/// tables.
 const ALL_WRITE_BUFFERS_BYTES: usize = 48 << 20;
-/// Limit: its write-ahead log. This bounds the disk space, and the time to read it again at the start.
+/// Limit: its write-ahead log. This bounds the disk space, and the time to read it again at the
+/// start.
 const MAX_LOG_BYTES: u64 = 64 << 20;
 /// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 256;
 const BACKGROUND_JOBS: i32 = 2;
-/// A table goes to the disk in such parts, so that the syncs of votes and blocks do not wait for all of it.
+/// A table goes to the disk in such parts, so that the syncs of votes and blocks do not wait for
+/// all of it.
 const WRITE_BACK_BYTES: u64 = 1 << 20;
-/// Each block of a table is compressed alone. Larger ones than the usual 4 KiB take less disk, and longer to read.
+/// Each block of a table is compressed alone. Larger ones than the usual 4 KiB take less disk, and
+/// longer to read.
 const RARELY_READ_BLOCK_BYTES: usize = 32 << 10;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// The part of a write buffer that is used for a Bloom filter.
@@ -180,8 +191,8 @@ pub fn database_options() -> Options {
     options.set_db_write_buffer_size(ALL_WRITE_BUFFERS_BYTES);
     options.set_max_total_wal_size(MAX_LOG_BYTES);
     options.set_bytes_per_sync(WRITE_BACK_BYTES);
-    // The default would silently drop all writes after a damaged one. But each write here was synced and confirmed.
-    // Only a torn last write, which was not confirmed, may be dropped.
+    // The default would silently drop all writes after a damaged one. But each write here was
+    // synced and confirmed. Only a torn last write, which was not confirmed, may be dropped.
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
     options.set_max_log_file_size(INFO_LOG_BYTES);
     options.set_keep_log_file_num(2);
@@ -191,7 +202,8 @@ pub fn database_options() -> Options {
 
 pub fn families() -> Vec<ColumnFamilyDescriptor> {
     let cache = Cache::new_lru_cache(BLOCK_CACHE_BYTES);
-    let descriptor = |family: Family| ColumnFamilyDescriptor::new(family.name(), family_options(family, &cache));
+    let descriptor =
+        |family: Family| ColumnFamilyDescriptor::new(family.name(), family_options(family, &cache));
     Family::ALL.into_iter().map(descriptor).collect()
 }
 
@@ -202,8 +214,8 @@ pub fn table_options(cache: &Cache) -> BlockBasedOptions {
     // Otherwise indexes and filters would be kept outside the cache, without a limit.
     table.set_cache_index_and_filter_blocks(true);
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // Partitioned, because those of a whole file can have megabytes. That is more than one entry of the cache may have,
-    // so each lookup would read them again.
+    // Partitioned, because those of a whole file can have megabytes. That is more than one entry of
+    // the cache may have, so each lookup would read them again.
     table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     table.set_partition_filters(true);
     table
@@ -223,7 +235,11 @@ fn family_options(family: Family, cache: &Cache) -> Options {
     options.set_write_buffer_size(WRITE_BUFFER_BYTES);
     // Pages consist of hashes, which cannot be compressed.
     let pages = family == Family::State(Table::Pages);
-    options.set_compression_type(if pages { DBCompressionType::None } else { DBCompressionType::Lz4 });
+    options.set_compression_type(if pages {
+        DBCompressionType::None
+    } else {
+        DBCompressionType::Lz4
+    });
     options
 }
 
@@ -245,7 +261,9 @@ mod tests {
 
     #[test]
     fn transaction_place_round_trips_through_encoding() {
-        for outcome in [ExecutionResult::Ok, ExecutionResult::Failed { reason: "no such user".into() }] {
+        for outcome in
+            [ExecutionResult::Ok, ExecutionResult::Failed { reason: "no such user".into() }]
+        {
             let place: Place = (Height::new(7), 3, outcome);
             assert_eq!(decode_place(&codec::encode(&place)), Ok(place));
         }

@@ -1,4 +1,5 @@
-//! The tables of the state in the database, as the protocol reads them to execute blocks and to prove entries.
+//! The tables of the state in the database, as the protocol reads them to execute blocks and to
+//! prove entries.
 
 use minidlt_protocol::{
     state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, Table},
@@ -24,7 +25,13 @@ impl StateReader for Database {
         Ok(found.inspect(|value| self.tags.keep(table, key, value)))
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         self.rows(Family::State(table), from, to, limit)
     }
 
@@ -43,12 +50,14 @@ impl RecordReader for Database {
     /// The transaction is not decoded here, because the contract that reads it pays for that first.
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         let broken = |what: &dyn std::fmt::Display| StateError(format!("transaction {id}: {what}"));
-        let place = self.get(Family::Transactions, id.as_bytes()).map_err(|error| broken(&error))?;
+        let place =
+            self.get(Family::Transactions, id.as_bytes()).map_err(|error| broken(&error))?;
         let Some(place) = place else { return Ok(None) };
         let (height, position, outcome) = decode_place(&place).map_err(|error| broken(&error))?;
         let outline = blocks::outline(&self.db, height).map_err(|error| broken(&error))?;
         let Outline { header, .. } = outline.ok_or_else(|| broken(&"its block is missing"))?;
-        let transaction = blocks::transaction(&self.db, height, position).map_err(|error| broken(&error))?;
+        let transaction =
+            blocks::transaction(&self.db, height, position).map_err(|error| broken(&error))?;
         let transaction = transaction.ok_or_else(|| broken(&"its block does not have it"))?;
         Ok(Some(CommittedTransaction {
             height,

@@ -1,4 +1,5 @@
-//! A cache for rows of the state that were read lately, such as balances and the upper pages of the trees.
+//! A cache for rows of the state that were read lately, such as balances and the upper pages of the
+//! trees.
 
 use std::sync::Arc;
 
@@ -10,8 +11,8 @@ use quick_cache::{Equivalent, Weighter, sync::Cache};
 
 use super::tag_cache::TagCache;
 
-/// Limit: memory for rows of the state. The least used go. All pages of a state with a million keys would need about
-/// 140 MiB.
+/// Limit: memory for rows of the state. The least used go. All pages of a state with a million keys
+/// would need about 140 MiB.
 const BYTES: u64 = 64 << 20;
 /// The number of rows to expect, at least. The cache decides by it how to divide itself.
 const ROWS: usize = 1_000;
@@ -20,8 +21,8 @@ const ROW_BYTES: u64 = 112;
 /// The length of the version, with which the keys of pages begin.
 const VERSION_BYTES: usize = 8;
 
-/// The key of a row without its version. A page keeps this key from version to version, and only its newest version is
-/// cached.
+/// The key of a row without its version. A page keeps this key from version to version, and only
+/// its newest version is cached.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Place(Table, Box<[u8]>);
 
@@ -44,7 +45,8 @@ struct CachedValue {
 
 type Version = [u8; VERSION_BYTES];
 
-/// A store of the state with a cache. After each write to the store, [`Self::written`] must be called.
+/// A store of the state with a cache. After each write to the store, [`Self::written`] must be
+/// called.
 pub struct StateCache<R> {
     store: Arc<R>,
     rows: Cache<Place, CachedValue, Bytes>,
@@ -64,10 +66,13 @@ impl<R> StateCache<R> {
         Self { store, rows: Cache::with_weighter(ROWS, BYTES, Bytes) }
     }
 
-    /// Updates the cached ones among rows that were just written to the store. Most new rows are never read by a block.
+    /// Updates the cached ones among rows that were just written to the store. Most new rows are
+    /// never read by a block.
     pub fn written(&self, entries: &[(Table, Vec<u8>, Vec<u8>)]) {
         for (table, key, value) in entries {
-            if let Some((version, place)) = split(*table, key).filter(|(_, place)| self.rows.contains_key(place)) {
+            if let Some((version, place)) =
+                split(*table, key).filter(|(_, place)| self.rows.contains_key(place))
+            {
                 self.keep(version, place, value);
             }
         }
@@ -78,11 +83,13 @@ impl<R> StateCache<R> {
     }
 }
 
-/// Divides a key into the version of a page and the rest. `None` for rows that are rarely read, or cached elsewhere.
+/// Divides a key into the version of a page and the rest. `None` for rows that are rarely read, or
+/// cached elsewhere.
 fn split(table: Table, key: &[u8]) -> Option<(Option<Version>, PlaceRef<'_>)> {
     let (version, place) = match table {
         Table::Pages => key.split_first_chunk().map(|(version, place)| (Some(*version), place))?,
-        // Postings and old revisions would push out the balances and pages that the next block needs.
+        // Postings and old revisions would push out the balances and pages that the next block
+        // needs.
         Table::Current if key.starts_with(REVISIONS.as_bytes()) => return None,
         Table::Current if TagCache::is_for(table, key) => return None,
         Table::Current => (None, key),
@@ -104,7 +111,13 @@ impl<R: StateReader> StateReader for StateCache<R> {
         Ok(found)
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         self.store.range(table, from, to, limit)
     }
 }
@@ -159,7 +172,8 @@ mod tests {
                 *store.0.lock().unwrap() = Memory::of(rows.clone());
                 known.extend(writes);
                 past.push(known.clone());
-                // Earlier versions must stay readable, although newer ones have replaced their pages in the cache.
+                // Earlier versions must stay readable, although newer ones have replaced their
+                // pages in the cache.
                 for (version, known) in (0..).zip(&past) {
                     for (key, expected) in known {
                         prop_assert_eq!(&value(&state_cache, version, key).unwrap(), expected);

@@ -1,5 +1,6 @@
-//! A cache for the ledger's entries of private revisions. The holder's check, the keeper, execution, the index and the
-//! audit each read the same ones within seconds. They never change, so no commit has to update it.
+//! A cache for the ledger's entries of private revisions. The holder's check, the keeper,
+//! execution, the index and the audit each read the same ones within seconds. They never change, so
+//! no commit has to update it.
 
 use std::sync::Arc;
 
@@ -35,7 +36,12 @@ impl Default for TagCache {
             .hot_allocation(HOT_SHARE)
             .build()
             .expect("both capacities are set");
-        Self(Cache::with_options(options, Memory, DefaultHashBuilder::default(), DefaultLifecycle::default()))
+        Self(Cache::with_options(
+            options,
+            Memory,
+            DefaultHashBuilder::default(),
+            DefaultLifecycle::default(),
+        ))
     }
 }
 

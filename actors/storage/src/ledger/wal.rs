@@ -1,9 +1,10 @@
 //! Checks the end of RocksDB's write-ahead log before RocksDB reads it.
 //!
-//! If the power fails during a write, only parts of it may be on disk (a torn write). A file grows before all of its
-//! blocks are written, and missing blocks read as zeros. RocksDB (11.8) drops a last record that is cut short. But if a
-//! record has a hole of zeros, RocksDB reports a wrong checksum, as it does for damage, and does not start. And if a
-//! hole begins where a record begins, RocksDB silently skips everything up to the next block of the file.
+//! If the power fails during a write, only parts of it may be on disk (a torn write). A file grows
+//! before all of its blocks are written, and missing blocks read as zeros. RocksDB (11.8) drops a
+//! last record that is cut short. But if a record has a hole of zeros, RocksDB reports a wrong
+//! checksum, as it does for damage, and does not start. And if a hole begins where a record begins,
+//! RocksDB silently skips everything up to the next block of the file.
 //!
 //! | found in the newest log | meaning | action |
 //! |---|---|---|
@@ -12,16 +13,18 @@
 //! | a record longer than the rest of the file, with a wrong checksum | the same, or garbage | let RocksDB drop it |
 //! | any other bad record | damage to synced data | refuse to start |
 //!
-//! Each write is synced before the next one begins. So a later write proves that the earlier one was synced. Only the
-//! write mark ([`Mark`]) shows where a write begins: a submitter can choose bytes that look like a record with a valid
-//! checksum, and then a torn write would be taken for damage. The height of the vote log does not help either: the
-//! ledger may end below it, because it was restored from a backup or is being fetched again.
+//! Each write is synced before the next one begins. So a later write proves that the earlier one
+//! was synced. Only the write mark ([`Mark`]) shows where a write begins: a submitter can choose
+//! bytes that look like a record with a valid checksum, and then a torn write would be taken for
+//! damage. The height of the vote log does not help either: the ledger may end below it, because it
+//! was restored from a backup or is being fetched again.
 //!
-//! A hole is a whole sector of zeros: the file had grown, but the disk did not write the sector. In the first sector of
-//! the bad record, only the bytes of this record count, because the others may belong to the write before. In the last
-//! sector, only the bytes up to the end of the file count. As many zeros can also be real data. If such a record has a
-//! flipped bit elsewhere, it cannot be distinguished from a torn write, and is cut off. This loses only the last block,
-//! which the vote log or another node still has.
+//! A hole is a whole sector of zeros: the file had grown, but the disk did not write the sector. In
+//! the first sector of the bad record, only the bytes of this record count, because the others may
+//! belong to the write before. In the last sector, only the bytes up to the end of the file count.
+//! As many zeros can also be real data. If such a record has a flipped bit elsewhere, it cannot be
+//! distinguished from a torn write, and is cut off. This loses only the last block, which the vote
+//! log or another node still has.
 //!
 //! ```text
 //! file   := block*                                    32 KiB each, the last may be shorter
@@ -48,9 +51,9 @@ const SECTOR_BYTES: usize = 512;
 const KINDS: std::ops::RangeInclusive<u8> = 1..=4;
 /// The kinds after which more parts follow.
 const PARTS: std::ops::RangeInclusive<u8> = 2..=3;
-/// How far a write's own mark can reach from the beginning of the write. Before the mark are the head of the record,
-/// the head of the write (a number of 8 bytes and a count of 4), and the kind and length of the mark. If a block ends
-/// within this, the head of another record comes on top.
+/// How far a write's own mark can reach from the beginning of the write. Before the mark are the
+/// head of the record, the head of the write (a number of 8 bytes and a count of 4), and the kind
+/// and length of the mark. If a block ends within this, the head of another record comes on top.
 const OWN_MARK_BYTES: usize = HEAD_BYTES + 8 + 4 + 2 + MARK_BYTES + HEAD_BYTES;
 
 /// How a log ends.
@@ -69,10 +72,16 @@ pub enum WalError {
     Damaged(PathBuf, usize),
 }
 
-/// Finds a torn last write. Returns the newest log in `directory`, and the byte at which the write begins.
-pub fn torn_end(directory: &Path, mark: Option<&Mark>) -> Result<Option<(PathBuf, usize)>, WalError> {
+/// Finds a torn last write. Returns the newest log in `directory`, and the byte at which the write
+/// begins.
+pub fn torn_end(
+    directory: &Path,
+    mark: Option<&Mark>,
+) -> Result<Option<(PathBuf, usize)>, WalError> {
     let failed = |path: &Path, error| WalError::Io(path.to_owned(), error);
-    let Some(path) = newest(directory).map_err(|error| failed(directory, error))? else { return Ok(None) };
+    let Some(path) = newest(directory).map_err(|error| failed(directory, error))? else {
+        return Ok(None);
+    };
     let bytes = fs::read(&path).map_err(|error| failed(&path, error))?;
     match end(&bytes, mark.map(Mark::as_ref)) {
         End::Sound => Ok(None),
@@ -91,7 +100,8 @@ pub fn cut(path: &Path, at: usize) -> Result<(), WalError> {
     cut().map_err(|error| WalError::Io(path.to_owned(), error))
 }
 
-/// The log with the highest number that is not empty. A start that was interrupted leaves an empty one.
+/// The log with the highest number that is not empty. A start that was interrupted leaves an empty
+/// one.
 fn newest(directory: &Path) -> io::Result<Option<PathBuf>> {
     let mut newest = None;
     for entry in fs::read_dir(directory)? {
@@ -142,7 +152,9 @@ fn bad_end(log: &[u8], mark: Option<&[u8]>, write: usize, at: usize) -> End {
         return if mark.is_some() { End::Torn(write) } else { End::Damaged(at) };
     }
     match head_at(log, at) {
-        Some((length, _)) if at + HEAD_BYTES + length <= log.len() || is_whole(log, at) => End::Damaged(at),
+        Some((length, _)) if at + HEAD_BYTES + length <= log.len() || is_whole(log, at) => {
+            End::Damaged(at)
+        }
         _ => End::Sound,
     }
 }
@@ -160,8 +172,8 @@ fn begins_after(log: &[u8], write: usize, mark: &[u8]) -> bool {
         || (after.next_multiple_of(BLOCK_BYTES)..log.len()).step_by(BLOCK_BYTES).any(across)
 }
 
-/// Whether a sector is missing in the record at `at`. If the head of the record is unreadable, looks at the rest of the
-/// block.
+/// Whether a sector is missing in the record at `at`. If the head of the record is unreadable,
+/// looks at the rest of the block.
 fn has_hole(log: &[u8], at: usize) -> bool {
     let block = log.len().min((at + 1).next_multiple_of(BLOCK_BYTES));
     let end = match head_at(log, at) {
@@ -172,12 +184,14 @@ fn has_hole(log: &[u8], at: usize) -> bool {
     sectors.map(|sector| &log[sector.max(at)..log.len().min(sector + SECTOR_BYTES)]).any(is_zero)
 }
 
-/// Whether a record that claims to be longer than the file is otherwise valid, up to the end of the file or block. Then
-/// only its length is damaged, which the checksum does not cover.
+/// Whether a record that claims to be longer than the file is otherwise valid, up to the end of the
+/// file or block. Then only its length is damaged, which the checksum does not cover.
 fn is_whole(log: &[u8], at: usize) -> bool {
     let end = log.len().min((at + 1).next_multiple_of(BLOCK_BYTES));
     let sum = log[at..end].split_first_chunk::<4>();
-    sum.is_some_and(|(sum, rest)| rest.len() > 2 && masked(crc32c(&rest[2..])) == u32::from_le_bytes(*sum))
+    sum.is_some_and(|(sum, rest)| {
+        rest.len() > 2 && masked(crc32c(&rest[2..])) == u32::from_le_bytes(*sum)
+    })
 }
 
 fn is_zero(bytes: &[u8]) -> bool {
@@ -187,7 +201,9 @@ fn is_zero(bytes: &[u8]) -> bool {
 /// The length and the kind in the head of the record at `at`.
 fn head_at(log: &[u8], at: usize) -> Option<(usize, u8)> {
     match log.get(at..at + HEAD_BYTES)? {
-        [_, _, _, _, low, high, kind] => Some((usize::from(u16::from_le_bytes([*low, *high])), *kind)),
+        [_, _, _, _, low, high, kind] => {
+            Some((usize::from(u16::from_le_bytes([*low, *high])), *kind))
+        }
         _ => None,
     }
 }
@@ -229,7 +245,9 @@ const fn table() -> [u32; 256] {
 }
 
 fn crc32c(bytes: &[u8]) -> u32 {
-    !bytes.iter().fold(!0, |crc, byte| (crc >> 8) ^ TABLE[((crc ^ u32::from(*byte)) & 0xff) as usize])
+    !bytes
+        .iter()
+        .fold(!0, |crc, byte| (crc >> 8) ^ TABLE[((crc ^ u32::from(*byte)) & 0xff) as usize])
 }
 
 #[cfg(test)]
@@ -306,7 +324,10 @@ mod tests {
             torn[range.clone()].fill(0);
             assert_eq!(judge(&torn), End::Torn(second), "without {range:?}");
             assert_eq!(judge(&torn[..second]), End::Sound);
-            assert!(matches!(end(&torn, None), End::Damaged(_)), "nothing was written without a mark");
+            assert!(
+                matches!(end(&torn, None), End::Damaged(_)),
+                "nothing was written without a mark"
+            );
             let mut alone = log.clone();
             alone[second..].fill(0);
             alone[range.clone()].copy_from_slice(&log[range.clone()]);
@@ -336,7 +357,10 @@ mod tests {
     #[test]
     #[ignore = "ci"]
     fn torn_write_is_found_despite_fake_records_in_its_data() {
-        let others = record(1, &[&[0; 12][..], &[3, MARK_BYTES as u8], &[0x5a; MARK_BYTES], b"a block"].concat());
+        let others = record(
+            1,
+            &[&[0; 12][..], &[3, MARK_BYTES as u8], &[0x5a; MARK_BYTES], b"a block"].concat(),
+        );
         let first = write(0, &[9; 1_000]);
         let second = first.len();
         for at in [600, 1_024, 5_000, BLOCK_BYTES + 700] {
@@ -356,7 +380,9 @@ mod tests {
     fn damaged_log_is_distinguished_from_a_torn_write() {
         let (log, second) = log();
         let step = if std::env::var_os("TEST_LONG").is_some() { 97 } else { 997 };
-        for bit in (0..8 * log.len()).filter(|bit| bit % step == 0 || (second..second + 7).contains(&(bit / 8))) {
+        for bit in (0..8 * log.len())
+            .filter(|bit| bit % step == 0 || (second..second + 7).contains(&(bit / 8)))
+        {
             let mut flipped = log.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
             assert!(matches!(judge(&flipped), End::Damaged(_)), "{bit}: {:?}", judge(&flipped));
@@ -376,7 +402,8 @@ mod tests {
         for left in 0..100 {
             let first = write(0, &[9; 10]);
             let holed = first.len();
-            let log = [first, write(holed, &vec![8; BLOCK_BYTES - left - holed - HEAD_BYTES - 30])].concat();
+            let log = [first, write(holed, &vec![8; BLOCK_BYTES - left - holed - HEAD_BYTES - 30])]
+                .concat();
             assert_eq!(log.len(), BLOCK_BYTES - left);
             let mut log = [log.clone(), write(log.len(), &[7; 100])].concat();
             assert_eq!(judge(&log), End::Sound, "{left}");

@@ -1,4 +1,5 @@
-//! Commits decided blocks. Each block is one synced write, so it is stored completely or not at all.
+//! Commits decided blocks. Each block is one synced write, so it is stored completely or not at
+//! all.
 
 use std::{sync::Arc, time::Duration};
 
@@ -39,8 +40,8 @@ pub struct Writer {
     observer: Arc<dyn Observer>,
 }
 
-/// Why a decided block was not committed. Consensus and Sync check everything but `Write` before. So each of these
-/// errors stops the node.
+/// Why a decided block was not committed. Consensus and Sync check everything but `Write` before.
+/// So each of these errors stops the node.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum CommitError {
     #[error(transparent)]
@@ -78,14 +79,18 @@ impl Writer {
         self.registries.borrow().clone()
     }
 
-    /// Executes and writes a block. When this returns, the block is on disk and readers see all of it. Before that, and
-    /// after an error, they see nothing of it.
+    /// Executes and writes a block. When this returns, the block is on disk and readers see all of
+    /// it. Before that, and after an error, they see nothing of it.
     pub fn commit(&mut self, block: &DecidedBlock) -> Result<Head, CommitError> {
         self.commit_with(block, &synced())
     }
 
     /// The same, but whether the block is on disk depends on the options.
-    pub(super) fn commit_with(&mut self, block: &DecidedBlock, options: &WriteOptions) -> Result<Head, CommitError> {
+    pub(super) fn commit_with(
+        &mut self,
+        block: &DecidedBlock,
+        options: &WriteOptions,
+    ) -> Result<Head, CommitError> {
         self.check_follows(block)?;
         self.check_new(block)?;
         let head = self.heads.borrow().clone();
@@ -93,13 +98,17 @@ impl Writer {
         let before = self.registry();
         let mut stopwatch = Stopwatch::start(&*self.observer);
         check_against_state(&block.transactions, &self.database, &before)??;
-        let execution = state::execute(&self.state, &before, &head, &block.header, transactions, &self.engine)?;
+        let execution =
+            state::execute(&self.state, &before, &head, &block.header, transactions, &self.engine)?;
         stopwatch.lap("execute");
         let failed = execution.outcomes.iter().filter(|outcome| !outcome.is_ok()).count();
         let mut batch = self.database.batch(self.written + self.written / 4);
         let certified_version = head.state_version;
-        let NewState { version: state_version, update: StateUpdate { root: state_root, entries }, replaced_pages } =
-            self.put_execution(&mut batch, &head, &execution)?;
+        let NewState {
+            version: state_version,
+            update: StateUpdate { root: state_root, entries },
+            replaced_pages,
+        } = self.put_execution(&mut batch, &head, &execution)?;
         stopwatch.lap("state");
         let head = Head {
             height: block.header.height,
@@ -126,7 +135,8 @@ impl Writer {
         self.database.replaced_pages.add(state_version, &replaced_pages);
         stopwatch.lap("write");
         self.observer.failed(failed);
-        // The registry changes before the head, so whoever sees the new head also sees its registry.
+        // The registry changes before the head, so whoever sees the new head also sees its
+        // registry.
         let is_changed = !Arc::ptr_eq(&registry, &before);
         if is_changed {
             self.registries.send_replace(registry.clone());
@@ -139,13 +149,15 @@ impl Writer {
         Ok(head)
     }
 
-    /// Writes the data that is only in the log to tables, so that the next start need not read the log.
+    /// Writes the data that is only in the log to tables, so that the next start need not read the
+    /// log.
     pub fn flush(&self) -> Result<(), rocksdb::Error> {
         let families = Family::ALL.map(|family| handle(&self.database.db, family));
         self.database.db.flush_cfs_opt(&families, &FlushOptions::default())
     }
 
-    /// Makes the ledger that of the network which continues its chain. It must be opened anew, with that genesis.
+    /// Makes the ledger that of the network which continues its chain. It must be opened anew, with
+    /// that genesis.
     pub(crate) fn hand_over(self, network: &Hash) -> Result<(), rocksdb::Error> {
         let mut batch = self.database.batch(0);
         batch.put_cf(handle(&self.database.db, Family::Meta), meta::NETWORK, seal(network));
@@ -159,9 +171,13 @@ impl Writer {
         }
         let certificate = &block.certificate;
         if (certificate.block, certificate.height) != (block.hash, block.header.height) {
-            return Err(CommitError::Certificate { block: certificate.block, height: certificate.height });
+            return Err(CommitError::Certificate {
+                block: certificate.block,
+                height: certificate.height,
+            });
         }
-        let leaves: Vec<Hash> = block.transactions.iter().map(|transaction| transaction.leaf).collect();
+        let leaves: Vec<Hash> =
+            block.transactions.iter().map(|transaction| transaction.leaf).collect();
         let (computed, claimed) = (merkle::root(&leaves), block.header.transactions_root);
         if computed != claimed {
             return Err(CommitError::TransactionsRoot { computed, claimed });
@@ -173,22 +189,29 @@ impl Writer {
     /// Refuses a block with a transaction that is already committed, or that is in the block twice.
     fn check_new(&self, block: &DecidedBlock) -> Result<(), CommitError> {
         let family = handle(&self.database.db, Family::Transactions);
-        let mut ids: Vec<&Hash> = block.transactions.iter().map(|transaction| &transaction.id).collect();
+        let mut ids: Vec<&Hash> =
+            block.transactions.iter().map(|transaction| &transaction.id).collect();
         ids.sort_unstable();
         if let Some(twice) = ids.windows(2).find(|pair| pair[0] == pair[1]) {
-            return Err(CommitError::AlreadyCommitted { id: *twice[0], height: block.header.height });
+            return Err(CommitError::AlreadyCommitted {
+                id: *twice[0],
+                height: block.header.height,
+            });
         }
-        let found = self.database.db.batched_multi_get_cf(family, ids.iter().map(|id| id.as_bytes()), true);
+        let found =
+            self.database.db.batched_multi_get_cf(family, ids.iter().map(|id| id.as_bytes()), true);
         for (id, found) in ids.into_iter().zip(found) {
             if let Some(place) = found.map_err(write_error)? {
-                let (height, ..) = decode_place(&place).map_err(|error| CommitError::Write(error.to_string()))?;
+                let (height, ..) =
+                    decode_place(&place).map_err(|error| CommitError::Write(error.to_string()))?;
                 return Err(CommitError::AlreadyCommitted { id: *id, height });
             }
         }
         Ok(())
     }
 
-    /// Writes the changes of the state. A block that changes nothing makes no new version of the state.
+    /// Writes the changes of the state. A block that changes nothing makes no new version of the
+    /// state.
     fn put_execution(
         &self,
         batch: &mut WriteBatch,
@@ -206,7 +229,8 @@ impl Writer {
             let update = StateUpdate { root: head.state_root, entries: vec![] };
             return Ok(NewState { version: head.state_version, update, replaced_pages: vec![] });
         };
-        let (update, replaced_pages) = state::update_replacing(&*self.state, version, &execution.writes)?;
+        let (update, replaced_pages) =
+            state::update_replacing(&*self.state, version, &execution.writes)?;
         put_state(&self.database.db, batch, &update);
         Ok(NewState { version, update, replaced_pages })
     }
@@ -216,13 +240,21 @@ impl Writer {
         let height = block.header.height;
         let key = height_key(height);
         let (header, count) = (block.header.clone(), block.transactions.len() as u32);
-        batch.put_cf(handle(db, Family::Blocks), key, codec::encode(&Outline { header, transactions: count }));
+        batch.put_cf(
+            handle(db, Family::Blocks),
+            key,
+            codec::encode(&Outline { header, transactions: count }),
+        );
         for piece in blocks::cut(block.transactions.iter().map(|transaction| &transaction.bytes)) {
             batch.put_cf(handle(db, Family::Bodies), piece_key(height, piece.last), piece.encoded);
         }
         batch.put_cf(handle(db, Family::Certificates), key, codec::encode(&block.certificate));
         batch.put_cf(handle(db, Family::Hashes), block.hash.as_bytes(), key);
-        let places = execution.outcomes.into_iter().zip(0..).map(|(outcome, position)| (height, position, outcome));
+        let places = execution
+            .outcomes
+            .into_iter()
+            .zip(0..)
+            .map(|(outcome, position)| (height, position, outcome));
         let ids = block.transactions.iter().map(|transaction| transaction.id);
         let mut places: Vec<(Hash, Place)> = ids.zip(places).collect();
         // In order, they are added to the sorted table in memory in less time.

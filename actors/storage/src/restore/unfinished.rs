@@ -20,7 +20,9 @@ use crate::{
     atomic_file,
     ledger::{
         copy_as, describe_copy, renew_filters,
-        verify::{Blocks, Options, ScratchSpace, Summary, VerifyError, rebuild, verify_directory_with},
+        verify::{
+            Blocks, Options, ScratchSpace, Summary, VerifyError, rebuild, verify_directory_with,
+        },
     },
 };
 
@@ -44,10 +46,12 @@ impl PartialLedger {
         options: &Options<'_>,
     ) -> Result<(Self, Summary), RestoreError> {
         let source = format!("a copy for {node} of\n{}", describe_copy(from)?);
-        let options = Options { scratch: ScratchSpace::Checkpoint(data_dir.join(DIRECTORY)), ..*options };
+        let options =
+            Options { scratch: ScratchSpace::Checkpoint(data_dir.join(DIRECTORY)), ..*options };
         let copy = |ledger: &Path| Ok(copy_as(from, ledger, node, &options)?);
-        let (this, summary) =
-            Self::make(data_dir, &source, copy, |ledger| verify_directory_with(ledger, genesis, &options))?;
+        let (this, summary) = Self::make(data_dir, &source, copy, |ledger| {
+            verify_directory_with(ledger, genesis, &options)
+        })?;
         renew_filters(&this.directory.join(LEDGER))?;
         Ok((this, summary))
     }
@@ -60,7 +64,9 @@ impl PartialLedger {
         blocks: &impl Blocks,
         options: &Options<'_>,
     ) -> Result<(Self, Summary), RestoreError> {
-        Self::make(data_dir, "blocks", create, |ledger| rebuild(ledger, node, blocks, genesis, options))
+        Self::make(data_dir, "blocks", create, |ledger| {
+            rebuild(ledger, node, blocks, genesis, options)
+        })
     }
 
     fn make(
@@ -71,20 +77,24 @@ impl PartialLedger {
     ) -> Result<(Self, Summary), RestoreError> {
         let mut this = Self { directory: data_dir.join(DIRECTORY), stays: false };
         let (directory, ledger) = (&this.directory, this.directory.join(LEDGER));
-        let is_begun = ledger.is_dir() && fs::read(directory.join(SOURCE)).is_ok_and(|it| it == source.as_bytes());
+        let is_begun = ledger.is_dir()
+            && fs::read(directory.join(SOURCE)).is_ok_and(|it| it == source.as_bytes());
         let verified = match is_begun.then(|| verify(&ledger)) {
             None | Some(Err(VerifyError::Checkpoint { .. })) => {
                 this.remove().map_err(failed(directory))?;
                 create(directory)?;
                 begin(&ledger)?;
-                atomic_file::write(directory, SOURCE, FILE_MODE, source.as_bytes()).map_err(failed(directory))?;
+                atomic_file::write(directory, SOURCE, FILE_MODE, source.as_bytes())
+                    .map_err(failed(directory))?;
                 verify(&ledger)
             }
             Some(verified) => verified,
         };
         match verified {
             Ok(summary) => Ok((this, summary)),
-            Err(error @ (VerifyError::Open(_) | VerifyError::Bad(_))) => Err(RestoreError::Bad(error)),
+            Err(error @ (VerifyError::Open(_) | VerifyError::Bad(_))) => {
+                Err(RestoreError::Bad(error))
+            }
             Err(error) => {
                 this.stays = true;
                 Err(RestoreError::Unfinished { error, path: this.directory.clone() })

@@ -26,8 +26,8 @@ pub fn predecessors(data_dir: &Path) -> Result<(), RestoreError> {
     DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(&all).map_err(failed(&all))
 }
 
-/// Moves the proof that the former chain forked, and puts it beside that chain. Otherwise it would keep the node from
-/// voting in the new network.
+/// Moves the proof that the former chain forked, and puts it beside that chain. Otherwise it would
+/// keep the node from voting in the new network.
 pub fn keep_fork(data_dir: &Path, chain: &Path) -> Result<PathBuf, RestoreError> {
     let beside = chain.with_extension(FORK_FILE);
     put(&data_dir.join(FORK_FILE), &beside)?;

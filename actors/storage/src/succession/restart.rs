@@ -1,5 +1,5 @@
-//! After a restart, as earlier releases made it, the ledger moves to `predecessors/`, and the node begins a new one when
-//! it starts.
+//! After a restart, as earlier releases made it, the ledger moves to `predecessors/`, and the node
+//! begins a new one when it starts.
 
 use std::path::{Path, PathBuf};
 
@@ -28,7 +28,8 @@ pub struct FormerChain {
     pub chain: PathBuf,
     /// Where the proof that this chain forked was moved to, if the data directory contained one.
     pub fork: Option<PathBuf>,
-    /// Whether there is a vote log for the new network. Without one, the node does not vote at first.
+    /// Whether there is a vote log for the new network. Without one, the node does not vote at
+    /// first.
     pub votes: bool,
 }
 
@@ -47,10 +48,12 @@ pub fn keep_predecessor(
     }
     predecessors(data_dir)?;
     let (ledger, chain) = (data_dir.join(LEDGER), kept_at(data_dir, predecessor));
-    // A damaged file would keep the node from starting. So this error must come before anything is moved.
+    // A damaged file would keep the node from starting. So this error must come before anything is
+    // moved.
     let forked = fork::load(data_dir)?.is_some_and(|fork| fork.is_of(&predecessor.genesis.id()));
     let verify = |at: &Path| {
-        let summary = verify_directory_with(at, &predecessor.genesis, options).map_err(RestoreError::Bad)?;
+        let summary =
+            verify_directory_with(at, &predecessor.genesis, options).map_err(RestoreError::Bad)?;
         check_end(summary, predecessor)
     };
     let moves = its_own(from, data_dir) && !chain.exists();
@@ -66,7 +69,8 @@ pub fn keep_predecessor(
             // An earlier run got this far, and the node may have run since.
             (verify(&chain)?, false)
         } else {
-            let (unfinished, summary) = PartialLedger::copy(data_dir, &predecessor.genesis, node, from, options)?;
+            let (unfinished, summary) =
+                PartialLedger::copy(data_dir, &predecessor.genesis, node, from, options)?;
             let summary = check_end(summary, predecessor)?;
             let forgot_votes = VoteLog::forget(data_dir)?;
             unfinished.put(&chain)?;
@@ -81,7 +85,8 @@ pub fn keep_predecessor(
     Ok(Some(FormerChain { summary, forgot_votes, chain, fork, votes }))
 }
 
-/// Whether `from` is the chain of the former network, or the path from which an earlier run has moved it.
+/// Whether `from` is the chain of the former network, or the path from which an earlier run has
+/// moved it.
 fn is_of(from: &Path, predecessor: &Predecessor, data_dir: &Path) -> Result<bool, RestoreError> {
     let moved = || none_yet(data_dir).is_ok() && kept_at(data_dir, predecessor).exists();
     if its_own(from, data_dir) && moved() {

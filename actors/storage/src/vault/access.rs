@@ -40,7 +40,11 @@ impl MemberView<'_> {
     }
 
     /// The content of a committed record.
-    pub fn content(&self, record: &Hash, private: &PrivateRecord) -> Result<Visibility, VaultError> {
+    pub fn content(
+        &self,
+        record: &Hash,
+        private: &PrivateRecord,
+    ) -> Result<Visibility, VaultError> {
         let (vault, id) = (self.vault, ContentId { record: *record, root: private.root });
         if !vault.shows(record, private, self.organisation, self.now)? {
             return Ok(Visibility::Nothing);
@@ -56,7 +60,9 @@ impl MemberView<'_> {
 impl Vault {
     /// The content, if it is here. A damaged one is taken for a lost one.
     pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
-        self.keys.decrypted(id).map_or_else(|| self.load(id), |decrypted| Ok(Some(decrypted.content.clone())))
+        self.keys
+            .decrypted(id)
+            .map_or_else(|| self.load(id), |decrypted| Ok(Some(decrypted.content.clone())))
     }
 
     /// The same from the disk, even if it is in memory.
@@ -77,7 +83,9 @@ impl Vault {
     pub fn get_all(&self, ids: &[ContentId]) -> Result<Option<PrivateContents>, VaultError> {
         let (mut all, mut room) = (Vec::new(), MAX_PROPOSED_BYTES);
         for id in ids {
-            let Some(content) = self.get(id)?.filter(|content| content.size() <= room) else { return Ok(None) };
+            let Some(content) = self.get(id)?.filter(|content| content.size() <= room) else {
+                return Ok(None);
+            };
             room -= content.size();
             all.push(content);
         }
@@ -85,25 +93,40 @@ impl Vault {
     }
 
     /// Forgets something that is damaged. It is fetched again, if this organisation holds it.
-    pub(super) fn lose(&self, room: &mut DiskSpace, id: &ContentId, reason: &str) -> Result<(), VaultError> {
+    pub(super) fn lose(
+        &self,
+        room: &mut DiskSpace,
+        id: &ContentId,
+        reason: &str,
+    ) -> Result<(), VaultError> {
         log::warn!(
-            transaction:% = id.record, error = reason; "something of private record {} is lost: {reason}", id.record
+            transaction:% = id.record,
+            error = reason;
+            "something of private record {} is lost: {reason}",
+            id.record
         );
         let term = self.read(HELD, id)?;
         let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
         self.doom(room, &mut batch, id, &mut doomed)?;
-        term.into_iter().for_each(|until| batch.put_term(&mut room.next_expiry, LACKING, id, until));
+        term.into_iter()
+            .for_each(|until| batch.put_term(&mut room.next_expiry, LACKING, id, until));
         self.forget(room, batch, doomed)
     }
 
     /// Decrypts a content. `None` if it is not here, and a reason if it is damaged.
-    pub(super) fn open_content(&self, id: &ContentId) -> Result<Option<Result<PrivateContent, String>>, VaultError> {
+    pub(super) fn open_content(
+        &self,
+        id: &ContentId,
+    ) -> Result<Option<Result<PrivateContent, String>>, VaultError> {
         let epoch = self.keys.epoch();
         let Some(entry) = self.read::<Entry>(ENTRY, id)? else { return Ok(None) };
-        let sealed = self.db.get_pinned(rows::key(SEALED, id)).map_err(|error| self.failed(error))?;
+        let sealed =
+            self.db.get_pinned(rows::key(SEALED, id)).map_err(|error| self.failed(error))?;
         let Some(sealed) = sealed else { return Ok(Some(Err("its bytes are gone".into()))) };
         let key = self.keys.get(entry.slot).map_err(|error| self.failed(error))?;
-        let content = key.ok_or_else(|| "it has no key".into()).and_then(|key| cipher::open(id, &key, &sealed));
+        let content = key
+            .ok_or_else(|| "it has no key".into())
+            .and_then(|key| cipher::open(id, &key, &sealed));
         Ok(Some(content.inspect(|content| self.keys.remember(id, entry, content, epoch))))
     }
 

@@ -1,7 +1,8 @@
 //! The attachments of private records: each a file of encrypted pieces, under a key of its own.
 //!
-//! An attachment arrives piece by piece, in order, from a user or from another node. Only when all of it has come, and has
-//! the digest that the record says, does its key get a place, and the file its name. What is left of others is removed.
+//! An attachment arrives piece by piece, in order, from a user or from another node. Only when all
+//! of it has come, and has the digest that the record says, does its key get a place, and the file
+//! its name. What is left of others is removed.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -126,10 +127,13 @@ impl Vault {
         Ok(missing)
     }
 
-    /// The content of a record, if it is here and has attachments, and the organisation of its author.
+    /// The content of a record, if it is here and has attachments, and the organisation of its
+    /// author.
     pub fn with_attachments(&self, record: &Hash) -> Result<Option<(ContentId, Name)>, VaultError> {
         for id in self.all_of(record)? {
-            if let Some(Entry { by, form: Form::RecordWithAttachments, .. }) = self.read(ENTRY, &id)? {
+            if let Some(Entry { by, form: Form::RecordWithAttachments, .. }) =
+                self.read(ENTRY, &id)?
+            {
                 return Ok(Some((id, by)));
             }
         }
@@ -139,7 +143,8 @@ impl Vault {
     /// Whether an attachment is a document, which all members may have, also before its commit.
     pub fn is_document(&self, id: &ContentId) -> Result<bool, VaultError> {
         let Some((of, _)) = self.with_attachments(&id.record)? else { return Ok(false) };
-        Ok(self.get(&of)?.is_some_and(|content| content.is_public(&id.record)) && self.attached(&of)?.contains(id))
+        Ok(self.get(&of)?.is_some_and(|content| content.is_public(&id.record))
+            && self.attached(&of)?.contains(id))
     }
 
     /// Checks that this node can take the attachments of a content.
@@ -148,13 +153,19 @@ impl Vault {
         check_attachments(content, self.limits.attachment_bytes, all)
     }
 
-    /// Begins to receive an attachment. `None` if there is no room for it. There always is if the ledger says that this
-    /// organisation holds it, as long as the disk has any.
-    pub fn receive(self: &Arc<Self>, wanted: MissingAttachment) -> Result<Option<IncomingAttachment>, VaultError> {
+    /// Begins to receive an attachment. `None` if there is no room for it. There always is if the
+    /// ledger says that this organisation holds it, as long as the disk has any.
+    pub fn receive(
+        self: &Arc<Self>,
+        wanted: MissingAttachment,
+    ) -> Result<Option<IncomingAttachment>, VaultError> {
         let mut room = self.change();
         let (bytes, waits) = (wanted.size_on_disk(), !self.has(LACKING, &wanted.id)?);
-        // Room for the rest, too: otherwise, records of which a part is here would wait for each other.
-        if !self.has_disk(&mut room, bytes)? || (waits && !room.has(&wanted.by, wanted.with_rest, wanted.is_proposed)) {
+        // Room for the rest, too: otherwise, records of which a part is here would wait for each
+        // other.
+        if !self.has_disk(&mut room, bytes)?
+            || (waits && !room.has(&wanted.by, wanted.with_rest, wanted.is_proposed))
+        {
             return Ok(None);
         }
         room.take(&wanted.by, bytes, waits);
@@ -190,24 +201,34 @@ impl Vault {
         room.arriving = room.arriving.saturating_sub(bytes);
     }
 
-    /// Opens an attachment, if it is here. What is gone is fetched again, but other errors say nothing about the file.
-    pub fn open_attachment(self: &Arc<Self>, id: &ContentId) -> Result<Option<StoredFile>, VaultError> {
-        let Some(Entry { slot, form: Form::Attachment(bytes), .. }) = self.read(ENTRY, id)? else { return Ok(None) };
+    /// Opens an attachment, if it is here. What is gone is fetched again, but other errors say
+    /// nothing about the file.
+    pub fn open_attachment(
+        self: &Arc<Self>,
+        id: &ContentId,
+    ) -> Result<Option<StoredFile>, VaultError> {
+        let Some(Entry { slot, form: Form::Attachment(bytes), .. }) = self.read(ENTRY, id)? else {
+            return Ok(None);
+        };
         let key = self.keys.get(slot).map_err(|error| self.failed(error))?;
         let file = File::open(self.file_of(id));
         match (key, file) {
-            (Some(key), Ok(file)) => Ok(Some(StoredFile { vault: self.clone(), id: *id, file, key, bytes })),
+            (Some(key), Ok(file)) => {
+                Ok(Some(StoredFile { vault: self.clone(), id: *id, file, key, bytes }))
+            }
             (_, Err(error)) if error.kind() != io::ErrorKind::NotFound => {
                 Err(self.failed(format!("{}: {error}", self.file_of(id).display())))
             }
             (key, file) => {
-                let reason = file.err().map_or_else(|| "it has no key".into(), |error| error.to_string());
+                let reason =
+                    file.err().map_or_else(|| "it has no key".into(), |error| error.to_string());
                 self.lose_attachment(id, (slot, key), &reason).map(|()| None)
             }
         }
     }
 
-    /// Whether a content or an attachment is here, and can be decrypted to its end. A damaged one becomes lacking.
+    /// Whether a content or an attachment is here, and can be decrypted to its end. A damaged one
+    /// becomes lacking.
     pub fn is_intact(self: &Arc<Self>, id: &ContentId) -> Result<bool, VaultError> {
         let Some(file) = self.open_attachment(id)? else { return Ok(self.load(id)?.is_some()) };
         for number in 0..file.pieces() {
@@ -219,7 +240,12 @@ impl Vault {
     }
 
     /// Forgets a damaged attachment, unless it was forgotten or fetched again meanwhile.
-    fn lose_attachment(&self, id: &ContentId, found: (u32, Option<Key>), reason: &str) -> Result<(), VaultError> {
+    fn lose_attachment(
+        &self,
+        id: &ContentId,
+        found: (u32, Option<Key>),
+        reason: &str,
+    ) -> Result<(), VaultError> {
         let mut room = self.change();
         let entry: Option<Entry> = self.read(ENTRY, id)?;
         let key = self.keys.get(found.0).map_err(|error| self.failed(error))?;
@@ -242,9 +268,11 @@ impl Vault {
         }
     }
 
-    /// Removes the files that belong to nothing: a crash came before their end, or while they were forgotten.
+    /// Removes the files that belong to nothing: a crash came before their end, or while they were
+    /// forgotten.
     pub(super) fn remove_strange_files(&self) -> Result<(), VaultError> {
-        let failed = |error: io::Error| self.failed(format!("{}: {error}", self.attachments.display()));
+        let failed =
+            |error: io::Error| self.failed(format!("{}: {error}", self.attachments.display()));
         let files = match own_files(&self.attachments, |name| id_of(name).is_some()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
             files => files.map_err(failed)?,
@@ -299,7 +327,8 @@ impl IncomingAttachment {
     }
 
     fn put(&mut self, piece: &[u8]) -> Result<(), VaultError> {
-        let failed = |reason: String| self.vault.failed(format!("{}: {reason}", self.path.display()));
+        let failed =
+            |reason: String| self.vault.failed(format!("{}: {reason}", self.path.display()));
         let sealed = cipher::seal_part(&self.wanted.id, &self.key, self.pieces, piece);
         let sealed = sealed.map_err(|error| failed(error.to_string()))?;
         self.file.write_all(&sealed).map_err(|error| failed(error.to_string()))?;
@@ -312,7 +341,8 @@ impl IncomingAttachment {
         Ok(())
     }
 
-    /// Keeps the attachment, if it is the one that the record says. It is on disk when this returns.
+    /// Keeps the attachment, if it is the one that the record says. It is on disk when this
+    /// returns.
     pub fn finish(mut self) -> Result<(), AttachmentError> {
         let Attachment { bytes: said, sha256, .. } = self.wanted.attachment;
         if self.bytes < said {
@@ -341,7 +371,9 @@ impl IncomingAttachment {
             return Ok(());
         }
         fs::rename(&self.path, vault.file_of(&id)).map_err(failed)?;
-        File::open(&vault.attachments).and_then(|directory| directory.sync_all()).map_err(failed)?;
+        File::open(&vault.attachments)
+            .and_then(|directory| directory.sync_all())
+            .map_err(failed)?;
         self.is_kept = true;
         let slot = room.free.take().map_err(failed)?;
         vault.keys.put(&[(slot, self.key)]).map_err(failed)?;
@@ -381,7 +413,8 @@ impl StoredFile {
         self.bytes.div_ceil(PIECE_BYTES as u64)
     }
 
-    /// Decrypts a piece. `None` beyond the last one, and if it is damaged: then the attachment is fetched again.
+    /// Decrypts a piece. `None` beyond the last one, and if it is damaged: then the attachment is
+    /// fetched again.
     pub fn piece(&self, number: u64) -> Result<Option<Vec<u8>>, VaultError> {
         if number >= self.pieces() {
             return Ok(None);
@@ -391,16 +424,21 @@ impl StoredFile {
         let read = self.file.read_exact_at(&mut sealed, number * (PIECE_BYTES + TAG_BYTES) as u64);
         let opened = match read {
             Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => {
-                return Err(self.vault.failed(format!("{}: {error}", self.vault.file_of(&self.id).display())));
+                return Err(self
+                    .vault
+                    .failed(format!("{}: {error}", self.vault.file_of(&self.id).display())));
             }
             read => read.map_err(|error| error.to_string()),
         };
-        let opened =
-            opened.and_then(|()| cipher::open_part(&self.id, &self.key, number, &sealed).map_err(str::to_owned));
+        let opened = opened.and_then(|()| {
+            cipher::open_part(&self.id, &self.key, number, &sealed).map_err(str::to_owned)
+        });
         match opened {
             Ok(piece) => Ok(Some(piece)),
             Err(reason) => {
-                let Some(Entry { slot, .. }) = self.vault.read(ENTRY, &self.id)? else { return Ok(None) };
+                let Some(Entry { slot, .. }) = self.vault.read(ENTRY, &self.id)? else {
+                    return Ok(None);
+                };
                 self.vault.lose_attachment(&self.id, (slot, Some(self.key)), &reason).map(|()| None)
             }
         }

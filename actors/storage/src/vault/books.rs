@@ -1,8 +1,8 @@
-//! A node's [copy of private books](minidlt_protocol::bookkeeping). All of it follows from the ledger and the vault, so
-//! it is not synced, and is rebuilt if it is lost or damaged.
+//! A node's [copy of private books](minidlt_protocol::bookkeeping). All of it follows from the
+//! ledger and the vault, so it is not synced, and is rebuilt if it is lost or damaged.
 //!
-//! Keys name accounts and assets, so rows are stored under keyed hashes, and encrypted. A [`SortedSet`] has the keys of
-//! the balances in order, for lists.
+//! Keys name accounts and assets, so rows are stored under keyed hashes, and encrypted. A
+//! [`SortedSet`] has the keys of the balances in order, for lists.
 
 use std::{
     fs, io,
@@ -37,7 +37,8 @@ const KEY_FILE: &str = "key";
 const BOOKS_CACHE_BYTES: usize = 8 << 20;
 const OPEN_FILES: usize = 32;
 pub const MAX_OPEN_FILES: usize = OPEN_FILES + sorted_set::MAX_OPEN_FILES;
-/// The row with the number of balances. Both stores have it, so a lost end of the set's log is noticed.
+/// The row with the number of balances. Both stores have it, so a lost end of the set's log is
+/// noticed.
 const COUNT: &[u8] = b"count";
 const NAME_BYTES: usize = 20;
 
@@ -63,11 +64,21 @@ impl BookStore {
     pub(super) fn open(data_dir: &Path, wrapping: Wrapping) -> Self {
         let path = data_dir.join(DIRECTORY);
         let opened = path.exists().then(|| Files::open(&path, &wrapping)).transpose();
-        let is_damaged =
-            opened.as_ref().inspect_err(|error| log::warn!(error:%; "{}: {error}", path.display())).is_err();
+        let is_damaged = opened
+            .as_ref()
+            .inspect_err(|error| log::warn!(error:%; "{}: {error}", path.display()))
+            .is_err();
         let (files, writing, written) =
             (opened.unwrap_or_default().into(), RwLock::default(), watch::Sender::default());
-        Self { path, wrapping, files, writing, is_damaged: is_damaged.into(), generation: AtomicU64::new(0), written }
+        Self {
+            path,
+            wrapping,
+            files,
+            writing,
+            is_damaged: is_damaged.into(),
+            generation: AtomicU64::new(0),
+            written,
+        }
     }
 
     /// Destroys books that are not open, with their keys.
@@ -87,7 +98,8 @@ impl BookStore {
     }
 
     pub fn clear(&self) -> io::Result<()> {
-        let (_writing, mut files) = (self.writing.write(), self.files.write().unwrap_or_else(PoisonError::into_inner));
+        let (_writing, mut files) =
+            (self.writing.write(), self.files.write().unwrap_or_else(PoisonError::into_inner));
         self.generation.fetch_add(1, Ordering::SeqCst);
         *files = None;
         if self.path.exists() {
@@ -140,7 +152,10 @@ impl BookStore {
         self.files.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn read<T: Default>(&self, read: impl FnOnce(&Files) -> io::Result<T>) -> Result<T, StateError> {
+    fn read<T: Default>(
+        &self,
+        read: impl FnOnce(&Files) -> io::Result<T>,
+    ) -> Result<T, StateError> {
         let found = if self.is_damaged() {
             Err(damaged("it is being rebuilt"))
         } else {
@@ -159,7 +174,13 @@ impl StateReader for BookStore {
     }
 
     /// Only balances are listed.
-    fn range(&self, _: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        _: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         self.read(|files| {
             let mut found = Vec::new();
             for key in files.balances.scan(&[], from) {
@@ -168,7 +189,9 @@ impl StateReader for BookStore {
                     break;
                 }
                 // The set is written first.
-                found.extend(files.get(&key)?.map(|value| (key.clone(), encode_row(&key, 0, Some(&value)))));
+                found.extend(
+                    files.get(&key)?.map(|value| (key.clone(), encode_row(&key, 0, Some(&value)))),
+                );
             }
             Ok(found)
         })
@@ -182,17 +205,24 @@ impl Files {
         let key = match keys.get(0)? {
             Some(key) => key,
             None if path.join(ROWS).exists() => return Err(damaged("its key is gone")),
-            None => cipher::new_key().map_err(io::Error::other).and_then(|key| keys.put(&[(0, key)]).map(|()| key))?,
+            None => cipher::new_key()
+                .map_err(io::Error::other)
+                .and_then(|key| keys.put(&[(0, key)]).map(|()| key))?,
         };
         let mut options = database::options(OPEN_FILES, BOOKS_CACHE_BYTES);
         options.set_compression_type(DBCompressionType::None);
         let db = DB::open(&options, path.join(ROWS)).map_err(io::Error::other)?;
-        let files =
-            Self { db, balances: SortedSet::open_wrapped(path, wrapping.clone()).map_err(io::Error::other)?, key };
+        let files = Self {
+            db,
+            balances: SortedSet::open_wrapped(path, wrapping.clone()).map_err(io::Error::other)?,
+            key,
+        };
         let is_empty = files.db.iterator(rocksdb::IteratorMode::Start).next().is_none();
         match files.get(COUNT)? {
             None if !is_empty => Err(damaged("its key is not that of its rows")),
-            Some(count) if count > files.count_listed()? => Err(damaged("its list of balances is incomplete")),
+            Some(count) if count > files.count_listed()? => {
+                Err(damaged("its list of balances is incomplete"))
+            }
             _ => Ok(files),
         }
     }
@@ -202,8 +232,8 @@ impl Files {
         Ok(if marker.is_empty() { 0_u64.to_be_bytes().into() } else { marker })
     }
 
-    /// The name under which a row is stored, and the key that encrypts it. Neither is ever shown in full, so a hash with
-    /// the key in front is as good as an HMAC.
+    /// The name under which a row is stored, and the key that encrypts it. Neither is ever shown in
+    /// full, so a hash with the key in front is as good as an HMAC.
     fn locate(&self, key: &[u8]) -> ([u8; NAME_BYTES], Key) {
         let mut hash = Sha512::new();
         [self.key.as_slice(), key].iter().for_each(|part| hash.update(part));
@@ -213,28 +243,39 @@ impl Files {
 
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
         let (name, secret) = self.locate(key);
-        let Some(stored) = self.db.get_pinned(name).map_err(io::Error::other)? else { return Ok(None) };
-        let (number, sealed) = stored.split_first_chunk().ok_or_else(|| damaged("a row is too short"))?;
-        cipher::decrypt(&name, &secret, u64::from_be_bytes(*number), sealed).map(Some).map_err(damaged)
+        let Some(stored) = self.db.get_pinned(name).map_err(io::Error::other)? else {
+            return Ok(None);
+        };
+        let (number, sealed) =
+            stored.split_first_chunk().ok_or_else(|| damaged("a row is too short"))?;
+        cipher::decrypt(&name, &secret, u64::from_be_bytes(*number), sealed)
+            .map(Some)
+            .map_err(damaged)
     }
 
     fn write(&self, BookUpdate { writes, opened, .. }: &BookUpdate) -> io::Result<()> {
-        let before = self.get(COUNT)?.and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_be_bytes);
+        let before =
+            self.get(COUNT)?.and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_be_bytes);
         let count = (before + opened.len() as u64).to_be_bytes();
         if !opened.is_empty() {
             let listed = self.balances.insert(opened.iter().map(|id| id.key()).collect(), &count);
-            listed.map_err(
-                |error| if error.is_damage() { damaged(&error.to_string()) } else { io::Error::other(error) },
-            )?;
+            listed.map_err(|error| {
+                if error.is_damage() {
+                    damaged(&error.to_string())
+                } else {
+                    io::Error::other(error)
+                }
+            })?;
         }
         // Each row has a key of its own, so one random nonce serves all rows of a write.
         let (mut batch, mut number) = (WriteBatch::default(), [0; 8]);
         rand_bytes(&mut number).map_err(io::Error::other)?;
-        let rows = writes.iter().filter_map(|(key, value)| Some((key.as_slice(), value.as_deref()?)));
+        let rows =
+            writes.iter().filter_map(|(key, value)| Some((key.as_slice(), value.as_deref()?)));
         for (key, value) in rows.chain([(COUNT, count.as_slice())]) {
             let (name, secret) = self.locate(key);
-            let sealed =
-                cipher::encrypt(&name, &secret, u64::from_be_bytes(number), value).map_err(io::Error::other)?;
+            let sealed = cipher::encrypt(&name, &secret, u64::from_be_bytes(number), value)
+                .map_err(io::Error::other)?;
             batch.put(name, [number.as_slice(), &sealed].concat());
         }
         for (key, _) in writes.iter().filter(|(_, value)| value.is_none()) {

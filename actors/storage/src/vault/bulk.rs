@@ -1,5 +1,5 @@
-//! Reads the rows of many records. The ids of a transaction's records begin alike, so one seek finds all their rows of
-//! one kind. Mostly there are none.
+//! Reads the rows of many records. The ids of a transaction's records begin alike, so one seek
+//! finds all their rows of one kind. Mostly there are none.
 
 use std::{cell::RefCell, collections::BTreeMap};
 
@@ -56,18 +56,29 @@ impl BulkReader<'_> {
         self.there(&rows::key(kind, id))
     }
 
-    pub(super) fn read<T: DeserializeOwned>(&self, kind: u8, id: &ContentId) -> Result<Option<T>, VaultError> {
-        let decode = |rows: &[VaultRow]| rows.first().map(|(_, value)| self.vault.decode(value)).transpose();
+    pub(super) fn read<T: DeserializeOwned>(
+        &self,
+        kind: u8,
+        id: &ContentId,
+    ) -> Result<Option<T>, VaultError> {
+        let decode =
+            |rows: &[VaultRow]| rows.first().map(|(_, value)| self.vault.decode(value)).transpose();
         self.with_loaded(&rows::key(kind, id), decode)?.unwrap_or_else(|| self.vault.read(kind, id))
     }
 
     fn there(&self, key: &[u8]) -> Result<bool, VaultError> {
-        let is_there = self.with_loaded(key, |rows| rows.first().is_some_and(|(first, _)| **first == *key))?;
+        let is_there =
+            self.with_loaded(key, |rows| rows.first().is_some_and(|(first, _)| **first == *key))?;
         is_there.map_or_else(|| self.vault.there(key), Ok)
     }
 
-    /// Looks at the rows whose keys begin with `start`, which names a record. `None` if they are better read singly.
-    fn with_loaded<T>(&self, start: &[u8], look: impl FnOnce(&[VaultRow]) -> T) -> Result<Option<T>, VaultError> {
+    /// Looks at the rows whose keys begin with `start`, which names a record. `None` if they are
+    /// better read singly.
+    fn with_loaded<T>(
+        &self,
+        start: &[u8],
+        look: impl FnOnce(&[VaultRow]) -> T,
+    ) -> Result<Option<T>, VaultError> {
         let prefix = &start[..=ID_PREFIX_BYTES];
         let mut recent = self.recent.borrow_mut();
         let transaction = recent.entry(prefix[0]).or_default();
@@ -76,7 +87,8 @@ impl BulkReader<'_> {
         }
         transaction.reads += 1;
         if transaction.rows.is_none() && transaction.reads > SINGLE_READS {
-            transaction.rows = Some(self.vault.rows_in(PrefixRange(prefix)).collect::<Result<_, _>>()?);
+            transaction.rows =
+                Some(self.vault.rows_in(PrefixRange(prefix)).collect::<Result<_, _>>()?);
         }
         let Some(rows) = &transaction.rows else { return Ok(None) };
         let rest = &rows[rows.partition_point(|(key, _)| **key < *start)..];
@@ -94,7 +106,9 @@ impl VaultNotes for BulkReader<'_> {
 
     fn noted(&self, record: &Hash, note: Note) -> Result<Vec<Name>, VaultError> {
         let start = notes::key(record, note, "");
-        let names = |found: &[VaultRow]| found.iter().filter_map(|(key, _)| rows::name_after(&start, key)).collect();
+        let names = |found: &[VaultRow]| {
+            found.iter().filter_map(|(key, _)| rows::name_after(&start, key)).collect()
+        };
         self.with_loaded(&start, names)?.map_or_else(|| self.vault.noted(record, note), Ok)
     }
 

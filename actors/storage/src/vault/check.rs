@@ -24,7 +24,8 @@ use super::{Vault, VaultError};
 const REMEMBERED: usize = 64;
 const VALID_FOR: Duration = Duration::from_secs(5);
 
-/// The batches that this node has just checked and stored as their gateway. It endorses them without doing so again.
+/// The batches that this node has just checked and stored as their gateway. It endorses them
+/// without doing so again.
 #[derive(Default)]
 pub struct RecentChecks(Mutex<VecDeque<(Hash, Weak<Registry>, Instant)>>);
 
@@ -38,8 +39,9 @@ impl RecentChecks {
     /// Whether it passed under this very registry. That vouches only for the contents in the vault.
     pub fn has(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.iter()
-            .any(|(id, by, at)| id == transaction && by.as_ptr() == Arc::as_ptr(registry) && at.elapsed() < VALID_FOR)
+        all.iter().any(|(id, by, at)| {
+            id == transaction && by.as_ptr() == Arc::as_ptr(registry) && at.elapsed() < VALID_FOR
+        })
     }
 }
 
@@ -51,8 +53,12 @@ impl Vault {
         state: &SharedReader,
         registry: &Registry,
     ) -> Result<Result<(), Refusal>, VaultError> {
-        let content = private.consent.as_ref().map(|_| self.get(&ContentId { record: *id, root: private.root }));
-        let checked = check_purge(private, content.transpose()?.flatten().as_ref(), state, registry);
+        let content = private
+            .consent
+            .as_ref()
+            .map(|_| self.get(&ContentId { record: *id, root: private.root }));
+        let checked =
+            check_purge(private, content.transpose()?.flatten().as_ref(), state, registry);
         Ok(checked.map_err(|error| self.failed(error))?.map_err(Refusal::from))
     }
 
@@ -63,16 +69,23 @@ impl Vault {
         registry: &Registry,
         read: impl FnOnce(&Bookkeeping<'_>) -> T,
     ) -> T {
-        let contents = &|id: &ContentId| self.get(id).map_err(|error| StateError(error.to_string()));
+        let contents =
+            &|id: &ContentId| self.get(id).map_err(|error| StateError(error.to_string()));
         read(&Bookkeeping { own: &self.own, ledger, registry, books: &self.books, contents })
     }
 
     /// See [`checked_for`].
-    pub fn checker<'a>(&'a self, caller: &'a Name, transaction: &Transaction, registry: &'a Registry) -> Tenants<'a> {
+    pub fn checker<'a>(
+        &'a self,
+        caller: &'a Name,
+        transaction: &Transaction,
+        registry: &'a Registry,
+    ) -> Tenants<'a> {
         checked_for(caller, transaction, registry.tenants(&self.own))
     }
 
-    /// Checks contents against their transaction, their types, the revisions that they replace, and this node's limits.
+    /// Checks contents against their transaction, their types, the revisions that they replace, and
+    /// this node's limits.
     pub fn check(
         &self,
         tenants: Tenants<'_>,
@@ -86,8 +99,13 @@ impl Vault {
             check.run(tenants, &DiskStore { vault: self, state })
         });
         // A keeper relies only on its own check, and not on that for a member which it hosts.
-        let counts = transaction.keeper(registry).is_some_and(|keeper| *keeper != self.own || tenants.contains(keeper));
-        if matches!(checked, Ok(Ok(()))) && counts && tenants.contains_any(transaction.holders().unwrap_or_default()) {
+        let counts = transaction
+            .keeper(registry)
+            .is_some_and(|keeper| *keeper != self.own || tenants.contains(keeper));
+        if matches!(checked, Ok(Ok(())))
+            && counts
+            && tenants.contains_any(transaction.holders().unwrap_or_default())
+        {
             self.passed_checks().add(transaction.id, registry);
         }
         checked.map_err(|error| self.failed(error))

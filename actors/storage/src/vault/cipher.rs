@@ -24,13 +24,23 @@ pub fn new_keys(count: usize) -> Result<Vec<Key>, ErrorStack> {
     rand_bytes(keys.as_flattened_mut()).map(|()| keys)
 }
 
-/// Encrypts a part. The tag, which proves it unchanged, stands at its end. No two parts with one key may have the same
-/// number.
-pub fn seal_part(id: &ContentId, key: &Key, number: u64, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {
+/// Encrypts a part. The tag, which proves it unchanged, stands at its end. No two parts with one
+/// key may have the same number.
+pub fn seal_part(
+    id: &ContentId,
+    key: &Key,
+    number: u64,
+    plain: &[u8],
+) -> Result<Vec<u8>, ErrorStack> {
     encrypt(&id.to_bytes(), key, number, plain)
 }
 
-pub fn open_part(id: &ContentId, key: &Key, number: u64, sealed: &[u8]) -> Result<Vec<u8>, &'static str> {
+pub fn open_part(
+    id: &ContentId,
+    key: &Key,
+    number: u64,
+    sealed: &[u8],
+) -> Result<Vec<u8>, &'static str> {
     decrypt(&id.to_bytes(), key, number, sealed)
 }
 
@@ -48,7 +58,12 @@ pub fn encrypt(name: &[u8], key: &Key, number: u64, plain: &[u8]) -> Result<Vec<
     })
 }
 
-pub fn decrypt(name: &[u8], key: &Key, number: u64, sealed: &[u8]) -> Result<Vec<u8>, &'static str> {
+pub fn decrypt(
+    name: &[u8],
+    key: &Key,
+    number: u64,
+    sealed: &[u8],
+) -> Result<Vec<u8>, &'static str> {
     let (sealed, tag) = sealed.split_last_chunk::<TAG_BYTES>().ok_or("it is too short")?;
     let plain = with_context(|context| {
         let mut plain = Vec::new();
@@ -63,7 +78,9 @@ pub fn decrypt(name: &[u8], key: &Key, number: u64, sealed: &[u8]) -> Result<Vec
 }
 
 /// Each thread reuses a context, because a new one costs more than encrypting a small record.
-fn with_context<T>(action: impl FnOnce(&mut CipherCtx) -> Result<T, ErrorStack>) -> Result<T, ErrorStack> {
+fn with_context<T>(
+    action: impl FnOnce(&mut CipherCtx) -> Result<T, ErrorStack>,
+) -> Result<T, ErrorStack> {
     thread_local!(static CONTEXT: Cell<Option<CipherCtx>> = const { Cell::new(None) });
     let new = || {
         let mut context = CipherCtx::new()?;
@@ -82,7 +99,11 @@ fn nonce(number: u64) -> [u8; 12] {
 }
 
 /// Encrypts a content. The key must be new.
-pub fn seal_with(id: &ContentId, key: &Key, content: &PrivateContent) -> Result<Vec<u8>, ErrorStack> {
+pub fn seal_with(
+    id: &ContentId,
+    key: &Key,
+    content: &PrivateContent,
+) -> Result<Vec<u8>, ErrorStack> {
     seal_part(id, key, 0, &codec::encode(content))
 }
 
@@ -106,10 +127,18 @@ mod tests {
     #[test]
     fn reused_context_encrypts_as_a_new_one_does() {
         for number in 0..3 {
-            let (key, plain, mut tag) = (new_key().unwrap(), vec![7; number as usize * 21], [0; TAG_BYTES]);
+            let (key, plain, mut tag) =
+                (new_key().unwrap(), vec![7; number as usize * 21], [0; TAG_BYTES]);
             let cipher = openssl::symm::Cipher::aes_256_gcm();
-            let mut sealed =
-                openssl::symm::encrypt_aead(cipher, &key, Some(&nonce(number)), b"id", &plain, &mut tag).unwrap();
+            let mut sealed = openssl::symm::encrypt_aead(
+                cipher,
+                &key,
+                Some(&nonce(number)),
+                b"id",
+                &plain,
+                &mut tag,
+            )
+            .unwrap();
             sealed.extend(tag);
             assert_eq!(encrypt(b"id", &key, number, &plain).unwrap(), sealed);
             assert_eq!(decrypt(b"id", &key, number, &sealed), Ok(plain));

@@ -1,4 +1,5 @@
-//! Whether all that a waiting transaction needs is here. Attachments that it repeats for a joining holder are copied.
+//! Whether all that a waiting transaction needs is here. Attachments that it repeats for a joining
+//! holder are copied.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -13,7 +14,8 @@ use minidlt_protocol::{
 use super::{AttachmentError, MissingAttachment, Vault, VaultError};
 
 impl Vault {
-    /// Completes the checked contents of a transaction, or says what is missing. `full` is the result of keeping them.
+    /// Completes the checked contents of a transaction, or says what is missing. `full` is the
+    /// result of keeping them.
     pub fn complete(
         self: &Arc<Self>,
         (transaction, ids): (&Transaction, &[ContentId]),
@@ -21,8 +23,11 @@ impl Vault {
         state: &SharedReader,
     ) -> Result<Result<(), Refusal>, VaultError> {
         for (at, id) in ids.iter().enumerate() {
-            let join = transaction.private_records().get(at).filter(|private| !private.joining.is_empty());
-            if full.contains(id) || !join.map_or(Ok(true), |private| self.carry(id, private, state))? {
+            let join =
+                transaction.private_records().get(at).filter(|private| !private.joining.is_empty());
+            if full.contains(id)
+                || !join.map_or(Ok(true), |private| self.carry(id, private, state))?
+            {
                 return Ok(Err(self.no_room(id, &transaction.author.organisation)?.into()));
             }
         }
@@ -39,7 +44,8 @@ impl Vault {
         Ok(if names.is_empty() { Ok(()) } else { Err(PrivateRefused::Attachments(names).into()) })
     }
 
-    /// Copies the missing attachments of a revision from earlier ones of its record. Returns whether there was room.
+    /// Copies the missing attachments of a revision from earlier ones of its record. Returns
+    /// whether there was room.
     fn carry(
         self: &Arc<Self>,
         id: &ContentId,
@@ -49,12 +55,20 @@ impl Vault {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(true) };
         let (table, mut missing) = (TagTable::at(state, Moment::LATEST), self.missing(id)?);
         for revision in (1..keyed.revision()).rev() {
-            let entry = table.get(&scope, keyed.tag(), revision).map_err(|error| self.failed(error))?;
-            let Some(earlier) = entry.filter(|_| !missing.is_empty()).map(|entry| entry.content()) else { break };
+            let entry =
+                table.get(&scope, keyed.tag(), revision).map_err(|error| self.failed(error))?;
+            let Some(earlier) = entry.filter(|_| !missing.is_empty()).map(|entry| entry.content())
+            else {
+                break;
+            };
             let Some(content) = self.get(&earlier)? else { break };
             for (leaf, file) in content.attached().unwrap_or_default() {
                 // Only the latest file of a name is repeated.
-                let Some(at) = missing.iter().position(|wanted| wanted.attachment.name == file.name) else { continue };
+                let Some(at) =
+                    missing.iter().position(|wanted| wanted.attachment.name == file.name)
+                else {
+                    continue;
+                };
                 let wanted = missing.remove(at);
                 if wanted.attachment == *file {
                     match self.copy(&ContentId { root: leaf, ..earlier }, wanted) {
@@ -69,7 +83,11 @@ impl Vault {
         Ok(true)
     }
 
-    fn copy(self: &Arc<Self>, from: &ContentId, wanted: MissingAttachment) -> Result<bool, AttachmentError> {
+    fn copy(
+        self: &Arc<Self>,
+        from: &ContentId,
+        wanted: MissingAttachment,
+    ) -> Result<bool, AttachmentError> {
         let Some(file) = self.open_attachment(from)? else { return Ok(true) };
         let Some(mut incoming) = self.receive(wanted)? else { return Ok(false) };
         for piece in (0..file.pieces()).map_while(|number| file.piece(number).transpose()) {

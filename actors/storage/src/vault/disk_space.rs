@@ -18,10 +18,12 @@ pub struct Limits {
     pub attachment_bytes: u64,
 }
 
-/// Limit: most bytes of private records that wait for their commit, of one organisation's users. Beyond it: 429, and no
-/// endorsement. What never gets on the ledger takes at most twice this of the disk.
+/// Limit: most bytes of private records that wait for their commit, of one organisation's users.
+/// Beyond it: 429, and no endorsement. What never gets on the ledger takes at most twice this of
+/// the disk.
 pub const MAX_WAITING_BYTES: u64 = 1 << 30;
-/// Limit: proposals may fill so much of that. They wait for weeks, and must leave room for what is submitted.
+/// Limit: proposals may fill so much of that. They wait for weeks, and must leave room for what is
+/// submitted.
 const PROPOSALS_WAITING_BYTES: u64 = MAX_WAITING_BYTES / 4 * 3;
 
 /// The time between two warnings that the disk is nearly full.
@@ -39,7 +41,8 @@ pub struct DiskSpace {
     pub charges: BTreeMap<Name, i64>,
     /// What waits although its time is over. Only the next block tells for certain.
     pub overdue: BTreeMap<Name, u64>,
-    /// Nothing expires before this. A search from here skips the deleted rows that RocksDB still has.
+    /// Nothing expires before this. A search from here skips the deleted rows that RocksDB still
+    /// has.
     pub next_expiry: Timestamp,
     warned: Option<Instant>,
 }
@@ -77,11 +80,13 @@ impl DiskSpace {
     /// Whether there is room for something new of this organisation.
     pub fn has(&self, by: &Name, bytes: u64, is_proposed: bool) -> bool {
         let waiting = self.taken.get(by).map_or(0, |taken| taken.waiting);
-        // There may be no block without what is new. But what is given up again and again must not fill the disk.
+        // There may be no block without what is new. But what is given up again and again must not
+        // fill the disk.
         let overdue = self.overdue.get(by).copied().unwrap_or_default().min(MAX_WAITING_BYTES);
         let waiting = waiting.saturating_sub(overdue);
         self.used(by).saturating_add(bytes) <= self.limits.organisation_bytes
-            && waiting.saturating_add(bytes) <= if is_proposed { PROPOSALS_WAITING_BYTES } else { MAX_WAITING_BYTES }
+            && waiting.saturating_add(bytes)
+                <= if is_proposed { PROPOSALS_WAITING_BYTES } else { MAX_WAITING_BYTES }
     }
 
     /// What counts against an organisation's quota.

@@ -1,4 +1,5 @@
-//! The room that a keeper's extracts take. They count against the members who caused them, once they are committed.
+//! The room that a keeper's extracts take. They count against the members who caused them, once
+//! they are committed.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,8 @@ use rocksdb::WriteBatch;
 use super::{New, NewContent, Vault, VaultError, rows::Rows as _};
 
 impl Vault {
-    /// Keeps the extracts of this node's decision, whatever the keeper's quota. Returns whether the disk had room.
+    /// Keeps the extracts of this node's decision, whatever the keeper's quota. Returns whether the
+    /// disk had room.
     pub fn keep_extracts(&self, new: &[New]) -> Result<bool, VaultError> {
         let mut room = self.change();
         if !self.has_disk(&mut room, 0)? {
@@ -27,7 +29,8 @@ impl Vault {
         self.store(&mut room, batch, &fresh).map(|()| true)
     }
 
-    /// Takes the current [charges](minidlt_protocol::bookkeeping::Bookkeeping::charge) of these organisations.
+    /// Takes the current [charges](minidlt_protocol::bookkeeping::Bookkeeping::charge) of these
+    /// organisations.
     pub fn set_charges(&self, charges: Vec<(Name, i64)>) {
         self.change().charges.extend(charges);
     }

@@ -17,7 +17,8 @@ use super::{
     index::{AWAITED, AWAITED_AS_HOLDER, PRIVATE_INDEX_WAIT, location},
 };
 
-/// For so long after its block, a missing content is probably just on its way from the node that endorsed it.
+/// For so long after its block, a missing content is probably just on its way from the node that
+/// endorsed it.
 pub const ARRIVAL_MILLIS: u64 = 3_000;
 /// Up to this number, the missing revisions of a type are counted.
 const MAX_COUNTED: usize = 10_000;
@@ -32,7 +33,11 @@ struct AwaitedRevision {
 impl MemberView<'_> {
     /// Describes a record that is not here.
     pub fn gap(&self, record: Hash, record_type: Option<&Name>) -> Result<Gap, VaultError> {
-        Ok(Gap::new(record, record_type.cloned(), self.vault.is_written_off(&record, self.organisation)?))
+        Ok(Gap::new(
+            record,
+            record_type.cloned(),
+            self.vault.is_written_off(&record, self.organisation)?,
+        ))
     }
 }
 
@@ -47,12 +52,14 @@ impl IndexedContents<'_> {
         self.gaps.borrow().values().filter(|gap| !gap.written_off).count()
     }
 
-    /// Whether this organisation holds one of those. What it only reads, others can withhold for ever.
+    /// Whether this organisation holds one of those. What it only reads, others can withhold for
+    /// ever.
     pub fn lacks_held(&self, record_type: &Name) -> Result<bool, HoldingsError> {
         Ok(self.lacking() > 0 && self.awaited_as_holder(record_type).next().transpose()?.is_some())
     }
 
-    /// The missing revisions and secrets without which this organisation cannot check some edits of a type.
+    /// The missing revisions and secrets without which this organisation cannot check some edits of
+    /// a type.
     pub fn gaps_of_holder(&self, record_type: &Name) -> Result<Gaps, HoldingsError> {
         let mut gaps = Gaps::default();
         if self.has(record_type)? {
@@ -71,7 +78,8 @@ impl IndexedContents<'_> {
         Ok(gaps)
     }
 
-    /// The content that was last needed in vain. After `NotHere`, `None` means that the index is not ready.
+    /// The content that was last needed in vain. After `NotHere`, `None` means that the index is
+    /// not ready.
     pub fn take_missed(&self) -> Option<Hash> {
         self.missed.take()
     }
@@ -99,7 +107,11 @@ impl IndexedContents<'_> {
         Ok(())
     }
 
-    pub(super) fn first_awaited(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+    pub(super) fn first_awaited(
+        &self,
+        record_type: &Name,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, HoldingsError> {
         if !self.has(record_type)? {
             return Ok(vec![]);
         }
@@ -121,7 +133,13 @@ impl IndexedContents<'_> {
             let AwaitedRevision { gap, entry, .. } = awaited?;
             if let Some(location) = location(&entry)
                 && owner.is_none_or(|owner| *owner == location.owner)
-                && let Some(last) = wholly_missing(self.state, self.organisation, record_type, location, is_awaited)?
+                && let Some(last) = wholly_missing(
+                    self.state,
+                    self.organisation,
+                    record_type,
+                    location,
+                    is_awaited,
+                )?
                 && !(is_recent(&last) && self.arrives(&entry, deadline)?)
             {
                 return Ok(Some(gap.private_id));
@@ -135,7 +153,8 @@ impl IndexedContents<'_> {
         Ok(self.scan(&awaited, &[]).next().transpose()?.is_some())
     }
 
-    /// Waits until the index no longer awaits a revision. Otherwise a load at one node would stop those at its siblings.
+    /// Waits until the index no longer awaits a revision. Otherwise a load at one node would stop
+    /// those at its siblings.
     fn arrives(&self, entry: &[u8], deadline: Instant) -> Result<bool, HoldingsError> {
         let index = &self.vault.index;
         loop {
@@ -143,33 +162,50 @@ impl IndexedContents<'_> {
             if self.scan(entry, &[]).next().transpose()?.is_none() {
                 return Ok(true);
             }
-            let Some(left) = deadline.checked_duration_since(Instant::now()) else { return Ok(false) };
+            let Some(left) = deadline.checked_duration_since(Instant::now()) else {
+                return Ok(false);
+            };
             index.wait(left, |status| status.served > served);
         }
     }
 
     fn gap(&self, record: Hash, record_type: &Name) -> Result<Gap, StateError> {
         let written_off = self.vault.is_written_off(&record, self.organisation);
-        Ok(Gap::new(record, Some(record_type.clone()), written_off.map_err(|error| StateError(error.to_string()))?))
+        Ok(Gap::new(
+            record,
+            Some(record_type.clone()),
+            written_off.map_err(|error| StateError(error.to_string()))?,
+        ))
     }
 
     /// Except those that are written off.
-    fn awaited_as_holder(&self, record_type: &Name) -> impl Iterator<Item = Result<AwaitedRevision, HoldingsError>> {
+    fn awaited_as_holder(
+        &self,
+        record_type: &Name,
+    ) -> impl Iterator<Item = Result<AwaitedRevision, HoldingsError>> {
         let all = self.awaited(record_type, AWAITED_AS_HOLDER);
         all.filter(|awaited| !awaited.as_ref().is_ok_and(|awaited| awaited.gap.written_off))
     }
 
-    fn awaited(&self, record_type: &Name, list: &[u8]) -> impl Iterator<Item = Result<AwaitedRevision, HoldingsError>> {
+    fn awaited(
+        &self,
+        record_type: &Name,
+        list: &[u8],
+    ) -> impl Iterator<Item = Result<AwaitedRevision, HoldingsError>> {
         let start = self.prefix(record_type, &[AWAITED_AS_HOLDER]).len();
         self.scan(&self.prefix(record_type, &[list]), &[]).map(move |entry| {
             let entry = entry?;
-            let id = entry.get(start..start + size_of::<ContentId>()).and_then(ContentId::from_bytes);
-            let id = id.ok_or_else(|| StateError("the index of private records has a malformed entry".into()))?;
+            let id =
+                entry.get(start..start + size_of::<ContentId>()).and_then(ContentId::from_bytes);
+            let id = id.ok_or_else(|| {
+                StateError("the index of private records has a malformed entry".into())
+            })?;
             Ok(AwaitedRevision { id, gap: self.gap(id.record, record_type)?, entry })
         })
     }
 }
 
 fn is_recent(entry: &TagEntry) -> bool {
-    SystemTime::now() < UNIX_EPOCH + Duration::from_millis(entry.created.plus_millis(ARRIVAL_MILLIS).millis())
+    SystemTime::now()
+        < UNIX_EPOCH + Duration::from_millis(entry.created.plus_millis(ARRIVAL_MILLIS).millis())
 }

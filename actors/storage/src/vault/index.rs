@@ -1,5 +1,5 @@
-//! The index of private records with a key: its entries, and how requests read it. [`crate::index::PrivateIndexer`]
-//! writes it.
+//! The index of private records with a key: its entries, and how requests read it.
+//! [`crate::index::PrivateIndexer`] writes it.
 //!
 //! | after the [`Partition`] | then | means |
 //! |---|---|---|
@@ -11,11 +11,11 @@
 //! | `p` | [`Location`] | the record was purged, and the entries of erased revisions are being removed |
 //! | `c`, `v` or `l`, field | | this field's entries are complete |
 //!
-//! All but `c` end with the record's [`Trace`], so a purge needs no erased content. Readers check each candidate against the
-//! ledger.
+//! All but `c` end with the record's [`Trace`], so a purge needs no erased content. Readers check
+//! each candidate against the ledger.
 //!
-//! After all partitions come the [scopes](purged_scope) in which a record was purged. They have nothing that the ledger
-//! does not show.
+//! After all partitions come the [scopes](purged_scope) in which a record was purged. They have
+//! nothing that the ledger does not show.
 
 use std::{
     cell::{Cell, OnceCell, RefCell},
@@ -63,7 +63,8 @@ const MAX_ARRIVALS: usize = 1 << 16;
 /// The beginning of a record's id in the state, which all members know.
 pub type Trace = [u8; 16];
 
-/// The entries of one type for one organisation. Those of a host's members are apart, so no count or cursor mixes them.
+/// The entries of one type for one organisation. Those of a host's members are apart, so no count
+/// or cursor mixes them.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Partition {
     pub record_type: Name,
@@ -73,7 +74,8 @@ pub struct Partition {
 
 impl Partition {
     pub fn prefix(&self, parts: &[&[u8]]) -> Vec<u8> {
-        let hosted = self.hosted.as_ref().map_or(["", ""], |name| ["@", name.as_str()]).map(str::as_bytes);
+        let hosted =
+            self.hosted.as_ref().map_or(["", ""], |name| ["@", name.as_str()]).map(str::as_bytes);
         let own = [self.record_type.as_str().as_bytes(), hosted[0], hosted[1], &[0]];
         let parts = own.iter().chain(parts);
         let mut prefix = Vec::with_capacity(parts.clone().map(|part| part.len()).sum());
@@ -82,7 +84,10 @@ impl Partition {
     }
 
     pub fn of_entry(entry: &[u8]) -> Option<Self> {
-        let mut names = std::str::from_utf8(entry.split(|byte| *byte == 0).next()?).ok()?.split('@').map(str::parse);
+        let mut names = std::str::from_utf8(entry.split(|byte| *byte == 0).next()?)
+            .ok()?
+            .split('@')
+            .map(str::parse);
         Some(Self { record_type: names.next()?.ok()?, hosted: names.next().transpose().ok()? })
     }
 }
@@ -106,9 +111,12 @@ pub fn target(name: &str) -> Vec<u8> {
     name.bytes().take_while(|byte| *byte != b'@').chain([0]).collect()
 }
 
-/// A `name` is a key and its owner, with a zero byte between them. Its offset is stored, since values differ in length.
+/// A `name` is a key and its owner, with a zero byte between them. Its offset is stored, since
+/// values differ in length.
 pub fn entry(prefix: &[u8], name: &[u8], location: Option<&Location>, trace: &Trace) -> Vec<u8> {
-    let location = location.map(|it| codec::encode(&(&it.owner, &it.first_holders, &it.tag))).unwrap_or_default();
+    let location = location
+        .map(|it| codec::encode(&(&it.owner, &it.first_holders, &it.tag)))
+        .unwrap_or_default();
     [prefix, name, &[0], &location, &(prefix.len() as u16).to_be_bytes(), trace].concat()
 }
 
@@ -154,8 +162,10 @@ impl PrivateIndex {
     pub(super) fn open(data_dir: &Path, wrapping: &Wrapping) -> Result<Self, SetError> {
         let set = match SortedSet::open_wrapped(data_dir, wrapping.clone()) {
             Err(error) if error.is_damage() => {
-                log::warn!(error:%; "the index of private records is damaged, and is rebuilt: {error}");
-                SortedSet::erase(data_dir).and_then(|()| SortedSet::open_wrapped(data_dir, wrapping.clone()))
+                log::warn!(error:%; "the index of private records is damaged, and is rebuilt: \
+                                     {error}");
+                SortedSet::erase(data_dir)
+                    .and_then(|()| SortedSet::open_wrapped(data_dir, wrapping.clone()))
             }
             opened => opened,
         };
@@ -174,7 +184,8 @@ impl PrivateIndex {
 
     /// Returns whether the condition was met in time.
     pub fn wait(&self, timeout: Duration, is_met: impl Fn(&Status) -> bool) -> bool {
-        let waited = self.changed.wait_timeout_while(self.status(), timeout, |status| !is_met(status));
+        let waited =
+            self.changed.wait_timeout_while(self.status(), timeout, |status| !is_met(status));
         !waited.unwrap_or_else(PoisonError::into_inner).1.timed_out()
     }
 
@@ -197,7 +208,8 @@ impl PrivateIndex {
     }
 }
 
-/// The vault as one request reads it. It waits for the index at most once, so later blocks do not delay it.
+/// The vault as one request reads it. It waits for the index at most once, so later blocks do not
+/// delay it.
 pub struct IndexedContents<'a> {
     pub(super) vault: &'a Vault,
     pub(super) organisation: &'a Name,
@@ -224,7 +236,11 @@ impl Vault {
         }
     }
 
-    pub fn contents<'a>(&'a self, organisation: &'a Name, state: &'a SharedReader) -> IndexedContents<'a> {
+    pub fn contents<'a>(
+        &'a self,
+        organisation: &'a Name,
+        state: &'a SharedReader,
+    ) -> IndexedContents<'a> {
         let generation = self.index.status().generation;
         IndexedContents {
             vault: self,
@@ -247,13 +263,15 @@ impl Vault {
 
     /// Returns whether that update has ended in time, or has nothing to add.
     pub fn wait_for_index(&self, update: u64, timeout: Duration) -> bool {
-        self.is_empty_at(Height::GENESIS) || self.index.wait(timeout, |status| status.served >= update)
+        self.is_empty_at(Height::GENESIS)
+            || self.index.wait(timeout, |status| status.served >= update)
     }
 
     /// Whether the blocks up to this one have nothing for this organisation.
     fn is_empty_at(&self, height: Height) -> bool {
         let searched = *self.searched.borrow();
-        searched >= height && [LACKING, HELD].into_iter().all(|kind| self.rows(kind).next().is_none())
+        searched >= height
+            && [LACKING, HELD].into_iter().all(|kind| self.rows(kind).next().is_none())
     }
 }
 
@@ -262,7 +280,8 @@ impl IndexedContents<'_> {
         self.vault.partition(record_type, self.organisation).prefix(parts)
     }
 
-    /// Whether a type has entries. Call this before [`Self::scan`]: it waits until they are up to date.
+    /// Whether a type has entries. Call this before [`Self::scan`]: it waits until they are up to
+    /// date.
     pub(crate) fn has(&self, record_type: &Name) -> Result<bool, HoldingsError> {
         if let Some(known) = self.types.borrow().get(record_type) {
             return Ok(*known);
@@ -270,7 +289,8 @@ impl IndexedContents<'_> {
         let index = &self.vault.index;
         let mut has_entries = false;
         let Status { is_running, building_to, .. } = *index.status();
-        let is_empty = is_running.is_none() || building_to.is_some_and(|height| self.vault.is_empty_at(height));
+        let is_empty = is_running.is_none()
+            || building_to.is_some_and(|height| self.vault.is_empty_at(height));
         if !is_empty && Scope::exists_for(self.state, record_type)? {
             let is_current = self.is_current.get_or_init(|| {
                 let call = index.wake();
@@ -282,7 +302,8 @@ impl IndexedContents<'_> {
             }
             // Counted first: what arrives during the request may be missed.
             self.note_awaited(record_type)?;
-            has_entries = self.scan(&self.prefix(record_type, &[]), &[]).next().transpose()?.is_some();
+            has_entries =
+                self.scan(&self.prefix(record_type, &[]), &[]).next().transpose()?.is_some();
         }
         self.types.borrow_mut().insert(record_type.clone(), has_entries);
         Ok(has_entries)
@@ -322,7 +343,11 @@ impl Contents for IndexedContents<'_> {
         Ok(content)
     }
 
-    fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {
+    fn has_unknown_key(
+        &self,
+        record_type: &Name,
+        owner: Option<&Name>,
+    ) -> Result<bool, HoldingsError> {
         let subject = (record_type.clone(), owner.cloned());
         let known = self.unknown_keys.borrow().get(&subject).copied();
         let found = known.map_or_else(|| self.find_unknown_key(record_type, owner), Ok)?;
@@ -331,12 +356,18 @@ impl Contents for IndexedContents<'_> {
         Ok(found.is_some())
     }
 
-    fn late_revisions(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+    fn late_revisions(
+        &self,
+        record_type: &Name,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, HoldingsError> {
         self.first_awaited(record_type, limit)
     }
 
     fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
-        self.vault.is_written_off(&id.record, self.organisation).map_err(|error| StateError(error.to_string()))
+        self.vault
+            .is_written_off(&id.record, self.organisation)
+            .map_err(|error| StateError(error.to_string()))
     }
 
     fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
@@ -344,12 +375,17 @@ impl Contents for IndexedContents<'_> {
     }
 
     fn lacks_share(&self, id: &ContentId) -> Result<bool, StateError> {
-        Ok(self.vault.is_lacking(id).map_err(|error| StateError(error.to_string()))? && self.is_shared(id)?)
+        Ok(self.vault.is_lacking(id).map_err(|error| StateError(error.to_string()))?
+            && self.is_shared(id)?)
     }
 
     fn awaits_any(&self, record_type: &Name) -> Result<bool, HoldingsError> {
         self.has(record_type)?;
-        Ok(self.gaps.borrow().values().any(|gap| gap.record_type.as_ref() == Some(record_type) && !gap.written_off))
+        Ok(self
+            .gaps
+            .borrow()
+            .values()
+            .any(|gap| gap.record_type.as_ref() == Some(record_type) && !gap.written_off))
     }
 
     fn purged_scopes(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
@@ -362,7 +398,8 @@ impl Contents for IndexedContents<'_> {
         let mut scopes = Vec::new();
         for entry in self.scan(&prefix, &[]) {
             let holders = codec::decode(&entry?[prefix.len()..], MAX_ENTRY_BYTES).ok();
-            scopes.extend(holders.map(|holders| Scope { record_type: record_type.clone(), holders }));
+            scopes
+                .extend(holders.map(|holders| Scope { record_type: record_type.clone(), holders }));
         }
         let scopes = Rc::<[Scope]>::from(scopes);
         self.purged_scopes.borrow_mut().insert(record_type.clone(), scopes.clone());

@@ -1,8 +1,10 @@
-//! The [keys](super::keys) of the vault's contents, and the contents that were lately used with them.
+//! The [keys](super::keys) of the vault's contents, and the contents that were lately used with
+//! them.
 //!
-//! Within seconds, a new revision and the one that it replaces are read to compare, endorse, decide, index and audit it.
-//! So they stay decrypted, but never longer than their keys exist: every purge, expiry and loss destroys its keys here.
-//! Who may see a content is decided before it is read.
+//! Within seconds, a new revision and the one that it replaces are read to compare, endorse,
+//! decide, index and audit it. So they stay decrypted, but never longer than their keys exist:
+//! every purge, expiry and loss destroys its keys here. Who may see a content is decided before it
+//! is read.
 
 use std::{
     io,
@@ -26,7 +28,8 @@ const DECRYPTED_BYTES: u64 = 24 << 20;
 const LARGEST_BYTES: usize = 32 << 10;
 /// Memory that a content needs besides its record, about.
 const OVERHEAD_BYTES: u64 = 450;
-/// The part for contents that are read again and again. The rest keeps new ones until their block is audited.
+/// The part for contents that are read again and again. The rest keeps new ones until their block
+/// is audited.
 const HOT_SHARE: f64 = 0.2;
 
 pub struct Keyring {
@@ -63,7 +66,12 @@ impl Keyring {
             .hot_allocation(HOT_SHARE)
             .build()
             .map_err(io::Error::other)?;
-        let cache = Cache::with_options(options, Memory, DefaultHashBuilder::default(), DefaultLifecycle::default());
+        let cache = Cache::with_options(
+            options,
+            Memory,
+            DefaultHashBuilder::default(),
+            DefaultLifecycle::default(),
+        );
         Ok(Self { file, cache, epoch: RwLock::default() })
     }
 
@@ -102,7 +110,8 @@ impl Keyring {
         self.cache.get(&id.to_bytes())
     }
 
-    /// Keeps a content in memory, unless a purge may have overtaken its reader. `epoch` is from before its rows were read.
+    /// Keeps a content in memory, unless a purge may have overtaken its reader. `epoch` is from
+    /// before its rows were read.
     pub fn remember(&self, id: &ContentId, entry: Entry, content: &PrivateContent, epoch: Epoch) {
         // Copies of a scanned record need no scan of their own.
         if content.size() > LARGEST_BYTES || content.record.in_place().is_err() {
@@ -110,7 +119,10 @@ impl Keyring {
         }
         let current = self.epoch.read().unwrap_or_else(PoisonError::into_inner);
         if *current == epoch {
-            self.cache.insert(id.to_bytes(), Arc::new(DecryptedContent { entry, content: content.clone() }));
+            self.cache.insert(
+                id.to_bytes(),
+                Arc::new(DecryptedContent { entry, content: content.clone() }),
+            );
         }
     }
 }

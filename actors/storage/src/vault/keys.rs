@@ -1,5 +1,6 @@
-//! The keys of the contents, each in a place of its own in one file. A key is destroyed where it lies, by zeros over it.
-//! After that, nobody can read its content, wherever copies of the encrypted content may be.
+//! The keys of the contents, each in a place of its own in one file. A key is destroyed where it
+//! lies, by zeros over it. After that, nobody can read its content, wherever copies of the
+//! encrypted content may be.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -37,7 +38,13 @@ pub struct Free {
 
 impl Keys {
     pub fn open(path: &Path, wrapping: Wrapping) -> io::Result<Self> {
-        let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(MODE).open(path)?;
+        let file = OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(MODE)
+            .open(path)?;
         Ok(Self { file, wrapping })
     }
 
@@ -48,21 +55,26 @@ impl Keys {
     }
 
     pub fn copy_to(&self, other: &Self) -> io::Result<()> {
-        let count = Slot::try_from(self.file.metadata()?.len() / KEY_BYTES as u64).map_err(io::Error::other)?;
+        let count = Slot::try_from(self.file.metadata()?.len() / KEY_BYTES as u64)
+            .map_err(io::Error::other)?;
         for first in (0..count).step_by(COPIED_AT_ONCE) {
-            let keys = (first..count).take(COPIED_AT_ONCE).map(|slot| Ok((slot, self.get(slot)?.unwrap_or(NONE))));
+            let keys = (first..count)
+                .take(COPIED_AT_ONCE)
+                .map(|slot| Ok((slot, self.get(slot)?.unwrap_or(NONE))));
             other.put(&keys.collect::<io::Result<Vec<_>>>()?)?;
         }
         other.file.sync_all()
     }
 
-    /// Finds the free places, and destroys keys that are left there. `owned` are the others, in order.
+    /// Finds the free places, and destroys keys that are left there. `owned` are the others, in
+    /// order.
     pub fn free(&self, owned: &[Slot]) -> io::Result<Free> {
         let from = owned.last().map_or(0, |last| last + 1);
         let (mut between, mut left, mut owned) = (Vec::new(), Vec::new(), owned.iter().peekable());
         let (mut file, mut key) = (BufReader::with_capacity(READ_BYTES, &self.file), NONE);
         // A torn last key belongs to no content.
-        let count = Slot::try_from(self.file.metadata()?.len().div_ceil(KEY_BYTES as u64)).map_err(io::Error::other)?;
+        let count = Slot::try_from(self.file.metadata()?.len().div_ceil(KEY_BYTES as u64))
+            .map_err(io::Error::other)?;
         for slot in 0..count.max(from) {
             let is_there = slot < count && file.read_exact(&mut key).is_ok() && key != NONE;
             if owned.next_if_eq(&&slot).is_some() {

@@ -24,9 +24,15 @@ fn vault() -> (TempDir, Arc<Vault>) {
 fn batch(transaction: u8, rows: u16) -> Vec<New> {
     let row = |index| {
         let record = Content::from_json(&json!({ "row": index }));
-        let content = PrivateContent::new("trader@Org01".parse().unwrap(), [transaction; 32], record);
+        let content =
+            PrivateContent::new("trader@Org01".parse().unwrap(), [transaction; 32], record);
         let record = private_id(&Hash::from_bytes([transaction; 32]), Some(index));
-        New { id: ContentId { record, root: content.root().unwrap() }, by: own(), expires: END, content }
+        New {
+            id: ContentId { record, root: content.root().unwrap() },
+            by: own(),
+            expires: END,
+            content,
+        }
     };
     (0..rows).map(row).collect()
 }
@@ -39,14 +45,23 @@ fn follow(vault: &Vault, events: &[Event]) {
 fn every_erasure_also_drops_the_decrypted_content() {
     let (_directory, vault) = vault();
     let all = batch(1, 7);
-    let [kept, purged, given_up, damaged, ended, _uncommitted, discarded] = std::array::from_fn(|at| all[at].id);
-    let in_memory = || Vec::from_iter(all.iter().map(|new| new.id).filter(|id| vault.keys.decrypted(id).is_some()));
+    let [kept, purged, given_up, damaged, ended, _uncommitted, discarded] =
+        std::array::from_fn(|at| all[at].id);
+    let in_memory = || {
+        Vec::from_iter(all.iter().map(|new| new.id).filter(|id| vault.keys.decrypted(id).is_some()))
+    };
     vault.keep_proposed(&all, END).unwrap();
     follow(&vault, &[kept, purged, given_up, damaged].map(|id| Event::Held { id, until: None }));
     follow(&vault, &[Event::Held { id: ended, until: Some(END) }]);
     assert_eq!(in_memory().len(), all.len());
 
-    follow(&vault, &[Event::Purged(purged.record), Event::PurgedBy { record: given_up.record, signers: vec![own()] }]);
+    follow(
+        &vault,
+        &[
+            Event::Purged(purged.record),
+            Event::PurgedBy { record: given_up.record, signers: vec![own()] },
+        ],
+    );
     vault.discard(&[discarded]).unwrap();
     assert_eq!(vault.forget_expired(END.plus_millis(1), END.plus_millis(1)).unwrap(), 2);
     vault.db.put(rows::key(SEALED, &damaged), [0; 40]).unwrap();
@@ -72,7 +87,8 @@ fn read_that_a_purge_overtakes_leaves_nothing_in_memory() {
 #[test]
 fn bulk_reader_answers_as_single_reads_do() {
     let (_directory, vault) = vault();
-    let all = Vec::from_iter([1, u8::MAX].into_iter().flat_map(|transaction| batch(transaction, 30)));
+    let all =
+        Vec::from_iter([1, u8::MAX].into_iter().flat_map(|transaction| batch(transaction, 30)));
     // The name of the vault's organisation is the beginning of this one.
     let other: Name = "Org012".parse().unwrap();
     vault.keep(&all[20..40]).unwrap();
@@ -92,7 +108,10 @@ fn bulk_reader_answers_as_single_reads_do() {
         assert_eq!(bulk.read::<Entry>(ENTRY, id).unwrap(), vault.entry(id).unwrap());
         for note in [Note::Granted, Note::Shared, Note::PurgedBy] {
             assert_eq!(bulk.noted(record, note).unwrap(), vault.noted(record, note).unwrap());
-            assert_eq!(bulk.is_noted(record, note, &own()).unwrap(), vault.is_noted(record, note, &own()).unwrap());
+            assert_eq!(
+                bulk.is_noted(record, note, &own()).unwrap(),
+                vault.is_noted(record, note, &own()).unwrap()
+            );
         }
     }
 }

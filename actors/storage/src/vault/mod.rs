@@ -1,16 +1,18 @@
-//! The vault: the contents of the private records that this node's organisation holds. They are apart from the ledger,
-//! which has only their roots.
+//! The vault: the contents of the private records that this node's organisation holds. They are
+//! apart from the ledger, which has only their roots.
 //!
-//! Each content is encrypted with a key of its own ([`cipher`]). The contents are in a RocksDB, attachments in files
-//! beside it ([`attachments`]), and the keys in one more file ([`keys`]). When something is forgotten, its key is
-//! destroyed. So it does not matter where encrypted bytes are left.
+//! Each content is encrypted with a key of its own ([`cipher`]). The contents are in a RocksDB,
+//! attachments in files beside it ([`attachments`]), and the keys in one more file ([`keys`]). When
+//! something is forgotten, its key is destroyed. So it does not matter where encrypted bytes are
+//! left.
 //!
-//! A content first *waits* with its transaction. If the ledger then names this organisation as a holder, the content is
-//! *held*, or *lacking* if it is not here. What is damaged or lost becomes lacking again, and is fetched from other
-//! holders. So a lost end of the database's log does no harm, either: the ledger is searched again from there. An
-//! attachment goes the same way as the content that it belongs to, under a [`ContentId`] of its own: its leaf in the
-//! record's tree stands in the place of the root. The documents of a public transaction are the attachments of a content
-//! that each node derives from it.
+//! A content first *waits* with its transaction. If the ledger then names this organisation as a
+//! holder, the content is *held*, or *lacking* if it is not here. What is damaged or lost becomes
+//! lacking again, and is fetched from other holders. So a lost end of the database's log does no
+//! harm, either: the ledger is searched again from there. An attachment goes the same way as the
+//! content that it belongs to, under a [`ContentId`] of its own: its leaf in the record's tree
+//! stands in the place of the root. The documents of a public transaction are the attachments of a
+//! content that each node derives from it.
 
 mod access;
 mod attachments;
@@ -76,7 +78,9 @@ pub use minidlt_protocol::custody::Event;
 
 pub use self::{
     access::{MemberView, Visibility},
-    attachments::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile},
+    attachments::{
+        AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile,
+    },
     bulk::BulkReader,
     disk_space::Limits,
     gaps::ARRIVAL_MILLIS,
@@ -95,8 +99,8 @@ const CACHE_BYTES: usize = 16 << 20;
 pub const MAX_OPEN_FILES: usize = 64;
 /// What an attachment takes in the content of its record, besides its name.
 const ATTACHMENT_BYTES: u64 = 64;
-/// Limit: if less of the disk is free, new private records get 429, and are neither endorsed nor fetched: a full disk
-/// would stop the node.
+/// Limit: if less of the disk is free, new private records get 429, and are neither endorsed nor
+/// fetched: a full disk would stop the node.
 pub const MIN_FREE_BYTES: u64 = 1 << 30;
 /// Most contents that are forgotten in one write.
 const FORGOTTEN_AT_ONCE: usize = 4_096;
@@ -120,9 +124,16 @@ pub struct New {
 }
 
 impl New {
-    pub fn all(transaction: &Transaction, ids: &[ContentId], contents: PrivateContents) -> Vec<Self> {
+    pub fn all(
+        transaction: &Transaction,
+        ids: &[ContentId],
+        contents: PrivateContents,
+    ) -> Vec<Self> {
         let (by, expires) = (&transaction.author.organisation, transaction.expires);
-        ids.iter().zip(contents.0).map(|(id, content)| Self { id: *id, by: by.clone(), expires, content }).collect()
+        ids.iter()
+            .zip(contents.0)
+            .map(|(id, content)| Self { id: *id, by: by.clone(), expires, content })
+            .collect()
     }
 }
 
@@ -172,14 +183,21 @@ struct NewContent<'a> {
 
 impl NewContent<'_> {
     fn bytes(&self) -> u64 {
-        let attachments = self.content.attachments.iter().map(|one| one.name.len() as u64 + ATTACHMENT_BYTES);
+        let attachments =
+            self.content.attachments.iter().map(|one| one.name.len() as u64 + ATTACHMENT_BYTES);
         OVERHEAD_BYTES + self.content.record.as_bytes().len() as u64 + attachments.sum::<u64>()
     }
 }
 
 impl Vault {
-    /// Opens the vault of an organisation in a node's data directory, or creates it. `network` founded the chain.
-    pub fn open(data_dir: &Path, own: Name, network: Hash, limits: Limits) -> Result<Self, VaultError> {
+    /// Opens the vault of an organisation in a node's data directory, or creates it. `network`
+    /// founded the chain.
+    pub fn open(
+        data_dir: &Path,
+        own: Name,
+        network: Hash,
+        limits: Limits,
+    ) -> Result<Self, VaultError> {
         Self::open_wrapped(data_dir, own, network, limits, &WrappingKeys::default())
     }
 
@@ -189,16 +207,20 @@ impl Vault {
         file.find()?.map_or(Ok(false), |(path, _)| Ok(fs::metadata(path)?.len() > 0))
     }
 
-    /// Checks that these keys would open the vault. Returns whether it is wrapped as they say, without a restart.
+    /// Checks that these keys would open the vault. Returns whether it is wrapped as they say,
+    /// without a restart.
     pub fn check_wrapping(data_dir: &Path, keys: &WrappingKeys) -> io::Result<bool> {
         let is_current = |directory: &Path, name| {
             let file = KeyFile { directory, name, keys };
             io::Result::Ok(
                 !directory.exists()
-                    || file.find()?.is_none_or(|(path, _)| path.ends_with(file.wrapping().file_name(name))),
+                    || file
+                        .find()?
+                        .is_none_or(|(path, _)| path.ends_with(file.wrapping().file_name(name))),
             )
         };
-        Ok(is_current(data_dir, KEYS_FILE)? & is_current(&data_dir.join(sealer::DIRECTORY), sealer::KEYS_FILE)?)
+        Ok(is_current(data_dir, KEYS_FILE)?
+            & is_current(&data_dir.join(sealer::DIRECTORY), sealer::KEYS_FILE)?)
     }
 
     pub fn open_wrapped(
@@ -211,7 +233,9 @@ impl Vault {
         let key_file = KeyFile { directory: data_dir, name: KEYS_FILE, keys: wrapping };
         let (path, attachments) = (data_dir.join(DIRECTORY), data_dir.join(ATTACHMENTS));
         let failed = |reason: String| VaultError { path: path.clone(), reason };
-        let keys = open_keys(&key_file).and_then(Keyring::new).map_err(|error| failed(format!("its keys: {error}")))?;
+        let keys = open_keys(&key_file)
+            .and_then(Keyring::new)
+            .map_err(|error| failed(format!("its keys: {error}")))?;
         let options = database::options(MAX_OPEN_FILES, CACHE_BYTES);
         check_list_of_files(&path).map_err(|trouble| match trouble {
             ManifestError::Io(reason) => failed(reason),
@@ -222,7 +246,8 @@ impl Vault {
         let (min_free_bytes, searched) = (MIN_FREE_BYTES, watch::Sender::default());
         let index = index::PrivateIndex::open(data_dir, &key_file.wrapping())
             .map_err(|error| failed(format!("its index: {error}")))?;
-        let (checks, books) = (check::RecentChecks::default(), books::BookStore::open(data_dir, key_file.wrapping()));
+        let (checks, books) =
+            (check::RecentChecks::default(), books::BookStore::open(data_dir, key_file.wrapping()));
         let vault = Self {
             own,
             index,
@@ -244,8 +269,8 @@ impl Vault {
         Ok(vault)
     }
 
-    /// Forgets what was lacking on the chain before a restart: nobody can be asked for it on this one. A node
-    /// that runs there again searches its ledger anew.
+    /// Forgets what was lacking on the chain before a restart: nobody can be asked for it on this
+    /// one. A node that runs there again searches its ledger anew.
     fn forget_other_networks(&self) -> Result<(), VaultError> {
         let reached = self.db.get(REACHED).map_err(|error| self.failed(error))?;
         if reached.is_none_or(|reached| reached.starts_with(self.network.as_bytes())) {
@@ -259,8 +284,9 @@ impl Vault {
         self.write(batch, true)
     }
 
-    /// Destroys the keys that the last run did not come to, and finds out what is free. The rows decide which places are
-    /// free, not the file of the keys: it may be damaged, or older than they are.
+    /// Destroys the keys that the last run did not come to, and finds out what is free. The rows
+    /// decide which places are free, not the file of the keys: it may be damaged, or older than
+    /// they are.
     fn take_stock(&self) -> Result<(), VaultError> {
         let doomed = self.doomed()?;
         if !doomed.is_empty() {
@@ -293,7 +319,8 @@ impl Vault {
         if free < needed && room.may_warn() {
             log::warn!(
                 path:% = self.path.display();
-                "{}: {} MiB of the disk are free, and {} MiB must be: no new private records are taken",
+                "{}: {} MiB of the disk are free, and {} MiB must be: no new private records are \
+                 taken",
                 self.path.display(),
                 free >> 20,
                 needed >> 20
@@ -320,17 +347,24 @@ impl Vault {
 
     fn change(&self) -> MutexGuard<'_, DiskSpace> {
         // Keys, rows and room change in several steps. Only a start makes them agree again.
-        self.room.lock().unwrap_or_else(|_| fatal::stop("a panic has interrupted a change of the private records"))
+        self.room.lock().unwrap_or_else(|_| {
+            fatal::stop("a panic has interrupted a change of the private records")
+        })
     }
 
-    /// Keeps the contents of transactions that wait. They are on disk when this returns. Returns those for which there is
-    /// no room. Those of purged records are ignored.
+    /// Keeps the contents of transactions that wait. They are on disk when this returns. Returns
+    /// those for which there is no room. Those of purged records are ignored.
     pub fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
         self.keep_waiting(new, None)
     }
 
-    /// The same for a proposal. Until this node promises to hold them, by [`Self::keep`], they can be discarded.
-    pub fn keep_proposed(&self, new: &[New], now: Timestamp) -> Result<BTreeSet<ContentId>, VaultError> {
+    /// The same for a proposal. Until this node promises to hold them, by [`Self::keep`], they can
+    /// be discarded.
+    pub fn keep_proposed(
+        &self,
+        new: &[New],
+        now: Timestamp,
+    ) -> Result<BTreeSet<ContentId>, VaultError> {
         self.keep_waiting(new, Some(now))
     }
 
@@ -346,8 +380,8 @@ impl Vault {
         Ok(found)
     }
 
-    /// Destroys the contents of proposals that have ended, with their attachments. What this node has endorsed may still be
-    /// committed, and stays until its transaction expires.
+    /// Destroys the contents of proposals that have ended, with their attachments. What this node
+    /// has endorsed may still be committed, and stays until its transaction expires.
     pub fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError> {
         let mut room = self.change();
         let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
@@ -361,7 +395,11 @@ impl Vault {
         if batch.is_empty() { Ok(()) } else { self.forget(&mut room, batch, doomed) }
     }
 
-    fn keep_waiting(&self, new: &[New], proposed: Option<Timestamp>) -> Result<BTreeSet<ContentId>, VaultError> {
+    fn keep_waiting(
+        &self,
+        new: &[New],
+        proposed: Option<Timestamp>,
+    ) -> Result<BTreeSet<ContentId>, VaultError> {
         let mut room = self.change();
         let has_disk = new.is_empty() || self.has_disk(&mut room, 0)?;
         let (mut fresh, mut batch, mut seen, mut full) =
@@ -433,7 +471,8 @@ impl Vault {
         Ok(fresh.len())
     }
 
-    /// Adds to a batch that a content is held which was lacking. Its attachments are lacking from now on.
+    /// Adds to a batch that a content is held which was lacking. Its attachments are lacking from
+    /// now on.
     fn put_held(
         &self,
         room: &mut DiskSpace,
@@ -445,12 +484,19 @@ impl Vault {
         batch.delete_row(LACKING, &one.id);
         batch.put_term(&mut room.next_expiry, HELD, &one.id, until);
         for (leaf, _) in one.content.attached().unwrap_or_default() {
-            self.put_committed(room, batch, &self.bulk_reader(), &ContentId { root: leaf, ..one.id }, until)?;
+            self.put_committed(
+                room,
+                batch,
+                &self.bulk_reader(),
+                &ContentId { root: leaf, ..one.id },
+                until,
+            )?;
         }
         Ok(())
     }
 
-    /// Adds to a batch what follows for a content and its attachments when the ledger says that it is held.
+    /// Adds to a batch what follows for a content and its attachments when the ledger says that it
+    /// is held.
     fn put_committed(
         &self,
         room: &mut DiskSpace,
@@ -482,7 +528,12 @@ impl Vault {
     }
 
     /// Encrypts and writes contents that are not here, after the rest of a batch.
-    fn store(&self, room: &mut DiskSpace, mut batch: WriteBatch, fresh: &[NewContent<'_>]) -> Result<(), VaultError> {
+    fn store(
+        &self,
+        room: &mut DiskSpace,
+        mut batch: WriteBatch,
+        fresh: &[NewContent<'_>],
+    ) -> Result<(), VaultError> {
         if batch.is_empty() {
             return Ok(());
         }
@@ -491,8 +542,13 @@ impl Vault {
         let mut entries = Vec::new();
         for (new, key) in fresh.iter().zip(new_keys) {
             let slot = room.free.take().map_err(|error| self.failed(error))?;
-            let sealed = cipher::seal_with(&new.id, &key, new.content).map_err(|error| self.failed(error))?;
-            let form = if new.content.attachments.is_empty() { Form::Record } else { Form::RecordWithAttachments };
+            let sealed = cipher::seal_with(&new.id, &key, new.content)
+                .map_err(|error| self.failed(error))?;
+            let form = if new.content.attachments.is_empty() {
+                Form::Record
+            } else {
+                Form::RecordWithAttachments
+            };
             keys.push((slot, key));
             entries.push(Entry { slot, by: new.by.clone(), bytes: new.bytes(), form });
             batch.put(rows::key(SEALED, &new.id), sealed);
@@ -504,7 +560,10 @@ impl Vault {
         }
         self.write(batch, true)?;
         let epoch = self.keys.epoch();
-        fresh.iter().zip(entries).for_each(|(new, entry)| self.keys.remember(&new.id, entry, new.content, epoch));
+        fresh
+            .iter()
+            .zip(entries)
+            .for_each(|(new, entry)| self.keys.remember(&new.id, entry, new.content, epoch));
         self.index.arrived(fresh.iter().map(|one| one.id));
         self.searched.send_modify(|_| ());
         Ok(())
@@ -520,12 +579,14 @@ impl Vault {
         self.has(HELD, id)
     }
 
-    /// The last block that was searched for private records. A restored ledger may have another one at this height, or
-    /// none. Earlier versions did not write its hash.
+    /// The last block that was searched for private records. A restored ledger may have another one
+    /// at this height, or none. Earlier versions did not write its hash.
     pub fn reached(&self) -> Result<(Height, Option<Hash>), VaultError> {
         let found = self.db.get(REACHED).map_err(|error| self.failed(error))?;
         let found = found.as_deref().and_then(|bytes| bytes.strip_prefix(self.network.as_bytes()));
-        let Some((height, block)) = found.and_then(<[u8]>::split_first_chunk) else { return Ok(Default::default()) };
+        let Some((height, block)) = found.and_then(<[u8]>::split_first_chunk) else {
+            return Ok(Default::default());
+        };
         Ok((Height::new(u64::from_be_bytes(*height)), block.try_into().ok().map(Hash::from_bytes)))
     }
 
@@ -553,22 +614,30 @@ impl Vault {
                 // Its blocks are searched again.
                 Event::Held { id, .. } if !seen.insert(*id) || stored.is_purged(&id.record)? => {}
                 Event::Held { id, .. } if destroyed.contains(&id.record) => {}
-                Event::Held { id, until } => self.put_committed(&mut room, &mut batch, &stored, id, *until)?,
-                Event::Shared { record, with } => batch.put(rows::shared(record, with.as_str()), []),
+                Event::Held { id, until } => {
+                    self.put_committed(&mut room, &mut batch, &stored, id, *until)?
+                }
+                Event::Shared { record, with } => {
+                    batch.put(rows::shared(record, with.as_str()), [])
+                }
                 Event::Claimed { record, by } => batch.put(rows::claimed(record, by.as_str()), []),
                 Event::Granted { record, to } => batch.put(rows::granted(record, to.as_str()), []),
                 Event::Purged(_) | Event::PurgedBy { .. } => {}
             }
         }
         // If a height without events is lost, its block is searched again.
-        batch
-            .put(REACHED, [self.network.as_bytes().as_slice(), &height.get().to_be_bytes(), block.as_bytes()].concat());
+        batch.put(
+            REACHED,
+            [self.network.as_bytes().as_slice(), &height.get().to_be_bytes(), block.as_bytes()]
+                .concat(),
+        );
         self.write(batch, !events.is_empty())
     }
 
     /// Destroys all records that these events purge, in one write.
     fn purge(&self, room: &mut DiskSpace, events: &[Event]) -> Result<(), VaultError> {
-        let (mut batch, mut doomed, mut seen) = (WriteBatch::default(), Erasure::default(), BTreeSet::new());
+        let (mut batch, mut doomed, mut seen) =
+            (WriteBatch::default(), Erasure::default(), BTreeSet::new());
         for event in events {
             if let Event::Purged(record) = event
                 && seen.insert(record)
@@ -597,25 +666,39 @@ impl Vault {
     }
 
     /// Some of what is lacking: at most `limit` contents and attachments after this one.
-    pub fn lacking(&self, after: Option<&ContentId>, limit: usize) -> Result<Vec<ContentId>, VaultError> {
+    pub fn lacking(
+        &self,
+        after: Option<&ContentId>,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, VaultError> {
         self.page(LACKING, after, limit)
     }
 
     /// The same for what is committed and here.
-    pub fn held(&self, after: Option<&ContentId>, limit: usize) -> Result<Vec<ContentId>, VaultError> {
+    pub fn held(
+        &self,
+        after: Option<&ContentId>,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, VaultError> {
         self.page(HELD, after, limit)
     }
 
-    fn page(&self, kind: u8, after: Option<&ContentId>, limit: usize) -> Result<Vec<ContentId>, VaultError> {
-        let from = after.map_or_else(|| vec![kind], |after| [rows::key(kind, after), vec![0]].concat());
+    fn page(
+        &self,
+        kind: u8,
+        after: Option<&ContentId>,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, VaultError> {
+        let from =
+            after.map_or_else(|| vec![kind], |after| [rows::key(kind, after), vec![0]].concat());
         let id = |key: &[u8]| key.get(1..).and_then(ContentId::from_bytes);
         let rows = self.rows_in(from..vec![kind + 1]).take(limit);
         rows.filter_map(|row| row.map(|(key, _)| id(&key)).transpose()).collect()
     }
 
-    /// Forgets the contents whose time is over. `ledger` is the time of the last block that was searched: only by that,
-    /// a transaction that waits has expired. `now` decides about terms, which also end while there are no blocks. Returns
-    /// how many contents there were.
+    /// Forgets the contents whose time is over. `ledger` is the time of the last block that was
+    /// searched: only by that, a transaction that waits has expired. `now` decides about terms,
+    /// which also end while there are no blocks. Returns how many contents there were.
     pub fn forget_expired(&self, ledger: Timestamp, now: Timestamp) -> Result<usize, VaultError> {
         let mut count = 0;
         loop {
@@ -632,7 +715,9 @@ impl Vault {
         let (mut batch, mut over, mut is_all) = (WriteBatch::default(), BTreeSet::new(), true);
         let mut overdue: BTreeMap<Name, u64> = BTreeMap::new();
         let mut next = now.max(ledger);
-        for row in self.rows_in(rows::expiry(room.next_expiry.min(next), &[])..rows::expiry(next, &[])) {
+        for row in
+            self.rows_in(rows::expiry(room.next_expiry.min(next), &[])..rows::expiry(next, &[]))
+        {
             let (key, _) = row?;
             let Some((time, id)) = key.get(1..).and_then(<[u8]>::split_first_chunk) else { break };
             let time = Timestamp::from_millis(u64::from_be_bytes(*time));
@@ -686,14 +771,21 @@ impl Vault {
                 Form::Record => {}
             }
         }
-        [ENTRY, SEALED, WAITING, PROPOSED, HELD, LACKING].iter().for_each(|kind| batch.delete_row(*kind, id));
+        [ENTRY, SEALED, WAITING, PROPOSED, HELD, LACKING]
+            .iter()
+            .for_each(|kind| batch.delete_row(*kind, id));
         Ok(())
     }
 
-    /// Writes a batch by which contents are forgotten, and destroys their keys. A crash in between leaves `DOOMED` rows,
-    /// by which the next start does the rest. The places are free only after that, so no row ever names the key of
-    /// another content.
-    fn forget(&self, room: &mut DiskSpace, batch: WriteBatch, doomed: Erasure) -> Result<(), VaultError> {
+    /// Writes a batch by which contents are forgotten, and destroys their keys. A crash in between
+    /// leaves `DOOMED` rows, by which the next start does the rest. The places are free only after
+    /// that, so no row ever names the key of another content.
+    fn forget(
+        &self,
+        room: &mut DiskSpace,
+        batch: WriteBatch,
+        doomed: Erasure,
+    ) -> Result<(), VaultError> {
         self.write(batch, true)?;
         let Erasure { slots, files } = doomed;
         if !slots.is_empty() {
@@ -711,13 +803,14 @@ impl Vault {
     }
 }
 
-/// Opens the keys. Contents and keys are worth nothing without each other. But one of them may only be misplaced, and no
-/// other node may have the records, so neither is removed here.
+/// Opens the keys. Contents and keys are worth nothing without each other. But one of them may only
+/// be misplaced, and no other node may have the records, so neither is removed here.
 fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
     let data_dir = file.directory;
     fs::create_dir_all(data_dir)?;
     fs::create_dir_all(data_dir.join(ATTACHMENTS))?;
-    // The keys of these two would encrypt future records, too, and an old copy of the directory reveals them.
+    // The keys of these two would encrypt future records, too, and an old copy of the directory
+    // reveals them.
     let erase = || {
         sorted_set::SortedSet::erase(data_dir)
             .map_err(io::Error::other)
@@ -732,8 +825,9 @@ fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
     };
     if let Some((gone, left)) = lacking {
         return Err(io::Error::other(format!(
-            "{} is gone, and {} is worth nothing without it. Put it back; if it is lost for good, move the other and \
-             {ATTACHMENTS} away, too, and private records are fetched from other holders",
+            "{} is gone, and {} is worth nothing without it. Put it back; if it is lost for good, \
+             move the other and {ATTACHMENTS} away, too, and private records are fetched from \
+             other holders",
             gone.display(),
             left.display()
         )));

@@ -138,7 +138,13 @@ pub trait Rows {
     }
 
     /// Writes the end of a content's term. `kind` is `HELD` or `LACKING`.
-    fn put_term(&mut self, next: &mut Timestamp, kind: u8, id: &ContentId, until: Option<Timestamp>) {
+    fn put_term(
+        &mut self,
+        next: &mut Timestamp,
+        kind: u8,
+        id: &ContentId,
+        until: Option<Timestamp>,
+    ) {
         self.put_row(kind, id, &until);
         until.iter().for_each(|until| self.put_expiry(next, *until, id));
     }
@@ -168,13 +174,19 @@ impl Vault {
         self.there(&key(kind, id))
     }
 
-    pub(super) fn read<T: DeserializeOwned>(&self, kind: u8, id: &ContentId) -> Result<Option<T>, VaultError> {
+    pub(super) fn read<T: DeserializeOwned>(
+        &self,
+        kind: u8,
+        id: &ContentId,
+    ) -> Result<Option<T>, VaultError> {
         let found = self.db.get_pinned(key(kind, id)).map_err(|error| self.failed(error))?;
         found.map(|bytes| self.decode(&bytes)).transpose()
     }
 
     pub(super) fn entry(&self, id: &ContentId) -> Result<Option<Entry>, VaultError> {
-        self.keys.decrypted(id).map_or_else(|| self.read(ENTRY, id), |decrypted| Ok(Some(decrypted.entry.clone())))
+        self.keys
+            .decrypted(id)
+            .map_or_else(|| self.read(ENTRY, id), |decrypted| Ok(Some(decrypted.entry.clone())))
     }
 
     pub(super) fn decode<T: DeserializeOwned>(&self, bytes: &[u8]) -> Result<T, VaultError> {
@@ -210,7 +222,8 @@ impl Vault {
         self.organisations_in(claimed(record, ""))
     }
 
-    /// Makes the search begin again at the genesis if other members have moved to this host. Returns whether it does.
+    /// Makes the search begin again at the genesis if other members have moved to this host.
+    /// Returns whether it does.
     pub fn restart_for(&self, arrivals: u64) -> Result<bool, VaultError> {
         let known = self.db.get_pinned(ARRIVALS).map_err(|error| self.failed(error))?;
         if known.map_or(Ok(0), |bytes| self.decode::<u64>(&bytes))? == arrivals {
@@ -235,8 +248,14 @@ impl Vault {
         names.filter_map(|key| key.map(|key| name_after(&from, &key)).transpose()).collect()
     }
 
-    /// Lets organisations fetch the attachments of a record, although the ledger does not say yet that they hold it.
-    pub fn offer_attachments(&self, id: &ContentId, to: &[Name], until: Timestamp) -> Result<(), VaultError> {
+    /// Lets organisations fetch the attachments of a record, although the ledger does not say yet
+    /// that they hold it.
+    pub fn offer_attachments(
+        &self,
+        id: &ContentId,
+        to: &[Name],
+        until: Timestamp,
+    ) -> Result<(), VaultError> {
         if self.entry(id)?.is_none_or(|entry| entry.form != Form::RecordWithAttachments) {
             return Ok(());
         }
@@ -252,8 +271,13 @@ impl Vault {
         now: Timestamp,
     ) -> Result<bool, VaultError> {
         let tenants = to.into();
-        for to in self.organisations_in(offered(record, ""))?.iter().filter(|one| tenants.contains(one)) {
-            let found = self.db.get_pinned(offered(record, to.as_str())).map_err(|error| self.failed(error))?;
+        for to in
+            self.organisations_in(offered(record, ""))?.iter().filter(|one| tenants.contains(one))
+        {
+            let found = self
+                .db
+                .get_pinned(offered(record, to.as_str()))
+                .map_err(|error| self.failed(error))?;
             if found.map(|bytes| self.decode(&bytes)).transpose()? >= Some(now) {
                 return Ok(true);
             }
@@ -262,7 +286,11 @@ impl Vault {
     }
 
     /// Adds to a batch that a record is not offered any more.
-    pub(super) fn take_back(&self, batch: &mut WriteBatch, record: &Hash) -> Result<(), VaultError> {
+    pub(super) fn take_back(
+        &self,
+        batch: &mut WriteBatch,
+        record: &Hash,
+    ) -> Result<(), VaultError> {
         for row in self.rows_in(PrefixRange(offered(record, ""))) {
             let (key, _) = row?;
             batch.delete(key);
@@ -276,10 +304,15 @@ impl Vault {
     }
 
     /// The rows in a range. Without its end, RocksDB would step over all deleted rows that follow.
-    pub(super) fn rows_in(&self, range: impl IterateBounds) -> impl Iterator<Item = Result<VaultRow, VaultError>> {
+    pub(super) fn rows_in(
+        &self,
+        range: impl IterateBounds,
+    ) -> impl Iterator<Item = Result<VaultRow, VaultError>> {
         let mut options = ReadOptions::default();
         options.set_iterate_range(range);
-        self.db.iterator_opt(IteratorMode::Start, options).map(|row| row.map_err(|error| self.failed(error)))
+        self.db
+            .iterator_opt(IteratorMode::Start, options)
+            .map(|row| row.map_err(|error| self.failed(error)))
     }
 
     pub(super) fn write(&self, batch: WriteBatch, synced: bool) -> Result<(), VaultError> {

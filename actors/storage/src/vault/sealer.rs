@@ -31,7 +31,8 @@ impl Sealer {
             return Ok(None);
         }
         let stored = Keys::open(&path, file.wrapping())?;
-        let mut all = (0..).map_while(|slot| stored.get(slot).transpose()).collect::<io::Result<Vec<_>>>()?;
+        let mut all =
+            (0..).map_while(|slot| stored.get(slot).transpose()).collect::<io::Result<Vec<_>>>()?;
         if all.is_empty() || has_changed {
             let key = cipher::new_key()?;
             stored.put(&[(all.len().try_into().map_err(io::Error::other)?, key)])?;
@@ -50,6 +51,9 @@ impl Sealer {
     /// `None` if it is not encrypted, or damaged.
     pub fn unseal(&self, sealed: &[u8]) -> Option<Vec<u8>> {
         let (salt, sealed) = sealed.strip_prefix(MARK)?.split_first_chunk()?;
-        self.0.iter().rev().find_map(|key| cipher::decrypt(&[], &sha256(&[*key, *salt].concat()), 0, sealed).ok())
+        self.0
+            .iter()
+            .rev()
+            .find_map(|key| cipher::decrypt(&[], &sha256(&[*key, *salt].concat()), 0, sealed).ok())
     }
 }

@@ -42,9 +42,11 @@ fn open_with(directory: &TempDir, limits: Limits) -> Vault {
 
 /// Whether any file below a directory contains these bytes.
 fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
-    fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).any(|path| match path.is_dir() {
-        true => is_somewhere(&path, bytes),
-        false => fs::read(path).unwrap().windows(bytes.len()).any(|window| window == bytes),
+    fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).any(|path| {
+        match path.is_dir() {
+            true => is_somewhere(&path, bytes),
+            false => fs::read(path).unwrap().windows(bytes.len()).any(|window| window == bytes),
+        }
     })
 }
 
@@ -66,13 +68,18 @@ fn vault_keeps_contents_encrypted_until_they_expire() {
     let (all, late) = ([new(1, 100), new(2, 100), new(3, 100)], new(4, 0));
     vault.keep(&all).unwrap();
     vault
-        .follow(Height::new(7), &Hash::ZERO, &[held(&all[0], None), held(&all[2], Some(200)), held(&late, None)])
+        .follow(
+            Height::new(7),
+            &Hash::ZERO,
+            &[held(&all[0], None), held(&all[2], Some(200)), held(&late, None)],
+        )
         .unwrap();
     drop(vault);
     assert!(!is_somewhere(directory.path(), SECRET.as_bytes()));
 
     let vault = open(&directory);
-    let there = || all.each_ref().map(|one| vault.get(&one.id).unwrap().as_ref() == Some(&one.content));
+    let there =
+        || all.each_ref().map(|one| vault.get(&one.id).unwrap().as_ref() == Some(&one.content));
     assert_eq!(vault.reached().unwrap(), (Height::new(7), Some(Hash::ZERO)));
     assert_eq!(lacking(&vault), [late.id.record]);
     let secret = vault.keys.get(slot(&vault, &all[1])).unwrap().unwrap();
@@ -81,7 +88,11 @@ fn vault_keeps_contents_encrypted_until_they_expire() {
     assert_eq!(vault.forget_expired(at(101), at(0)).unwrap(), 1);
     assert!(!is_somewhere(directory.path(), &secret), "its key is destroyed");
     assert_eq!(there(), [true, false, true], "the second one was never committed");
-    assert_eq!(vault.forget_expired(at(201), at(200)).unwrap(), 0, "the ledger's clock alone may be wrong");
+    assert_eq!(
+        vault.forget_expired(at(201), at(200)).unwrap(),
+        0,
+        "the ledger's clock alone may be wrong"
+    );
     assert_eq!(vault.forget_expired(at(201), at(201)).unwrap(), 1);
     assert_eq!(there(), [true, false, false], "the term of the third one is over");
     assert_eq!(vault.keep_fetched(&[fetched(&late)]).unwrap(), 1);
@@ -95,12 +106,17 @@ fn vault_keeps_contents_encrypted_until_they_expire() {
 fn content_of_a_proposal_is_discarded_unless_this_node_has_promised_to_hold_it() {
     let (_directory, vault) = vault();
     vault.keep(&[new(1, 100)]).unwrap();
-    (1..=4).for_each(|number| assert!(vault.keep_proposed(&[new(number, 100)], at(50)).unwrap().is_empty()));
+    (1..=4).for_each(|number| {
+        assert!(vault.keep_proposed(&[new(number, 100)], at(50)).unwrap().is_empty())
+    });
     vault.keep(&[new(2, 100)]).unwrap();
     vault.follow(Height::new(1), &Hash::ZERO, &[held(&new(3, 100), None)]).unwrap();
     let place = slot(&vault, &new(4, 100));
     let ids = [1, 2, 3, 4].map(|number| new(number, 100).id);
-    assert_eq!([50, 51].map(|time| vault.proposed_before(at(time)).unwrap()), [vec![], vec![ids[3]]]);
+    assert_eq!(
+        [50, 51].map(|time| vault.proposed_before(at(time)).unwrap()),
+        [vec![], vec![ids[3]]]
+    );
     vault.discard(&ids).unwrap();
     assert_eq!(ids.map(|id| vault.holds(&id).unwrap()), [true, true, true, false]);
     assert_eq!(vault.keys.get(place).unwrap(), None);
@@ -143,12 +159,19 @@ fn host_keeps_a_purged_content_only_while_a_member_may() {
     follow(&[held(&invoice, None), granted(&farm), granted(&dairy)]);
     follow(&[Event::PurgedBy { record, signers: vec![farm.clone()] }]);
     assert!(vault.is_held(&invoice.id).unwrap());
-    assert_eq!([&farm, &dairy].map(|member| vault.is_purged_for(&record, member).unwrap()), [true, false]);
+    assert_eq!(
+        [&farm, &dairy].map(|member| vault.is_purged_for(&record, member).unwrap()),
+        [true, false]
+    );
 
     let by_both = Event::PurgedBy { record, signers: vec![dairy.clone(), farm] };
     follow(&[held(&invoice, None), granted(&dairy), by_both.clone()]);
     assert_eq!(vault.keys.get(place).unwrap(), None);
-    assert_eq!(vault.keep_fetched(&[fetched(&invoice)]).unwrap(), 0, "no other node brings it back");
+    assert_eq!(
+        vault.keep_fetched(&[fetched(&invoice)]).unwrap(),
+        0,
+        "no other node brings it back"
+    );
 
     // A former holder moves here.
     follow(&[held(&invoice, None), granted(&mill), by_both]);
@@ -165,7 +188,11 @@ fn vault_remembers_with_whom_a_record_was_shared() {
     vault.follow(Height::new(2), &Hash::ZERO, &events).unwrap();
     assert_eq!(vault.shared_with(&records[0]).unwrap(), names);
     vault
-        .follow(Height::new(9), &Hash::ZERO, &names.clone().map(|by| Event::Claimed { record: records[1], by }))
+        .follow(
+            Height::new(9),
+            &Hash::ZERO,
+            &names.clone().map(|by| Event::Claimed { record: records[1], by }),
+        )
         .unwrap();
     assert_eq!(vault.claimed_by(&records[1]).unwrap(), names);
     assert!(vault.shared_with(&records[1]).unwrap().is_empty());
@@ -244,16 +271,21 @@ fn vault_without_its_keys_or_with_damage_fetches_again() {
     assert!(vault.get(&two.id).unwrap().is_some());
     drop(vault);
     // Either half may only be misplaced.
-    let [keys, contents, away] = [KEYS_FILE, DIRECTORY, "away"].map(|name| directory.path().join(name));
+    let [keys, contents, away] =
+        [KEYS_FILE, DIRECTORY, "away"].map(|name| directory.path().join(name));
     for half in [&keys, &contents] {
         fs::rename(half, &away).unwrap();
-        let refused =
-            Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS).err().unwrap().to_string();
+        let refused = Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS)
+            .err()
+            .unwrap()
+            .to_string();
         assert!(refused.contains(&format!("{} is gone", half.display())), "{refused}");
         if half == &contents {
             // As where its disk is not mounted.
             fs::create_dir(half).unwrap();
-            assert!(Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS).is_err());
+            assert!(
+                Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS).is_err()
+            );
             fs::remove_dir(half).unwrap();
         }
         fs::rename(&away, half).unwrap();
@@ -271,14 +303,17 @@ fn vault_without_its_keys_or_with_damage_fetches_again() {
 fn vault_with_a_record_of_another_kind_in_its_manifest_is_refused() {
     let (directory, vault) = vault();
     drop(vault);
-    let mut files = fs::read_dir(directory.path().join(DIRECTORY)).unwrap().map(|entry| entry.unwrap().path());
+    let mut files =
+        fs::read_dir(directory.path().join(DIRECTORY)).unwrap().map(|entry| entry.unwrap().path());
     let manifest = files.find(|path| path.to_string_lossy().contains("MANIFEST")).unwrap();
     let mut bytes = fs::read(&manifest).unwrap();
     // The kind of the second record. The length of the first is in its head, little-endian.
     let second = 7 + usize::from(u16::from_le_bytes([bytes[4], bytes[5]]));
     bytes[second + 6] ^= 4;
     fs::write(&manifest, bytes).unwrap();
-    let refused = Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS).map(drop).unwrap_err();
+    let refused = Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS)
+        .map(drop)
+        .unwrap_err();
     assert!(refused.to_string().contains("damaged: its file MANIFEST"), "{refused}");
 }
 
@@ -287,10 +322,16 @@ fn vault_searches_the_ledger_of_a_new_network_from_its_beginning() {
     let (directory, vault) = vault();
     vault.follow(Height::new(7), &Hash::ZERO, &[held(&new(1, 0), None)]).unwrap();
     drop(vault);
-    let vault = Vault::open(directory.path(), "Org01".parse().unwrap(), Hash::from_bytes([1; 32]), LIMITS).unwrap();
+    let vault =
+        Vault::open(directory.path(), "Org01".parse().unwrap(), Hash::from_bytes([1; 32]), LIMITS)
+            .unwrap();
     assert_eq!((vault.reached().unwrap().0, lacking(&vault)), (Height::default(), vec![]));
     drop(vault);
-    assert_eq!(open(&directory).reached().unwrap().0, Height::default(), "what was forgotten is found again");
+    assert_eq!(
+        open(&directory).reached().unwrap().0,
+        Height::default(),
+        "what was forgotten is found again"
+    );
 }
 
 #[test]
@@ -367,7 +408,8 @@ fn read(vault: &Arc<Vault>, new: &New) -> Option<Vec<u8>> {
 fn attachment_lives_and_ends_with_its_record() {
     let (directory, vault) = vault();
     let vault = Arc::new(vault);
-    let ((one, file), (two, _), (late, _)) = (with_file(1, 100), with_file(2, 100), with_file(3, 100));
+    let ((one, file), (two, _), (late, _)) =
+        (with_file(1, 100), with_file(2, 100), with_file(3, 100));
     assert!(vault.keep(&[with_file(1, 100).0, with_file(2, 100).0]).unwrap().is_empty());
     assert_eq!(read(&vault, &one), None);
     receive(&vault, &one, &file).unwrap();
@@ -379,7 +421,11 @@ fn attachment_lives_and_ends_with_its_record() {
     let vault = Arc::new(open(&directory));
     assert_eq!(read(&vault, &one).as_ref(), Some(&file));
     assert!(!is_somewhere(directory.path(), SECRET.as_bytes()), "it is encrypted");
-    assert_eq!(vault.forget_expired(at(101), at(101)).unwrap(), 2, "the second record and its file");
+    assert_eq!(
+        vault.forget_expired(at(101), at(101)).unwrap(),
+        2,
+        "the second record and its file"
+    );
     assert_eq!((read(&vault, &two), files(&directory)), (None, 1));
     assert_eq!(vault.forget_expired(at(201), at(201)).unwrap(), 2);
     assert_eq!((read(&vault, &one), files(&directory)), (None, 0));
@@ -393,7 +439,8 @@ fn attachment_lives_and_ends_with_its_record() {
     vault.follow(Height::new(2), &Hash::ZERO, &[Event::Purged(late.id.record)]).unwrap();
     assert_eq!((read(&vault, &late), files(&directory)), (None, 0));
     assert!(
-        vault.keys.free(&[]).is_ok() && fs::read(directory.path().join(KEYS_FILE)).unwrap().iter().all(|b| *b == 0)
+        vault.keys.free(&[]).is_ok()
+            && fs::read(directory.path().join(KEYS_FILE)).unwrap().iter().all(|b| *b == 0)
     );
 }
 
@@ -407,7 +454,10 @@ fn attachment_that_is_cut_off_or_changed_leaves_nothing() {
     changed[PIECE_BYTES] ^= 1;
     assert!(matches!(receive(&vault, &one, &changed), Err(AttachmentError::Digest)));
     assert!(matches!(receive(&vault, &one, &file[1..]), Err(AttachmentError::TooShort { .. })));
-    assert!(matches!(receive(&vault, &one, &[file.as_slice(), b"x"].concat()), Err(AttachmentError::TooLong(_))));
+    assert!(matches!(
+        receive(&vault, &one, &[file.as_slice(), b"x"].concat()),
+        Err(AttachmentError::TooLong(_))
+    ));
     let mut broken_off = vault.receive(vault.missing(&one.id).unwrap().remove(0)).unwrap().unwrap();
     broken_off.write(&file[..PIECE_BYTES]).unwrap();
     assert_eq!(files(&directory), 1);
@@ -422,7 +472,8 @@ fn attachment_that_is_cut_off_or_changed_leaves_nothing() {
 
     // Damage on the disk is noticed, and the file fetched again.
     vault.follow(Height::new(1), &Hash::ZERO, &[held(&one, None)]).unwrap();
-    let path = fs::read_dir(directory.path().join(ATTACHMENTS)).unwrap().next().unwrap().unwrap().path();
+    let path =
+        fs::read_dir(directory.path().join(ATTACHMENTS)).unwrap().next().unwrap().unwrap().path();
     let mut sealed = fs::read(&path).unwrap();
     sealed[3] ^= 1;
     fs::write(&path, sealed).unwrap();
@@ -440,7 +491,10 @@ fn attachments_are_offered_until_the_ledger_says_who_holds_them() {
     vault.keep(&[with_file(1, 100).0]).unwrap();
     vault.offer_attachments(&one.id, std::slice::from_ref(&to), at(100)).unwrap();
     let is_offered = |to, now| vault.is_offered(&one.id.record, to, at(now)).unwrap();
-    assert_eq!([is_offered(&to, 100), is_offered(&to, 101), is_offered(&other, 1)], [true, false, false]);
+    assert_eq!(
+        [is_offered(&to, 100), is_offered(&to, 101), is_offered(&other, 1)],
+        [true, false, false]
+    );
     vault.follow(Height::new(1), &Hash::ZERO, &[held(&one, None)]).unwrap();
     assert!(!is_offered(&to, 1));
 }

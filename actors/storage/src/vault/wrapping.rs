@@ -1,7 +1,8 @@
 //! Encrypts the keys in a key file with the node's wrapping key.
 //!
-//! The cipher is AES-256-XTS with the slot as its tweak, as for a disk. A key keeps its size, so it is still written and
-//! destroyed within one sector. A changed key shows when its content is decrypted.
+//! The cipher is AES-256-XTS with the slot as its tweak, as for a disk. A key keeps its size, so it
+//! is still written and destroyed within one sector. A changed key shows when its content is
+//! decrypted.
 
 use openssl::{
     error::ErrorStack,
@@ -26,7 +27,8 @@ impl Wrapping {
     /// Whether a file has this name, under any wrapping key or none.
     pub fn is_file_of(name: &str, file: &str) -> bool {
         let is_id = |id: &str| id.len() == 16 && hex::decode(id).is_ok();
-        file.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.strip_prefix('-').is_some_and(is_id))
+        file.strip_prefix(name)
+            .is_some_and(|rest| rest.is_empty() || rest.strip_prefix('-').is_some_and(is_id))
     }
 
     pub fn wrap(&self, slot: u32, key: [u8; 32]) -> Result<[u8; 32], ErrorStack> {
@@ -45,7 +47,8 @@ impl Wrapping {
         mut key: [u8; 32],
     ) -> Result<[u8; 32], ErrorStack> {
         if let Some(secret) = self.0.as_ref().filter(|_| key != [0; 32]) {
-            let changed = way(Cipher::aes_256_xts(), secret, Some(&u128::from(slot).to_le_bytes()), &key)?;
+            let changed =
+                way(Cipher::aes_256_xts(), secret, Some(&u128::from(slot).to_le_bytes()), &key)?;
             key.copy_from_slice(&changed);
         }
         Ok(key)

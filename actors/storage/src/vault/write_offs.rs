@@ -1,4 +1,5 @@
-//! The losses that organisations have accepted. What is written off is still fetched, and kept if it arrives.
+//! The losses that organisations have accepted. What is written off is still fetched, and kept if
+//! it arrives.
 
 use std::collections::BTreeSet;
 
@@ -48,7 +49,12 @@ impl Vault {
     }
 
     /// Whether `own` has written it off, or all the `recipients` for which it is responsible have.
-    pub fn is_accepted(&self, loss: &Loss, own: &Name, recipients: &[Name]) -> Result<bool, VaultError> {
+    pub fn is_accepted(
+        &self,
+        loss: &Loss,
+        own: &Name,
+        recipients: &[Name],
+    ) -> Result<bool, VaultError> {
         let mut by_all = !recipients.is_empty();
         for recipient in recipients {
             by_all &= self.there(&loss.key(recipient))?;
@@ -57,8 +63,14 @@ impl Vault {
     }
 
     /// What is lacking of a private record or, without `private`, of a transaction's documents.
-    pub fn losses(&self, record: &Hash, private: Option<&PrivateRecord>) -> Result<Vec<Loss>, VaultError> {
-        let key = |byte| rows::key(LACKING, &ContentId { record: *record, root: Hash::from_bytes([byte; 32]) });
+    pub fn losses(
+        &self,
+        record: &Hash,
+        private: Option<&PrivateRecord>,
+    ) -> Result<Vec<Loss>, VaultError> {
+        let key = |byte| {
+            rows::key(LACKING, &ContentId { record: *record, root: Hash::from_bytes([byte; 32]) })
+        };
         let mut losses = Vec::new();
         for row in self.rows_in(key(0)..key(u8::MAX)) {
             let Some(id) = row?.0.get(1..).and_then(ContentId::from_bytes) else { continue };

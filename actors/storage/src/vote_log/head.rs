@@ -1,17 +1,18 @@
 //! The head of the log's files. It contains the secret without which nobody can make a batch.
 //!
-//! A log contains bytes that others chose, such as a submitter's text or a peer's message. None of them may look like a
-//! batch. So each batch begins with a secret mark, and a secret key is part of its checksum. Both are random, and are
-//! made together with the log. They have nothing to do with the node's signing key, which may change.
+//! A log contains bytes that others chose, such as a submitter's text or a peer's message. None of
+//! them may look like a batch. So each batch begins with a secret mark, and a secret key is part of
+//! its checksum. Both are random, and are made together with the log. They have nothing to do with
+//! the node's signing key, which may change.
 //!
 //! ```text
 //! head     := magic(4) version(4) mark(8) key(32) checksum(32) zeros    up to HEAD_BYTES
 //! checksum := SHA-256 over everything before it
 //! ```
 //!
-//! Both files have the same head. It is written once, before the log is used, and has sectors of its own. So no torn
-//! write affects it, and an invalid head is damage. It must not be taken for the head of a file without batches: then
-//! the other file would seem to have the latest height.
+//! Both files have the same head. It is written once, before the log is used, and has sectors of
+//! its own. So no torn write affects it, and an invalid head is damage. It must not be taken for
+//! the head of a file without batches: then the other file would seem to have the latest height.
 
 use openssl::{error::ErrorStack, rand::rand_bytes, sha::sha256};
 

@@ -45,7 +45,13 @@ pub fn batch(secret: &Secret, height: Height, offset: u64, records: &[u8]) -> Ve
 
 /// Reads a file whose head contains `secret`.
 pub fn scan(secret: &Secret, bytes: &[u8]) -> Scan {
-    let mut found = Scan { height: None, end: HEAD_BYTES, records: Vec::new(), torn: false, latest_after_end: None };
+    let mut found = Scan {
+        height: None,
+        end: HEAD_BYTES,
+        records: Vec::new(),
+        torn: false,
+        latest_after_end: None,
+    };
     while let Some((height, records, next)) = batch_at(secret, bytes, found.end) {
         if found.height.is_some_and(|first| first != height) {
             break;
@@ -55,14 +61,16 @@ pub fn scan(secret: &Secret, bytes: &[u8]) -> Scan {
         found.end = next;
     }
     found.torn = fields_at(secret, bytes, found.end).is_some_and(|(height, _)| {
-        batch_at(secret, bytes, found.end).is_none() && found.height.is_none_or(|first| first == height)
+        batch_at(secret, bytes, found.end).is_none()
+            && found.height.is_none_or(|first| first == height)
     });
     let after = marks_after(secret, bytes, found.end).filter_map(|at| batch_at(secret, bytes, at));
     found.latest_after_end = after.map(|(height, ..)| height).max();
     found
 }
 
-/// The positions at which batches may begin. Bytes that others chose cannot contain the mark, so they take little time.
+/// The positions at which batches may begin. Bytes that others chose cannot contain the mark, so
+/// they take little time.
 fn marks_after(secret: &Secret, bytes: &[u8], mut from: usize) -> impl Iterator<Item = usize> {
     let mark = Finder::new(&secret.mark);
     iter::from_fn(move || {
@@ -72,8 +80,8 @@ fn marks_after(secret: &Secret, bytes: &[u8], mut from: usize) -> impl Iterator<
     })
 }
 
-/// A checksum with a secret key, which is hashed first. Nobody can append data and derive its checksum (length
-/// extension): the length is hashed, too, and half of the hash is left out.
+/// A checksum with a secret key, which is hashed first. Nobody can append data and derive its
+/// checksum (length extension): the length is hashed, too, and half of the hash is left out.
 fn checksum(secret: &Secret, fields: &[u8], offset: u64, records: &[u8]) -> [u8; CHECKSUM_BYTES] {
     let mut hasher = Sha256::new();
     hasher.update(&secret.key);
@@ -90,7 +98,10 @@ fn fields_at(secret: &Secret, bytes: &[u8], at: usize) -> Option<(Height, usize)
     let rest = bytes.get(at..)?.strip_prefix(&secret.mark)?;
     let (length, rest) = rest.split_first_chunk::<4>()?;
     let (height, _) = rest.split_first_chunk::<8>()?;
-    Some((Height::new(u64::from_be_bytes(*height)), usize::try_from(u32::from_be_bytes(*length)).ok()?))
+    Some((
+        Height::new(u64::from_be_bytes(*height)),
+        usize::try_from(u32::from_be_bytes(*length)).ok()?,
+    ))
 }
 
 /// The height, the records and the end of the batch at this position. `None` if it is not valid.

@@ -39,7 +39,10 @@ fn open(directory: &Path) -> (VoteLog, Vec<Record>) {
 fn refusal(directory: &Path) -> VoteLogError {
     let Err(error) = VoteLog::open(directory) else { panic!("it opens") };
     let text = error.to_string();
-    assert!(text.contains("Remove signer-0.log and signer-1.log") && !text.contains('\n'), "{text}");
+    assert!(
+        text.contains("Remove signer-0.log and signer-1.log") && !text.contains('\n'),
+        "{text}"
+    );
     error
 }
 
@@ -125,7 +128,8 @@ fn vote_log_with_torn_first_batch_keeps_the_height_before() {
     let end = journal.end as usize;
     drop(journal);
     let new = std::fs::read(&path).unwrap();
-    // The file contained height 3. Only the bytes before `at` were written, or only those from there on.
+    // The file contained height 3. Only the bytes before `at` were written, or only those from
+    // there on.
     for at in HEAD_BYTES..end {
         let head = [&new[..at], &old[at..]].concat();
         let tail = [&old[..at], &new[at..]].concat();
@@ -153,15 +157,17 @@ fn vote_log_with_damage_is_refused_and_the_error_helps() {
         bytes[at] ^= 0x01;
         std::fs::write(&path, &bytes).unwrap();
         match refusal(dir.path()) {
-            VoteLogError::Damaged { height, .. } => assert!(height.get() == 9 && at >= HEAD_BYTES, "byte {at}"),
+            VoteLogError::Damaged { height, .. } => {
+                assert!(height.get() == 9 && at >= HEAD_BYTES, "byte {at}")
+            }
             VoteLogError::DamagedHead { .. } => assert!(at < HEAD_BYTES, "byte {at}"),
             other => panic!("byte {at}: {other}"),
         }
     }
 }
 
-/// The result of opening the file of the latest height with these bytes: its records, or the position of the damage.
-/// `other` is the height of the other file.
+/// The result of opening the file of the latest height with these bytes: its records, or the
+/// position of the damage. `other` is the height of the other file.
 fn found(half: &Half, bytes: &[u8], other: u64) -> Result<Vec<Record>, usize> {
     let scanned = scan(&half.secret(bytes).map_err(|_| 0usize)?, bytes);
     match refuse_damage(half, &scanned, Some(Height::new(other))) {
@@ -171,10 +177,17 @@ fn found(half: &Half, bytes: &[u8], other: u64) -> Result<Vec<Record>, usize> {
     }
 }
 
-/// A file with three batches of height 9, of which the last one extends over several sectors, and the end of each
-/// batch. The file contained height 7 before. The other file has height 8.
+/// A file with three batches of height 9, of which the last one extends over several sectors, and
+/// the end of each batch. The file contained height 7 before. The other file has height 8.
 fn three_batches(dir: &Path) -> (Half, Vec<u8>, [usize; 3]) {
-    write(dir, 7, &[&[vote(7, 0), Record::Entry(vec![1; 900])], &[vote(7, 1), Record::Entry(vec![2; 12_000])]]);
+    write(
+        dir,
+        7,
+        &[
+            &[vote(7, 0), Record::Entry(vec![1; 900])],
+            &[vote(7, 1), Record::Entry(vec![2; 12_000])],
+        ],
+    );
     write(dir, 8, &[&[vote(8, 0)]]);
     let first = write(dir, 9, &[&[vote(9, 0), entry("a")]]) as usize;
     let second = write(dir, 9, &[&[vote(9, 1), Record::Entry(vec![3; 700])]]) as usize;
@@ -194,13 +207,15 @@ fn vote_log_detects_any_flipped_bit() {
     let before_last = found(&half, &bytes[..second], 8).unwrap();
     assert_eq!(found(&half, &bytes, 8).unwrap().len(), 6);
     // One bit of every byte, and all bits of the first batch and of the beginning of the last one.
-    for bit in (0..8 * third)
-        .filter(|bit| bit % 8 == bit / 8 % 8 || bit / 8 < first || (second..second + 400).contains(&(bit / 8)))
-    {
+    for bit in (0..8 * third).filter(|bit| {
+        bit % 8 == bit / 8 % 8 || bit / 8 < first || (second..second + 400).contains(&(bit / 8))
+    }) {
         let mut flipped = bytes.clone();
         flipped[bit / 8] ^= 1 << (bit % 8);
         match found(&half, &flipped, 8) {
-            Err(at) => assert!(bit / 8 < second && at <= bit / 8, "bit {bit}: damage told at byte {at}"),
+            Err(at) => {
+                assert!(bit / 8 < second && at <= bit / 8, "bit {bit}: damage told at byte {at}")
+            }
             Ok(records) => {
                 assert!(bit / 8 >= second, "bit {bit}: not noticed");
                 assert_eq!(records, before_last, "bit {bit}");
@@ -218,25 +233,35 @@ fn vote_log_cuts_off_a_batch_with_missing_sectors() {
     let mut zeros = new.clone();
     zeros[second..].fill(0);
     let mut older = new.clone();
-    let batch = scan::batch(&half.secret(&new).unwrap(), Height::new(7), second as u64, &[0x5a; 9_000]);
+    let batch =
+        scan::batch(&half.secret(&new).unwrap(), Height::new(7), second as u64, &[0x5a; 9_000]);
     older[second..second + batch.len()].copy_from_slice(&batch);
     for (old, size) in [(&zeros, 512), (&zeros, 4_096), (&older, 512), (&older, 4_096)] {
         let sectors: Vec<usize> = (second / size * size..third).step_by(size).collect();
         assert!(sectors.len() >= 3, "{sectors:?}");
-        // If there are few sectors, all subsets. Otherwise each sector alone, and all sectors but one.
+        // If there are few sectors, all subsets. Otherwise each sector alone, and all sectors but
+        // one.
         let subsets: Vec<u32> = match sectors.len() {
             few if few <= 8 => (0..1 << few).collect(),
-            many => (0..many).flat_map(|one| [1 << one, ((1u32 << many) - 1) ^ (1 << one)]).collect(),
+            many => {
+                (0..many).flat_map(|one| [1 << one, ((1u32 << many) - 1) ^ (1 << one)]).collect()
+            }
         };
         for written in subsets {
             let mut torn = old.clone();
-            for (number, sector) in sectors.iter().enumerate().filter(|(number, _)| written >> number & 1 == 1) {
+            for (number, sector) in
+                sectors.iter().enumerate().filter(|(number, _)| written >> number & 1 == 1)
+            {
                 let range = *sector..new.len().min(sector + size);
                 torn[range.clone()].copy_from_slice(&new[range]);
                 let _all_the_same = number;
             }
             let expected = if torn[..third] == new[..third] { &whole } else { &before_last };
-            assert_eq!(found(&half, &torn, 8).as_ref(), Ok(expected), "sectors of {size}: {written:b}");
+            assert_eq!(
+                found(&half, &torn, 8).as_ref(),
+                Ok(expected),
+                "sectors of {size}: {written:b}"
+            );
         }
     }
 }
@@ -259,17 +284,24 @@ fn vote_log_with_zeros_before_its_last_batch_is_damaged() {
             hole[sector..third.min(sector + size)].fill(0);
             match found(&half, &hole, 8) {
                 // The last batch is whole, so the one before it had been synced.
-                Err(at) => assert!(sector < second && sector + size <= second && at <= first, "{sector}: {at}"),
+                Err(at) => assert!(
+                    sector < second && sector + size <= second && at <= first,
+                    "{sector}: {at}"
+                ),
                 Ok(records) => {
-                    assert!(sector + size > second && records.len() < 6, "a hole at {sector} is not noticed")
+                    assert!(
+                        sector + size > second && records.len() < 6,
+                        "a hole at {sector} is not noticed"
+                    )
                 }
             }
         }
     }
 }
 
-/// Simulates a node: batches of any size over many heights, and crashes after which any sectors of the last write are
-/// on disk. All records of the latest height that were synced must always be found.
+/// Simulates a node: batches of any size over many heights, and crashes after which any sectors of
+/// the last write are on disk. All records of the latest height that were synced must always be
+/// found.
 #[test]
 #[ignore = "ci"]
 fn vote_log_keeps_synced_records_whatever_a_crash_leaves() {
@@ -403,11 +435,19 @@ fn vote_log_is_created_completely_or_not_at_all() {
     let new = FILES.map(|file| std::fs::read(dir.path().join(file)).unwrap());
     assert_eq!(read(dir.path()), (9, vec![]), "nothing of the old one is left");
     for path in [&first, &second] {
-        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, MODE, "{}", path.display());
+        assert_eq!(
+            path.metadata().unwrap().permissions().mode() & 0o777,
+            MODE,
+            "{}",
+            path.display()
+        );
     }
 
-    // The files are removed one after the other, and created one after the other. A single file is no log.
-    for (zero, one) in [(None, Some(&old[1])), (Some(&old[0]), None), (Some(&new[0]), None), (None, Some(&new[1]))] {
+    // The files are removed one after the other, and created one after the other. A single file is
+    // no log.
+    for (zero, one) in
+        [(None, Some(&old[1])), (Some(&old[0]), None), (Some(&new[0]), None), (None, Some(&new[1]))]
+    {
         put(&first, zero);
         put(&second, one);
         assert!(VoteLog::open(dir.path()).unwrap().is_none(), "half of one");
@@ -418,7 +458,8 @@ fn vote_log_is_created_completely_or_not_at_all() {
         put(&second, Some(one));
         assert!(matches!(refusal(dir.path()), VoteLogError::DamagedHead { .. }));
     }
-    // If the second file cannot be created, there is only the first one, and nothing of the old log.
+    // If the second file cannot be created, there is only the first one, and nothing of the old
+    // log.
     for (path, bytes) in [&first, &second].into_iter().zip(&old) {
         put(path, Some(bytes));
     }
@@ -435,7 +476,8 @@ fn vote_log_is_created_completely_or_not_at_all() {
     assert_eq!(read(dir.path()), (11, vec![]));
 }
 
-/// If the file of the latest height were taken for an empty one, the other file would be taken for all that was signed.
+/// If the file of the latest height were taken for an empty one, the other file would be taken for
+/// all that was signed.
 #[test]
 fn vote_log_with_an_invalid_head_is_refused() {
     let dir = TempDir::new().unwrap();
@@ -447,15 +489,23 @@ fn vote_log_with_an_invalid_head_is_refused() {
         zeros[..HEAD_BYTES].fill(0);
         let others = Secret::draw().unwrap().head();
         let another = [&others[..], &whole[HEAD_BYTES..]].concat();
-        let cases = [zeros, another, vec![0; whole.len()], Vec::new(), whole[..HEAD_BYTES - 1].to_vec()];
+        let cases =
+            [zeros, another, vec![0; whole.len()], Vec::new(), whole[..HEAD_BYTES - 1].to_vec()];
         for (case, bytes) in cases.iter().enumerate() {
             std::fs::write(&path, bytes).unwrap();
-            assert!(matches!(refusal(dir.path()), VoteLogError::DamagedHead { .. }), "{}: {case}", path.display());
+            assert!(
+                matches!(refusal(dir.path()), VoteLogError::DamagedHead { .. }),
+                "{}: {case}",
+                path.display()
+            );
         }
         std::fs::write(&path, &whole).unwrap();
         assert_eq!(read(dir.path()), (5, vec![vote(5, 0)]));
     }
-    assert_eq!(Secret::of(&Secret::draw().unwrap().head_of_version(7)).err(), Some(BadHead::OtherVersion(7)));
+    assert_eq!(
+        Secret::of(&Secret::draw().unwrap().head_of_version(7)).err(),
+        Some(BadHead::OtherVersion(7))
+    );
     for path in FILES.map(|file| dir.path().join(file)) {
         let mut bytes = std::fs::read(&path).unwrap();
         bytes[HEAD_BYTES..].fill(0);
@@ -476,8 +526,9 @@ fn vote_log_batch_is_valid_only_at_its_own_position() {
     }
 }
 
-/// The bytes of a submitter get into the log as part of a block. They may contain a batch for exactly the position at
-/// which they will be. Even so, a torn write must not look like damage to synced data.
+/// The bytes of a submitter get into the log as part of a block. They may contain a batch for
+/// exactly the position at which they will be. Even so, a torn write must not look like damage to
+/// synced data.
 #[test]
 fn vote_log_ignores_fake_batches_in_submitted_data() {
     let dir = TempDir::new().unwrap();

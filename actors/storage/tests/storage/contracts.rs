@@ -1,10 +1,13 @@
-//! Contracts in a ledger: deployed, called, queried, read again after a restart, and verified offline.
+//! Contracts in a ledger: deployed, called, queried, read again after a restart, and verified
+//! offline.
 
 use std::{env, fs, path::Path, process::Command};
 
 use minidlt_protocol::{
     block::Head,
-    contract::{Answer, ContractChange, ContractQuery, Deploy, Invoke, MAX_FUEL, Mode, Stop, Update},
+    contract::{
+        Answer, ContractChange, ContractQuery, Deploy, Invoke, MAX_FUEL, Mode, Stop, Update,
+    },
     registry::{EntryKey, Policy, Role},
     state::ExecutionResult,
     transaction::{Content, Operation, Transaction},
@@ -21,8 +24,8 @@ use crate::support::{ADMIN, Network, TRADER};
 
 pub const QUERY: Mode = Mode::Query { now: Timestamp::from_millis(0) };
 
-/// A contract that stores its arguments, the latest ones also under `last`. `look` returns the record whose id it is
-/// given.
+/// A contract that stores its arguments, the latest ones also under `last`. `look` returns the
+/// record whose id it is given.
 const KEEPER: &str = r#"(module
     (import "minidlt_v1" "input" (func $input (param i32 i32) (result i32)))
     (import "minidlt_v1" "output" (func $output (param i32 i32)))
@@ -74,7 +77,8 @@ pub fn deploy_module(network: &mut Network, head: &Head, module: &str) -> Transa
         invokers: Some(submitters()),
         in_force: false,
     };
-    let deploy = Deploy { policy: Policy::Any { any: vec![submitters(), deploy.policy.clone()] }, ..deploy };
+    let deploy =
+        Deploy { policy: Policy::Any { any: vec![submitters(), deploy.policy.clone()] }, ..deploy };
     network.signed(head, ADMIN, Operation::Contract(ContractChange::Deploy(deploy).into()))
 }
 
@@ -88,7 +92,12 @@ pub fn call(function: &str, arguments: serde_json::Value) -> Invoke {
     }
 }
 
-pub fn invoke(network: &mut Network, head: &Head, function: &str, arguments: serde_json::Value) -> Transaction {
+pub fn invoke(
+    network: &mut Network,
+    head: &Head,
+    function: &str,
+    arguments: serde_json::Value,
+) -> Transaction {
     network.signed(head, TRADER, Operation::Invoke(call(function, arguments).into()))
 }
 
@@ -96,7 +105,10 @@ pub fn invoke(network: &mut Network, head: &Head, function: &str, arguments: ser
 fn contract_is_deployed_called_verified_and_kept_by_a_restart() {
     let (dir, mut network) = (tempdir().unwrap(), Network::new());
     let compiled_modules = tempdir().unwrap();
-    let settings = || Settings { contracts: Some(compiled_modules.path().into()), ..network.settings(dir.path()) };
+    let settings = || Settings {
+        contracts: Some(compiled_modules.path().into()),
+        ..network.settings(dir.path())
+    };
     let (first, second) = (settings(), settings());
     let (mut writer, reader) = open(first).unwrap();
     let deploy = deploy(&mut network, &reader.head());
@@ -107,9 +119,17 @@ fn contract_is_deployed_called_verified_and_kept_by_a_restart() {
     assert_eq!(reader.history(&key.to_bytes(), None, 9).unwrap().len(), 1);
 
     let head = reader.head();
-    let calls = [("keep", json!(1)), ("keep", json!(2)), ("none", json!(3)), ("look", json!(id.to_string()))];
-    let calls: Vec<_> =
-        calls[..2].iter().chain(&calls[3..]).map(|(f, a)| invoke(&mut network, &head, f, a.clone())).collect();
+    let calls = [
+        ("keep", json!(1)),
+        ("keep", json!(2)),
+        ("none", json!(3)),
+        ("look", json!(id.to_string())),
+    ];
+    let calls: Vec<_> = calls[..2]
+        .iter()
+        .chain(&calls[3..])
+        .map(|(f, a)| invoke(&mut network, &head, f, a.clone()))
+        .collect();
     let ids: Vec<_> = calls.iter().map(|one| one.id).collect();
     network.commit(&mut writer, &reader, calls);
     let outcome = |reader: &minidlt_storage::ledger::reader::Reader, at: usize| match reader
@@ -123,7 +143,11 @@ fn contract_is_deployed_called_verified_and_kept_by_a_restart() {
     };
     assert_eq!(outcome(&reader, 1).events[0].data, "2");
     let looked = outcome(&reader, 2).result;
-    assert!(looked.contains(r#""contents":[{"ISIN":"CH0000000001"}]"#) && looked.contains(r#""height":1"#), "{looked}");
+    assert!(
+        looked.contains(r#""contents":[{"ISIN":"CH0000000001"}]"#)
+            && looked.contains(r#""height":1"#),
+        "{looked}"
+    );
 
     // Everything that the next header certifies can be proven, also with receipts.
     network.grow(&mut writer, &reader, 1, 1);
@@ -142,7 +166,11 @@ fn contract_is_deployed_called_verified_and_kept_by_a_restart() {
     assert_eq!(reader.registry().contracts, network.registry.contracts);
     let again = invoke(&mut network, &reader.head(), "keep", json!(5));
     network.commit(&mut writer, &reader, vec![again]);
-    assert_eq!(reader.entry("state/keeper/last").unwrap().1.as_deref(), Some(&b"2"[..]), "as of the block before");
+    assert_eq!(
+        reader.entry("state/keeper/last").unwrap().1.as_deref(),
+        Some(&b"2"[..]),
+        "as of the block before"
+    );
     assert!(verify(&reader).is_ok());
 }
 
@@ -173,8 +201,8 @@ fn contract_query_runs_at_any_height_and_changes_nothing() {
     assert!(verify(&reader).is_ok());
 }
 
-/// A query reads the head, the registry and the state one after another while blocks are committed. All of them must be
-/// of the same block.
+/// A query reads the head, the registry and the state one after another while blocks are committed.
+/// All of them must be of the same block.
 #[test]
 fn contract_query_at_a_height_runs_the_module_of_that_time() {
     const OTHER: &str = r#"(module
@@ -199,10 +227,15 @@ fn contract_query_at_a_height_runs_the_module_of_that_time() {
         migrate: false,
         in_force: false,
     };
-    let update = network.signed(&reader.head(), ADMIN, Operation::Contract(ContractChange::Update(update).into()));
+    let update = network.signed(
+        &reader.head(),
+        ADMIN,
+        Operation::Contract(ContractChange::Update(update).into()),
+    );
     network.commit(&mut writer, &reader, vec![update]);
 
-    let (invoke, signers) = (call("last", json!(null)).try_into().unwrap(), [TRADER.0.parse().unwrap()]);
+    let (invoke, signers) =
+        (call("last", json!(null)).try_into().unwrap(), [TRADER.0.parse().unwrap()]);
     let question = ContractQuery { invoke: &invoke, signers: &signers, mode: QUERY };
     let answered = |height| {
         let Answer { outcome, .. } = reader.ask(&question, height).unwrap();
@@ -230,7 +263,10 @@ fn verify_does_not_keep_the_history_of_the_state_in_memory() {
     const BLOCKS: u64 = 100;
     let mut network = Network::new();
     if let Some(ledger) = env::var_os(LEDGER) {
-        assert_eq!(verify_directory(Path::new(&ledger), &network.genesis).unwrap().head.height, Height::new(BLOCKS));
+        assert_eq!(
+            verify_directory(Path::new(&ledger), &network.genesis).unwrap().head.height,
+            Height::new(BLOCKS)
+        );
         return println!("{}", fs::read_to_string("/proc/self/status").unwrap());
     }
     let dir = tempdir().unwrap();
@@ -248,11 +284,15 @@ fn verify_does_not_keep_the_history_of_the_state_in_memory() {
 
     let test = "contracts::verify_does_not_keep_the_history_of_the_state_in_memory";
     let mut verifying = Command::new(env::current_exe().unwrap());
-    let output =
-        verifying.args(["--exact", test, "--nocapture", "--include-ignored"]).env(LEDGER, dir.path()).output().unwrap();
+    let output = verifying
+        .args(["--exact", test, "--nocapture", "--include-ignored"])
+        .env(LEDGER, dir.path())
+        .output()
+        .unwrap();
     let status = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success(), "{status}");
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB"));
+    let peak =
+        status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB"));
     let peak = peak.expect("its peak is told").parse::<u64>().unwrap() >> 10;
     println!("a history of 94 MiB was verified with {peak} MiB of memory");
     assert!(peak < 90, "{peak} MiB");

@@ -23,7 +23,8 @@ const SECTORS: [usize; 2] = [512, 4_096];
 /// The size of a block in RocksDB's log, in bytes.
 const BLOCK_BYTES: usize = 32 << 10;
 
-/// A ledger whose node is stopped, with all blocks in the log, and the position of the log's last write.
+/// A ledger whose node is stopped, with all blocks in the log, and the position of the log's last
+/// write.
 struct LoggedLedger {
     dir: TempDir,
     network: Network,
@@ -68,18 +69,25 @@ impl LoggedLedger {
         copy
     }
 
-    /// Checks that the ledger opens without the last block and accepts it again, and that it is then valid.
+    /// Checks that the ledger opens without the last block and accepts it again, and that it is
+    /// then valid.
     fn heals(&self, log: &[u8], case: &str) {
         let copy = self.with(log);
-        let (mut writer, reader) = self.network.open(&copy).unwrap_or_else(|error| panic!("{case}: {error}"));
+        let (mut writer, reader) =
+            self.network.open(&copy).unwrap_or_else(|error| panic!("{case}: {error}"));
         assert_eq!(reader.head().height.get(), 4, "{case}");
         writer.commit(&self.blocks[4]).unwrap();
         assert_eq!(verify(&reader).unwrap().head.hash, self.blocks[4].hash, "{case}");
         drop((writer, reader));
-        assert_eq!(self.network.open(&copy).unwrap().1.head().hash, self.blocks[4].hash, "{case}: once more");
+        assert_eq!(
+            self.network.open(&copy).unwrap().1.head().hash,
+            self.blocks[4].hash,
+            "{case}: once more"
+        );
     }
 
-    /// Checks that the ledger is refused with one line that says what to do, and that no byte is changed.
+    /// Checks that the ledger is refused with one line that says what to do, and that no byte is
+    /// changed.
     fn refuses(&self, log: &[u8], case: &str) {
         let copy = self.with(log);
         self.refused(&copy, case);
@@ -91,11 +99,15 @@ impl LoggedLedger {
         let error = opened.expect_err(case);
         let said = error.to_string();
         assert!(matches!(error, OpenError::Damaged { .. }), "{case}: {said}");
-        assert!(said.contains("move this directory away") && !said.contains('\n'), "{case}: {said}");
+        assert!(
+            said.contains("move this directory away") && !said.contains('\n'),
+            "{case}: {said}"
+        );
         assert!(contents(copy) == before, "{case}: something was changed");
     }
 
-    /// Removes one sector of the last write at a time, and all sectors but one. Tries about `most` of them.
+    /// Removes one sector of the last write at a time, and all sectors but one. Tries about `most`
+    /// of them.
     fn heals_without_any_part(&self, most: usize, what: &str) {
         let (length, last) = (self.log.len(), self.last);
         for size in SECTORS {
@@ -131,7 +143,9 @@ fn contents(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 fn log_of(directory: &Path) -> (PathBuf, Vec<u8>) {
     let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let logs = paths.filter(|path| path.extension().is_some_and(|end| end == "log"));
-    logs.map(|path| (path.clone(), fs::read(&path).unwrap())).max_by_key(|(_, log)| log.len()).unwrap()
+    logs.map(|path| (path.clone(), fs::read(&path).unwrap()))
+        .max_by_key(|(_, log)| log.len())
+        .unwrap()
 }
 
 #[test]
@@ -139,7 +153,8 @@ fn log_of(directory: &Path) -> (PathBuf, Vec<u8>) {
 fn torn_write_is_cut_off_whichever_parts_are_missing() {
     // Within one block of the file, and over several.
     for transactions in [2, 150] {
-        LoggedLedger::new(transactions).heals_without_any_part(size(4, 12), &format!("{transactions} transactions"));
+        LoggedLedger::new(transactions)
+            .heals_without_any_part(size(4, 12), &format!("{transactions} transactions"));
     }
 }
 
@@ -168,9 +183,14 @@ fn torn_write_is_cut_off_despite_a_fake_record_in_its_data() {
     // Within one block of the file, and in the second of two.
     for before in [3_000, 40_000] {
         let text = ["x".repeat(before), planted.clone(), "y".repeat(3_000)].concat();
-        let logged =
-            LoggedLedger::ending(|network, head| vec![network.record(head, &serde_json::json!({ "text": text }))]);
-        let found = logged.log.windows(planted.len()).filter(|window| *window == planted.as_bytes()).count();
+        let logged = LoggedLedger::ending(|network, head| {
+            vec![network.record(head, &serde_json::json!({ "text": text }))]
+        });
+        let found = logged
+            .log
+            .windows(planted.len())
+            .filter(|window| *window == planted.as_bytes())
+            .count();
         assert_eq!(found, 1, "it is in the log as it is");
         logged.heals_without_any_part(size(6, 24), &format!("planted after {before} characters"));
     }
@@ -217,8 +237,8 @@ fn damaged_log_is_refused_and_the_error_says_what_to_do() {
     }
 }
 
-/// Without its write mark, a ledger cannot distinguish damage to its log from a torn write. And before there was a
-/// mark, no write was under way.
+/// Without its write mark, a ledger cannot distinguish damage to its log from a torn write. And
+/// before there was a mark, no write was under way.
 #[test]
 fn damaged_write_mark_is_refused_and_a_missing_one_made_again() {
     let logged = LoggedLedger::new(2);

@@ -1,8 +1,9 @@
-//! What an amendment and a settlement take of the disk in a large state, compared with their transactions.
+//! What an amendment and a settlement take of the disk in a large state, compared with their
+//! transactions.
 //!
-//! `TEST_DISK_KEYS` sets the size of the state, and `TEST_DISK_SIGNERS` how many users take turns, from 2 to 100.
-//! `TEST_SETTLEMENT` names the module of the example contract. Sizes are those of compacted tables, so that they do not
-//! depend on what RocksDB happens to have done.
+//! `TEST_DISK_KEYS` sets the size of the state, and `TEST_DISK_SIGNERS` how many users take turns,
+//! from 2 to 100. `TEST_SETTLEMENT` names the module of the example contract. Sizes are those of
+//! compacted tables, so that they do not depend on what RocksDB happens to have done.
 
 #[path = "../../../../protocol/tests/common/aim.rs"]
 mod aim;
@@ -74,27 +75,43 @@ struct Site {
 
 impl Site {
     fn new() -> Self {
-        let signers = (0..variable("TEST_DISK_SIGNERS", 2) as u8).map(|n| (format!("clerk{n}@Org01"), 150 + n));
+        let signers = (0..variable("TEST_DISK_SIGNERS", 2) as u8)
+            .map(|n| (format!("clerk{n}@Org01"), 150 + n));
         let signers: Vec<_> = signers.collect();
         let trades = json!({"trade": {"schema": true, "keyed": {"key": ["reference"]}}});
         let record_types = serde_json::from_value(trades).unwrap();
-        let mut genesis = Genesis { rules: RulesVersion::THIRD, record_types, ..support::genesis("test") };
+        let mut genesis =
+            Genesis { rules: RulesVersion::THIRD, record_types, ..support::genesis("test") };
         genesis.users.extend(signers.iter().map(|(who, seed)| {
-            User::new(who.parse().unwrap(), key(*seed).public_key(), [Role::Submitter].into(), [identity(0)].into())
+            User::new(
+                who.parse().unwrap(),
+                key(*seed).public_key(),
+                [Role::Submitter].into(),
+                [identity(0)].into(),
+            )
         }));
-        let (network, keys) = (Network::of(Arc::new(genesis)), variable("TEST_DISK_KEYS", 1_000_000));
+        let (network, keys) =
+            (Network::of(Arc::new(genesis)), variable("TEST_DISK_KEYS", 1_000_000));
         Self { dir: tempdir().unwrap(), network, keys, signers, sizes: BTreeMap::new() }
     }
 
     /// Signs as the user whose turn it is, and with `endorsed` also as the next one.
-    fn sign(&mut self, reader: &Reader, n: u64, operation: Operation, endorsed: bool) -> Transaction {
+    fn sign(
+        &mut self,
+        reader: &Reader,
+        n: u64,
+        operation: Operation,
+        endorsed: bool,
+    ) -> Transaction {
         let first = scattered(n, self.signers.len() as u64) as usize;
-        let [author, endorser] = [first, first + 1].map(|at| &self.signers[at % self.signers.len()]);
+        let [author, endorser] =
+            [first, first + 1].map(|at| &self.signers[at % self.signers.len()]);
         let signed = self.network.signed(&reader.head(), (&author.0, author.1), operation);
         if endorsed { self.network.endorsed(&signed, (&endorser.0, endorser.1)) } else { signed }
     }
 
-    /// Commits transactions beside a pruner. Returns their bytes, and by how much each family has grown.
+    /// Commits transactions beside a pruner. Returns their bytes, and by how much each family has
+    /// grown.
     fn run(
         &mut self,
         (count, in_block): (u64, u64),
@@ -102,17 +119,27 @@ impl Site {
     ) -> (f64, BTreeMap<String, f64>) {
         let (mut writer, reader) = self.network.open(self.dir.path()).unwrap();
         let (pruned, mut bytes) = (Arc::new(PrunerWatch::default()), 0);
-        let pruner = Pruner::new(reader.clone()).start(Duration::from_millis(200), pruned.clone()).unwrap();
+        let pruner =
+            Pruner::new(reader.clone()).start(Duration::from_millis(200), pruned.clone()).unwrap();
         for first in (0..count).step_by(in_block as usize) {
-            let block: Vec<_> = (first..count.min(first + in_block)).map(|n| make(self, &reader, n)).collect();
-            bytes += block.iter().map(|transaction| transaction.bytes.as_slice().len()).sum::<usize>();
+            let block: Vec<_> =
+                (first..count.min(first + in_block)).map(|n| make(self, &reader, n)).collect();
+            bytes +=
+                block.iter().map(|transaction| transaction.bytes.as_slice().len()).sum::<usize>();
             let ids: Vec<_> = block.iter().map(|transaction| transaction.id).collect();
             self.network.commit(&mut writer, &reader, block);
-            reader.outcomes(&ids).unwrap().iter().for_each(|outcome| assert!(outcome.is_ok(), "{outcome:?}"));
+            reader
+                .outcomes(&ids)
+                .unwrap()
+                .iter()
+                .for_each(|outcome| assert!(outcome.is_ok(), "{outcome:?}"));
         }
         self.network.commit(&mut writer, &reader, vec![]);
         let (head, ended) = (reader.head().height, Instant::now());
-        let waited = pruned.1.wait_timeout_while(pruned.0.lock().unwrap(), Duration::from_secs(60), |at| *at < head);
+        let waited =
+            pruned.1.wait_timeout_while(pruned.0.lock().unwrap(), Duration::from_secs(60), |at| {
+                *at < head
+            });
         assert!(!waited.unwrap().1.timed_out(), "the pruner keeps up");
         let lag = ended.elapsed();
         pruner.end();
@@ -124,24 +151,31 @@ impl Site {
         }
         let (left, sizes) = compact(self.dir.path());
         let megabytes = [left, sizes.values().sum()].map(|bytes: f64| bytes / 1e6);
-        println!("{count} transactions, pruned {lag:.1?} later; tables as left, and compacted: {megabytes:.1?} MB");
+        println!(
+            "{count} transactions, pruned {lag:.1?} later; tables as left, and compacted: \
+             {megabytes:.1?} MB"
+        );
         let before = std::mem::replace(&mut self.sizes, sizes.clone());
-        let grown = |(name, size): (String, f64)| (name.clone(), size - before.get(&name).unwrap_or(&0.0));
+        let grown =
+            |(name, size): (String, f64)| (name.clone(), size - before.get(&name).unwrap_or(&0.0));
         (bytes as f64, sizes.into_iter().map(grown).collect())
     }
 
     /// `make` gets numbers that go on from `keys`.
     fn measure(&mut self, what: &str, make: impl Fn(&mut Self, &Reader, u64) -> Transaction) {
         let mut next = self.keys;
-        for (count, in_block) in [((self.keys / 20).max(FULL_BLOCK), FULL_BLOCK), ((self.keys / 100).max(500), 1)] {
-            let (bytes, grown) = self.run((count, in_block), |site, reader, n| make(site, reader, next + n));
+        for (count, in_block) in
+            [((self.keys / 20).max(FULL_BLOCK), FULL_BLOCK), ((self.keys / 100).max(500), 1)]
+        {
+            let (bytes, grown) =
+                self.run((count, in_block), |site, reader, n| make(site, reader, next + n));
             next += count;
             let all: f64 = grown.values().sum();
             let own = all - OF_BLOCK.iter().filter_map(|family| grown.get(*family)).sum::<f64>();
             let each = |bytes: f64| (bytes / count as f64).round();
             println!(
-                "{what} of {} bytes, {in_block} in a block, at {} keys: {} bytes, {:.2} times; with the block's header and \
-                 certificate {} bytes, {:.2} times\n  {:?}",
+                "{what} of {} bytes, {in_block} in a block, at {} keys: {} bytes, {:.2} times; \
+                 with the block's header and certificate {} bytes, {:.2} times\n  {:?}",
                 each(bytes),
                 self.keys,
                 each(own),
@@ -150,7 +184,10 @@ impl Site {
                 all / bytes,
                 BTreeMap::from_iter(grown.iter().map(|(family, bytes)| (family, each(*bytes)))),
             );
-            AIM.report(&format!("bytes of disk for a byte of {what}, {in_block} in a block"), own / bytes);
+            AIM.report(
+                &format!("bytes of disk for a byte of {what}, {in_block} in a block"),
+                own / bytes,
+            );
         }
     }
 }
@@ -158,13 +195,19 @@ impl Site {
 /// Returns the bytes of all tables before, and those of each family afterwards.
 fn compact(directory: &Path) -> (f64, BTreeMap<String, f64>) {
     let cache = Cache::new_lru_cache(32 << 20);
-    let (options, families) = Options::load_latest(directory, Env::new().unwrap(), false, cache).unwrap();
+    let (options, families) =
+        Options::load_latest(directory, Env::new().unwrap(), false, cache).unwrap();
     let db = DB::open_cf_descriptors(&options, directory, families).unwrap();
     let before = db.live_files().unwrap().iter().map(|file| file.size as f64).sum();
     let mut whole = CompactOptions::default();
     whole.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
     for family in DB::list_cf(&options, directory).unwrap() {
-        db.compact_range_cf_opt(db.cf_handle(&family).unwrap(), None::<&[u8]>, None::<&[u8]>, &whole);
+        db.compact_range_cf_opt(
+            db.cf_handle(&family).unwrap(),
+            None::<&[u8]>,
+            None::<&[u8]>,
+            &whole,
+        );
     }
     let mut sizes = BTreeMap::new();
     for file in db.live_files().unwrap() {
@@ -178,10 +221,18 @@ fn party(n: u64) -> String {
 }
 
 fn trade(n: u64) -> Value {
-    let (seller, price, volume) = (scattered(n, PARTIES), scattered(n, 9_973), 1 + scattered(n, 9_967));
+    let (seller, price, volume) =
+        (scattered(n, PARTIES), scattered(n, 9_973), 1 + scattered(n, 9_967));
     let (seller, buyer) = (party(seller), party(seller + 1 + scattered(n, PARTIES - 1)));
     let price = price as f64 / 100.0;
-    json!({"date": "2000-01-01", "ISIN": ISIN, "price": price, "volume": volume, "seller": seller, "buyer": buyer})
+    json!({
+        "date": "2000-01-01",
+        "ISIN": ISIN,
+        "price": price,
+        "volume": volume,
+        "seller": seller,
+        "buyer": buyer,
+    })
 }
 
 #[test]
@@ -206,14 +257,21 @@ fn amendment_takes_disk_in_proportion() {
     site.measure("an amendment", |site, reader, n| {
         // A prime, so no key comes twice in a block.
         let key = n * 104_729 % site.keys;
-        let current = RecordTable::at(&*reader.state(), Moment::LATEST).get(&id(key)).unwrap().unwrap();
-        site.sign(reader, n, Operation::Revise(vec![current.edit(id(key).record_type, Some(content(key, n)))]), false)
+        let current =
+            RecordTable::at(&*reader.state(), Moment::LATEST).get(&id(key)).unwrap().unwrap();
+        site.sign(
+            reader,
+            n,
+            Operation::Revise(vec![current.edit(id(key).record_type, Some(content(key, n)))]),
+            false,
+        )
     });
 }
 
 #[test]
 fn settlement_takes_disk_in_proportion() {
-    let module = fs::read(env::var("TEST_SETTLEMENT").expect("TEST_SETTLEMENT names the module")).unwrap();
+    let module =
+        fs::read(env::var("TEST_SETTLEMENT").expect("TEST_SETTLEMENT names the module")).unwrap();
     let call = |site: &mut Site, reader: &Reader, n, function: &str, arguments: Value| {
         let (contract, function) = ("settlement".parse().unwrap(), function.parse().unwrap());
         let arguments = Some(Content::from_json(&arguments));
@@ -221,11 +279,18 @@ fn settlement_takes_disk_in_proportion() {
         site.sign(reader, n, Operation::Invoke(invoke.into()), true)
     };
     let settle = |site: &mut Site, reader: &Reader, n| {
-        call(site, reader, n, "settle", json!({"reference": format!("T-{n:07}"), "trade": trade(n)}))
+        call(
+            site,
+            reader,
+            n,
+            "settle",
+            json!({"reference": format!("T-{n:07}"), "trade": trade(n)}),
+        )
     };
     let mut site = Site::new();
     site.run((1, 1), |site, reader, _| {
-        let of = |role: Role| Policy::Leaf { organisation: identity(0).organisation, role: role.into() };
+        let of =
+            |role: Role| Policy::Leaf { organisation: identity(0).organisation, role: role.into() };
         let deploy = Deploy {
             name: "settlement".parse().unwrap(),
             version: "1".parse().unwrap(),
@@ -234,13 +299,25 @@ fn settlement_takes_disk_in_proportion() {
             invokers: Some(of(Role::Submitter)),
             in_force: false,
         };
-        site.network.signed(&reader.head(), ADMIN, Operation::Contract(ContractChange::Deploy(deploy).into()))
+        site.network.signed(
+            &reader.head(),
+            ADMIN,
+            Operation::Contract(ContractChange::Deploy(deploy).into()),
+        )
     });
     site.run((1 + 2 * PARTIES, FULL_BLOCK), |site, reader, n| {
         let (function, arguments) = match n {
             0 => ("open", json!("Org01")),
             1..=PARTIES => ("enrol", json!({"party": party(n), "organisation": "Org01"})),
-            _ => ("deposit", json!({"party": party(n), "cash": "900000000000", "ISIN": ISIN, "volume": 900_000_000})),
+            _ => (
+                "deposit",
+                json!({
+                    "party": party(n),
+                    "cash": "900000000000",
+                    "ISIN": ISIN,
+                    "volume": 900_000_000,
+                }),
+            ),
         };
         call(site, reader, n, function, arguments)
     });

@@ -19,40 +19,64 @@ use crate::support::{self, Network, TRADER};
 #[test]
 #[ignore = "ci"]
 fn records_are_proven_and_verified_row_by_row() {
-    let record_types =
-        serde_json::from_value(json!({"lot": {"schema": true, "keyed": {"key": ["n"], "common": true}}}));
-    let genesis =
-        Genesis { rules: RulesVersion::THIRD, record_types: record_types.unwrap(), ..support::genesis("test") };
+    let record_types = serde_json::from_value(
+        json!({"lot": {"schema": true, "keyed": {"key": ["n"], "common": true}}}),
+    );
+    let genesis = Genesis {
+        rules: RulesVersion::THIRD,
+        record_types: record_types.unwrap(),
+        ..support::genesis("test")
+    };
     let (dir, mut network) = (tempdir().unwrap(), Network::of(Arc::new(genesis)));
     let (mut writer, reader) = network.open(dir.path()).unwrap();
-    let id = |n: u32| RecordId { record_type: "lot".parse().unwrap(), key: n.to_string(), owner: None };
+    let id =
+        |n: u32| RecordId { record_type: "lot".parse().unwrap(), key: n.to_string(), owner: None };
     // Each block makes a record, and amends all before it. Every other revision is a large one.
     for block in 0..4 {
         let state = reader.state();
         let edits = (0..=block).map(|n| {
-            let content = Content::from_json(
-                &json!({"n": n, "block": block, "text": "x".repeat((n + block) as usize % 2 * 3_000)}),
-            );
+            let content = Content::from_json(&json!({
+                "n": n,
+                "block": block,
+                "text": "x".repeat((n + block) as usize % 2 * 3_000),
+            }));
             match RecordTable::at(&*state, Moment::LATEST).get(&id(n)).unwrap() {
                 Some(current) => current.edit(id(n).record_type, Some(content)),
                 None => Edit::create(id(n).record_type, content),
             }
         });
-        let transaction = network.signed(&reader.head(), TRADER, Operation::Revise(edits.collect()));
+        let transaction =
+            network.signed(&reader.head(), TRADER, Operation::Revise(edits.collect()));
         network.commit(&mut writer, &reader, vec![transaction]);
     }
     // The head certifies the state before its own block.
-    let proven = |n| reader.record_proof(&reader.head(), &[id(n)]).unwrap().unwrap().verify(&network.genesis).unwrap();
-    assert_eq!([0, 2, 3].map(|n| proven(n).revision.map(|found| found.revision)), [Some(3), Some(1), None]);
+    let proven = |n| {
+        reader
+            .record_proof(&reader.head(), &[id(n)])
+            .unwrap()
+            .unwrap()
+            .verify(&network.genesis)
+            .unwrap()
+    };
+    assert_eq!(
+        [0, 2, 3].map(|n| proven(n).revision.map(|found| found.revision)),
+        [Some(3), Some(1), None]
+    );
     verify(&reader).unwrap();
     writer.flush().unwrap();
     drop((writer, reader));
 
     let put = |key: &[u8], value: Option<&[u8]>| {
-        let db = DB::open_cf(&Options::default(), dir.path(), DB::list_cf(&Options::default(), dir.path()).unwrap())
-            .unwrap();
+        let db = DB::open_cf(
+            &Options::default(),
+            dir.path(),
+            DB::list_cf(&Options::default(), dir.path()).unwrap(),
+        )
+        .unwrap();
         let family = db.cf_handle("state-current").unwrap();
-        value.map_or_else(|| db.delete_cf(family, key), |value| db.put_cf(family, key, value)).unwrap();
+        value
+            .map_or_else(|| db.delete_cf(family, key), |value| db.put_cf(family, key, value))
+            .unwrap();
         db.flush_cf(family).unwrap();
         db.iterator_cf(family, IteratorMode::Start)
             .map(Result::unwrap)
@@ -63,7 +87,8 @@ fn records_are_proven_and_verified_row_by_row() {
     assert_eq!(rows.len(), 12);
     let is_noticed = || verify_directory(dir.path(), &network.genesis).is_err();
     for (key, value) in rows.iter().step_by(3) {
-        for wrong in [None, Some([&value[..value.len() - 1], &[!value[value.len() - 1]]].concat())] {
+        for wrong in [None, Some([&value[..value.len() - 1], &[!value[value.len() - 1]]].concat())]
+        {
             put(key, wrong.as_deref());
             assert!(is_noticed(), "{}", key.escape_ascii());
         }

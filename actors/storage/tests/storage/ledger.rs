@@ -51,8 +51,11 @@ fn latest_blocks_are_in_memory_and_agree_with_the_ledger() {
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     assert!(reader.recent(Height::GENESIS).is_none());
     let blocks = network.grow(&mut writer, &reader, 12, 3);
-    let ids: Vec<Hash> =
-        blocks.iter().flat_map(|block| &block.transactions).map(|transaction| transaction.id).collect();
+    let ids: Vec<Hash> = blocks
+        .iter()
+        .flat_map(|block| &block.transactions)
+        .map(|transaction| transaction.id)
+        .collect();
     let is_kept = |block: &&DecidedBlock| match reader.recent(block.header.height) {
         Some(recent) => *recent == **block,
         None => false,
@@ -60,8 +63,13 @@ fn latest_blocks_are_in_memory_and_agree_with_the_ledger() {
     assert_eq!(blocks.iter().filter(is_kept).count(), 8);
     assert!(blocks.iter().skip(4).all(|block| is_kept(&block)), "the latest ones");
     for after in 0..=12 {
-        // Before block 4, the answer comes from the ledger, which does not tell when a transaction was committed.
-        let found = if after < 4 { vec![true; 36] } else { (0..36).map(|at| at >= 3 * after).collect::<Vec<_>>() };
+        // Before block 4, the answer comes from the ledger, which does not tell when a transaction
+        // was committed.
+        let found = if after < 4 {
+            vec![true; 36]
+        } else {
+            (0..36).map(|at| at >= 3 * after).collect::<Vec<_>>()
+        };
         assert_eq!(reader.contain_after(Height::new(after), &ids).unwrap(), found, "{after}");
     }
     let strangers = [Hash::from_bytes([9; 32]), ids[0]];
@@ -81,7 +89,10 @@ fn committed_blocks_and_transactions_are_found() {
         for (position, transaction) in block.transactions.iter().enumerate() {
             assert!(reader.contains(&transaction.id).unwrap());
             let (located, bytes) = reader.transaction(&transaction.id).unwrap().unwrap();
-            assert_eq!((located.height, located.position, &bytes), (height, position, &transaction.bytes));
+            assert_eq!(
+                (located.height, located.position, &bytes),
+                (height, position, &transaction.bytes)
+            );
             let flipped = |at: usize| {
                 let mut id = *transaction.id.as_bytes();
                 id[at] ^= 1;
@@ -109,10 +120,15 @@ fn blocks_for_catching_up_are_limited_by_count_and_size() {
     let all: Vec<_> = blocks.iter().map(certified).collect();
     assert_eq!(reader.blocks(Height::GENESIS, usize::MAX, 100).unwrap(), all);
     assert_eq!(reader.blocks(Height::new(3), usize::MAX, 2).unwrap(), all[2..4]);
-    assert_eq!(reader.blocks(Height::new(3), 0, 100).unwrap(), all[2..3], "one block, whatever its size");
+    assert_eq!(
+        reader.blocks(Height::new(3), 0, 100).unwrap(),
+        all[2..3],
+        "one block, whatever its size"
+    );
     assert_eq!(reader.blocks(Height::new(3), usize::MAX, 0).unwrap(), []);
     assert_eq!(reader.blocks(Height::new(7), usize::MAX, 100).unwrap(), []);
-    let three: usize = all[..3].iter().map(|block| minidlt_protocol::codec::encode(block).len()).sum();
+    let three: usize =
+        all[..3].iter().map(|block| minidlt_protocol::codec::encode(block).len()).sum();
     assert!((1..=3).contains(&reader.blocks(Height::new(1), three, 100).unwrap().len()));
     // These blocks are valid for a node that has none yet.
     let (head, _) = genesis_head(&network.genesis).unwrap();
@@ -123,8 +139,10 @@ fn blocks_for_catching_up_are_limited_by_count_and_size() {
 fn receipt_verifies_with_only_the_genesis() {
     let (dir, mut network) = (tempdir().unwrap(), Network::new());
     let (mut writer, reader) = network.open(dir.path()).unwrap();
-    let blocks: Vec<_> =
-        [1, 2, 3, 4, 5, 8, 33].into_iter().flat_map(|n| network.grow(&mut writer, &reader, 1, n)).collect();
+    let blocks: Vec<_> = [1, 2, 3, 4, 5, 8, 33]
+        .into_iter()
+        .flat_map(|n| network.grow(&mut writer, &reader, 1, n))
+        .collect();
     let (last, certain) = blocks.split_last().unwrap();
     for transaction in certain.iter().flat_map(|block| &block.transactions) {
         let text = reader.receipt(&transaction.id).unwrap().unwrap().to_text();
@@ -132,7 +150,10 @@ fn receipt_verifies_with_only_the_genesis() {
         assert_eq!(receipt.verify(&network.genesis).unwrap().bytes, transaction.bytes);
     }
     let waiting = last.transactions[0].id;
-    assert!(reader.receipt(&waiting).unwrap().is_none(), "its result is certified by the block after");
+    assert!(
+        reader.receipt(&waiting).unwrap().is_none(),
+        "its result is certified by the block after"
+    );
     network.grow(&mut writer, &reader, 1, 0);
     reader.receipt(&waiting).unwrap().unwrap().verify(&network.genesis).unwrap();
 }
@@ -142,14 +163,17 @@ fn receipt_with_another_position_is_refused() {
     let (dir, mut network) = (tempdir().unwrap(), Network::new());
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let blocks = network.grow(&mut writer, &reader, 2, 3);
-    // The inclusion path of the first of three leaves is also valid for the first of four. That of the third of three
-    // is also valid for the second of two.
+    // The inclusion path of the first of three leaves is also valid for the first of four. That of
+    // the third of three is also valid for the second of two.
     for (at, position, count) in [(0, 0, 4), (2, 1, 2)] {
         let mut receipt = reader.receipt(&blocks[0].transactions[at].id).unwrap().unwrap();
         for inclusion in [&mut receipt.inclusion, &mut receipt.result_inclusion] {
             (inclusion.position, inclusion.count) = (position, count);
         }
-        assert!(receipt.verify(&network.genesis).is_err(), "transaction {at} as {position} of {count}");
+        assert!(
+            receipt.verify(&network.genesis).is_err(),
+            "transaction {at} as {position} of {count}"
+        );
     }
 }
 
@@ -184,10 +208,16 @@ fn commit_of_an_invalid_block_is_refused_and_changes_nothing() {
 
     let again = network.decide(&head, vec![(**first.transactions[1]).clone()]);
     let id = first.transactions[1].id;
-    assert_eq!(writer.commit(&again), Err(CommitError::AlreadyCommitted { id, height: Height::new(1) }));
+    assert_eq!(
+        writer.commit(&again),
+        Err(CommitError::AlreadyCommitted { id, height: Height::new(1) })
+    );
     let twin = network.transaction(&head);
     let twice = network.decide(&head, vec![twin.clone(), twin.clone()]);
-    assert_eq!(writer.commit(&twice), Err(CommitError::AlreadyCommitted { id: twin.id, height: Height::new(2) }));
+    assert_eq!(
+        writer.commit(&twice),
+        Err(CommitError::AlreadyCommitted { id: twin.id, height: Height::new(2) })
+    );
     assert!(matches!(writer.commit(&first), Err(CommitError::DoesNotFollow(_))));
     let mut early = good.clone();
     early.header.created = Timestamp::from_millis(0);
@@ -262,8 +292,13 @@ fn readers_see_only_whole_blocks_while_blocks_are_committed() {
                 for height in [head.height, head.height.next()] {
                     let Some(block) = reader.block(height).unwrap() else { continue };
                     assert!(reader.certificate(height).unwrap().is_some());
-                    assert_eq!(reader.height_of(&block.header.hash(&reader.network())).unwrap(), Some(height));
-                    for (position, transaction) in block.parse(&reader.network()).unwrap().iter().enumerate() {
+                    assert_eq!(
+                        reader.height_of(&block.header.hash(&reader.network())).unwrap(),
+                        Some(height)
+                    );
+                    for (position, transaction) in
+                        block.parse(&reader.network()).unwrap().iter().enumerate()
+                    {
                         let located = reader.locate(&transaction.id).unwrap().unwrap();
                         assert_eq!((located.height, located.position), (height, position));
                     }

@@ -1,4 +1,5 @@
-//! A chain that goes on after a recovery: who may take it over, and that all which came before stays.
+//! A chain that goes on after a recovery: who may take it over, and that all which came before
+//! stays.
 
 use std::{
     path::{Path, PathBuf},
@@ -39,14 +40,16 @@ struct Chain {
 }
 
 impl Chain {
-    /// One change of validators is in force. The last block suspends a user, and enrols a validator who is not yet.
+    /// One change of validators is in force. The last block suspends a user, and enrols a validator
+    /// who is not yet.
     fn halted() -> Self {
         let mut chain = Self { dir: tempdir().unwrap(), network: Network::new(), blocks: vec![] };
         let (mut writer, reader) = chain.open();
         chain.enrol(&mut writer, &reader, 4);
         chain.grow(&mut writer, &reader, 4);
         let (network, head) = (&mut chain.network, reader.head());
-        let suspend = network.change_user(&head, BROKER.0, |user| user.standing = Some(MemberStatus::Suspended));
+        let suspend = network
+            .change_user(&head, BROKER.0, |user| user.standing = Some(MemberStatus::Suspended));
         let last = vec![network.enrol(&head, 5), suspend];
         chain.blocks.push(network.commit(&mut writer, &reader, last));
         drop(VoteLog::begin_at(chain.dir.path(), LAST).unwrap());
@@ -73,7 +76,10 @@ impl Chain {
     }
 
     fn successor(&self, without: &[u8]) -> Genesis {
-        support::successor(&open_copy(&self.ledger(), self.network.genesis.clone()).unwrap(), without)
+        support::successor(
+            &open_copy(&self.ledger(), self.network.genesis.clone()).unwrap(),
+            without,
+        )
     }
 
     fn recover(&mut self, without: &[u8]) {
@@ -85,8 +91,11 @@ impl Chain {
     /// A data directory whose ledger has the first blocks.
     fn shorter(&self, genesis: &Arc<Genesis>, blocks: usize) -> TempDir {
         let dir = tempdir().unwrap();
-        let (mut writer, _) = Network::of(genesis.clone()).open(&dir.path().join("ledger")).unwrap();
-        self.blocks[..blocks].iter().for_each(|block| assert_eq!(writer.commit(block).unwrap().hash, block.hash));
+        let (mut writer, _) =
+            Network::of(genesis.clone()).open(&dir.path().join("ledger")).unwrap();
+        self.blocks[..blocks]
+            .iter()
+            .for_each(|block| assert_eq!(writer.commit(block).unwrap().hash, block.hash));
         dir
     }
 }
@@ -106,7 +115,12 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
     let (mut writer, reader) = chain.open();
     let validators = |height| reader.validators_at(Height::new(height)).unwrap().as_slice().len();
     assert_eq!([1, 6, 7, 8].map(validators), [4, 5, 3, 3]);
-    reader.state_proof("user/broker@Org01").unwrap().unwrap().verify(&chain.network.genesis).unwrap();
+    reader
+        .state_proof("user/broker@Org01")
+        .unwrap()
+        .unwrap()
+        .verify(&chain.network.genesis)
+        .unwrap();
     chain.enrol(&mut writer, &reader, 6);
     chain.grow(&mut writer, &reader, 3);
     drop((writer, reader));
@@ -117,13 +131,21 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
     let (genesis, head) = (chain.network.genesis.clone(), reader.head());
     assert_eq!(genesis::check(&genesis), Ok(()));
     let lineage = Lineage::of(&genesis);
-    let history = lineage.validators(&reader.voter_changes(head.height).unwrap(), head.height).unwrap();
-    for DecidedBlock { header, transactions, certificate, .. } in &chain.blocks[..chain.blocks.len() - 1] {
+    let history =
+        lineage.validators(&reader.voter_changes(head.height).unwrap(), head.height).unwrap();
+    for DecidedBlock { header, transactions, certificate, .. } in
+        &chain.blocks[..chain.blocks.len() - 1]
+    {
         certificate.verify(&lineage.network_at(header.height), history.at(header.height)).unwrap();
         for transaction in transactions {
             let mut receipt = reader.receipt(&transaction.id).unwrap().unwrap();
             assert_eq!(receipt.verify(&genesis).unwrap().id, transaction.id);
-            assert_eq!(receipt.verify(&founding).is_ok(), header.height < LAST, "{}", header.height);
+            assert_eq!(
+                receipt.verify(&founding).is_ok(),
+                header.height < LAST,
+                "{}",
+                header.height
+            );
             receipt.next.certificate.signatures.pop();
             assert!(receipt.verify(&genesis).is_err());
         }
@@ -131,10 +153,13 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
 
     // Both kinds of check go on from a checkpoint right at a recovery.
     let (_directory, scratch) = replay::checkpoint();
-    for (stop, expected) in [(Some(LAST.get()), (None, None)), (None, (Some(head.clone()), Some(LAST.get())))] {
+    for (stop, expected) in
+        [(Some(LAST.get()), (None, None)), (None, (Some(head.clone()), Some(LAST.get())))]
+    {
         let of_ledger = replay::run(&scratch, stop, |options| verify_with(&reader, options));
-        let of_blocks =
-            replay::run(&scratch, stop, |options| verify_blocks(&BlockList::of(&reader), &genesis, options));
+        let of_blocks = replay::run(&scratch, stop, |options| {
+            verify_blocks(&BlockList::of(&reader), &genesis, options)
+        });
         for (verified, resumed) in [of_ledger, of_blocks] {
             assert_eq!((verified.ok().map(|summary| summary.head), resumed), expected);
         }
@@ -142,7 +167,11 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
 
     let registry = reader.registry();
     drop((writer, reader));
-    assert_eq!(chain.open().1.registry(), registry, "the state has all that the recoveries changed");
+    assert_eq!(
+        chain.open().1.registry(),
+        registry,
+        "the state has all that the recoveries changed"
+    );
     let fetched = chain.shorter(&genesis, chain.blocks.len());
     for ledger in [chain.ledger(), fetched.path().join("ledger")] {
         assert_eq!(verify_directory(&ledger, &genesis).unwrap().head, head);
@@ -156,12 +185,28 @@ fn ledger_that_is_shorter_or_a_copy_is_taken_over_and_only_its_owner_votes_at_on
     let (behind, empty) = (chain.shorter(&chain.network.genesis, 4), tempdir().unwrap());
     let own = behind.path().join("ledger");
     drop(VoteLog::begin_at(behind.path(), Height::new(5)).unwrap());
-    assert!(matches!(Network::of(successor.clone()).open(&own), Err(OpenError::NetworkBefore { .. })));
-    for (data, from, height, votes) in [(&behind, own, 4, true), (&empty, chain.ledger(), 6, false)] {
-        let (taken, ledger) = (take(data.path(), &successor, &from).unwrap(), data.path().join("ledger"));
+    assert!(matches!(
+        Network::of(successor.clone()).open(&own),
+        Err(OpenError::NetworkBefore { .. })
+    ));
+    for (data, from, height, votes) in [(&behind, own, 4, true), (&empty, chain.ledger(), 6, false)]
+    {
+        let (taken, ledger) =
+            (take(data.path(), &successor, &from).unwrap(), data.path().join("ledger"));
         assert_eq!((taken.height.get(), taken.votes), (height, votes));
-        assert_eq!(verify_directory(&taken.kept.unwrap(), &chain.network.genesis).unwrap().head.height.get(), height);
-        assert_eq!(take(data.path(), &successor, &ledger).unwrap().votes, votes, "once more changes nothing");
+        assert_eq!(
+            verify_directory(&taken.kept.unwrap(), &chain.network.genesis)
+                .unwrap()
+                .head
+                .height
+                .get(),
+            height
+        );
+        assert_eq!(
+            take(data.path(), &successor, &ledger).unwrap().votes,
+            votes,
+            "once more changes nothing"
+        );
         let (mut writer, reader) = Network::of(successor.clone()).open(&ledger).unwrap();
         chain.blocks[height as usize..]
             .iter()
@@ -186,20 +231,32 @@ fn successor_that_the_chain_does_not_lead_to_is_refused() {
         edit(&mut successor);
         signed(successor)
     };
-    let roots = edited(|it| it.predecessor.as_mut().unwrap().roots.as_mut().unwrap().state_root = Hash::ZERO);
+    let roots = edited(|it| {
+        it.predecessor.as_mut().unwrap().roots.as_mut().unwrap().state_root = Hash::ZERO
+    });
     let users = edited(|it| it.users[2].roles.extend([Role::Admin]));
-    for (untrue, words) in [(roots, "roots: block 6 led to others"), (users, "users: not the members")] {
+    for (untrue, words) in
+        [(roots, "roots: block 6 led to others"), (users, "users: not the members")]
+    {
         assert_eq!(genesis::check(&untrue), Ok(()), "the file alone cannot tell");
         let refused = take(chain.dir.path(), &untrue, &chain.ledger()).unwrap_err().to_string();
         assert!(refused.contains(words), "{refused}");
-        assert!(verify_directory(&chain.ledger(), &untrue).unwrap_err().to_string().contains(words));
+        assert!(
+            verify_directory(&chain.ledger(), &untrue).unwrap_err().to_string().contains(words)
+        );
         let fetching = chain.shorter(&untrue.clone().into(), 5);
-        let (mut writer, _) = Network::of(untrue.into()).open(&fetching.path().join("ledger")).unwrap();
+        let (mut writer, _) =
+            Network::of(untrue.into()).open(&fetching.path().join("ledger")).unwrap();
         assert!(writer.commit(&chain.blocks[5]).unwrap_err().to_string().contains(words));
     }
     let check = |edit| genesis::check(&edited(edit)).unwrap_err().to_string();
-    assert!(check(|it| it.predecessor.as_mut().unwrap().last.header.state_root = Hash::ZERO).contains("last.hash"));
-    assert!(check(|it| it.nodes[3].standing = MemberStatus::Active).contains("nodes: not the members"));
+    assert!(
+        check(|it| it.predecessor.as_mut().unwrap().last.header.state_root = Hash::ZERO)
+            .contains("last.hash")
+    );
+    assert!(
+        check(|it| it.nodes[3].standing = MemberStatus::Active).contains("nodes: not the members")
+    );
     assert!(check(|it| it.users.push(it.users[2].clone())).contains("users: not the members"));
 
     // One ledger has a later block, the other one another last block.

@@ -1,5 +1,5 @@
-//! How `verify` and `restore` go through a chain: in batches, with scratch space, from a checkpoint, and from blocks that
-//! are in no ledger.
+//! How `verify` and `restore` go through a chain: in batches, with scratch space, from a
+//! checkpoint, and from blocks that are in no ledger.
 
 use std::{
     cell::{Cell, RefCell},
@@ -26,8 +26,8 @@ use minidlt_storage::{
         Settings, open_copy,
         reader::Reader,
         verify::{
-            Blocks, Options, Progress, ScratchSpace, SourceError, Stage, Summary, VerifyError, verify, verify_blocks,
-            verify_directory, verify_directory_with, verify_with,
+            Blocks, Options, Progress, ScratchSpace, SourceError, Stage, Summary, VerifyError,
+            verify, verify_blocks, verify_directory, verify_directory_with, verify_with,
         },
     },
     restore::{Restoration, RestoreError, restore_blocks, restore_with},
@@ -58,8 +58,16 @@ impl Ledger {
         block.transactions = transactions.iter().map(|one| one.bytes.clone()).collect();
         let CertifiedBlock { block, certificate } = self.network.collude(block);
         #[expect(clippy::disallowed_methods, reason = "this quorum checks nothing")]
-        let transactions = transactions.into_iter().map(|one| Verified::new_unchecked(one).into()).collect();
-        self.writer.commit(&DecidedBlock::decided(block.header, certificate.block, certificate, transactions)).unwrap();
+        let transactions =
+            transactions.into_iter().map(|one| Verified::new_unchecked(one).into()).collect();
+        self.writer
+            .commit(&DecidedBlock::decided(
+                block.header,
+                certificate.block,
+                certificate,
+                transactions,
+            ))
+            .unwrap();
     }
 
     /// A backup, in which this is changed.
@@ -67,13 +75,21 @@ impl Ledger {
         let (copy, options) = (tempdir().unwrap(), rocksdb::Options::default());
         fs::remove_dir(copy.path()).unwrap();
         self.reader.backup(copy.path()).unwrap();
-        change(&DB::open_cf(&options, copy.path(), DB::list_cf(&options, copy.path()).unwrap()).unwrap());
+        change(
+            &DB::open_cf(&options, copy.path(), DB::list_cf(&options, copy.path()).unwrap())
+                .unwrap(),
+        );
         copy
     }
 
     fn summary(&self) -> Summary {
         let transactions = self.blocks.iter().map(|block| block.transactions.len() as u64).sum();
-        Summary { head: self.reader.head(), transactions, rules: self.registry().rules, balances: 0 }
+        Summary {
+            head: self.reader.head(),
+            transactions,
+            rules: self.registry().rules,
+            balances: 0,
+        }
     }
 }
 
@@ -81,23 +97,33 @@ fn remove(db: &DB, family: &str, key: impl AsRef<[u8]>) {
     db.delete_cf(db.cf_handle(family).unwrap(), key).unwrap();
 }
 
-/// Validators and keys change, a transaction fails, and a contract reads its keys and a transaction of block 1.
+/// Validators and keys change, a transaction fails, and a contract reads its keys and a transaction
+/// of block 1.
 fn varied() -> Ledger {
     let mut ledger = Ledger::with_two_changes_of_voters();
     let first = ledger.blocks[0].transactions[0].id.to_string();
     ledger.add(|network, head| vec![deploy(network, head)]);
     for number in [5, 2, 8, 2, 1] {
         let calls = [("all", json!(null)), ("keep", json!(number)), ("look", json!(first))];
-        ledger.add(|network, head| calls.map(|(function, input)| invoke(network, head, function, input)).into());
+        ledger.add(|network, head| {
+            calls.map(|(function, input)| invoke(network, head, function, input)).into()
+        });
     }
     ledger
 }
 
-/// Runs a check that is interrupted after block `stop`, if there is one. Also returns the block after which it went on.
-pub fn run<T>(scratch: &ScratchSpace, stop: Option<u64>, check: impl FnOnce(&Options<'_>) -> T) -> (T, Option<u64>) {
+/// Runs a check that is interrupted after block `stop`, if there is one. Also returns the block
+/// after which it went on.
+pub fn run<T>(
+    scratch: &ScratchSpace,
+    stop: Option<u64>,
+    check: impl FnOnce(&Options<'_>) -> T,
+) -> (T, Option<u64>) {
     let resumed = Cell::new(None);
     let progress = &|progress| match progress {
-        Progress::At { stage: Stage::Blocks, done, .. } if Some(done) == stop => ControlFlow::Break(()),
+        Progress::At { stage: Stage::Blocks, done, .. } if Some(done) == stop => {
+            ControlFlow::Break(())
+        }
         Progress::At { .. } => ControlFlow::Continue(()),
         Progress::Resumed(height) => {
             resumed.set(Some(height.get()));
@@ -114,7 +140,9 @@ pub fn checkpoint() -> (TempDir, ScratchSpace) {
 }
 
 fn names(directory: &Path) -> Vec<String> {
-    let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let entries = fs::read_dir(directory)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
     entries.filter(|name| name != ".restore.lock").collect()
 }
 
@@ -135,13 +163,22 @@ fn state_beyond_the_memory_is_recomputed_on_disk_and_nothing_stays() {
         assert_eq!(verify_with(&ledger.reader, &options).unwrap(), ledger.summary());
         assert_eq!((used_disk.get(), names(within.path()).len()), (needs_disk, 0));
         let shares = shares.take();
-        assert!(shares.is_sorted() && shares[0] == 0.0 && shares[HEAD as usize - 1] > 0.85, "{shares:?}");
+        assert!(
+            shares.is_sorted() && shares[0] == 0.0 && shares[HEAD as usize - 1] > 0.85,
+            "{shares:?}"
+        );
     }
     fs::write(within.path().join("file"), "").unwrap();
-    let options =
-        Options { scratch: ScratchSpace::Temporary(within.path().join("file")), memory_bytes: 0, ..Options::default() };
+    let options = Options {
+        scratch: ScratchSpace::Temporary(within.path().join("file")),
+        memory_bytes: 0,
+        ..Options::default()
+    };
     let unusable = verify_with(&ledger.reader, &options);
-    assert!(matches!(unusable, Err(VerifyError::Scratch { .. })), "the ledger is not blamed: {unusable:?}");
+    assert!(
+        matches!(unusable, Err(VerifyError::Scratch { .. })),
+        "the ledger is not blamed: {unusable:?}"
+    );
 }
 
 #[test]
@@ -149,18 +186,22 @@ fn verify_goes_on_from_a_checkpoint_and_trusts_only_what_is_before_it() {
     let (mut ledger, (_directory, scratch)) = (varied(), checkpoint());
     let mut last = None;
     for stop in [1, 3, 5, LAST + 2, HEAD - 1] {
-        let (verified, resumed) = run(&scratch, Some(stop), |options| verify_with(&ledger.reader, options));
+        let (verified, resumed) =
+            run(&scratch, Some(stop), |options| verify_with(&ledger.reader, options));
         assert!(matches!(verified, Err(VerifyError::Interrupted)), "{verified:?}");
         assert_eq!(resumed, last.replace(stop));
     }
     for after in [HEAD - 1, HEAD] {
-        let (verified, resumed) = run(&scratch, None, |options| verify_with(&ledger.reader, options));
+        let (verified, resumed) =
+            run(&scratch, None, |options| verify_with(&ledger.reader, options));
         assert_eq!((verified.unwrap(), resumed), (ledger.summary(), Some(after)));
     }
 
     ledger.add(|network, head| vec![invoke(network, head, "keep", json!(7))]);
     let genesis = &ledger.network.genesis;
-    let go_on = |copy: &TempDir| run(&scratch, None, |options| verify_directory_with(copy.path(), genesis, options)).0;
+    let go_on = |copy: &TempDir| {
+        run(&scratch, None, |options| verify_directory_with(copy.path(), genesis, options)).0
+    };
     for family in ["certificates", "versions"] {
         let later = ledger.copy(|db| remove(db, family, (HEAD + 1).to_be_bytes()));
         assert_eq!(first_bad(go_on(&later)).height.get(), HEAD + 1, "{family}");
@@ -175,25 +216,32 @@ fn verify_goes_on_from_a_checkpoint_and_trusts_only_what_is_before_it() {
 #[test]
 fn checkpoint_of_another_chain_is_refused() {
     let grown = |mut ledger: Ledger, blocks, transactions| {
-        ledger.blocks = ledger.network.grow(&mut ledger.writer, &ledger.reader, blocks, transactions);
+        ledger.blocks =
+            ledger.network.grow(&mut ledger.writer, &ledger.reader, blocks, transactions);
         ledger
     };
     let foreign = {
-        let (dir, network) = (tempdir().unwrap(), Network::of(crate::support::genesis("another").into()));
+        let (dir, network) =
+            (tempdir().unwrap(), Network::of(crate::support::genesis("another").into()));
         let (writer, reader) = network.open(dir.path()).unwrap();
         grown(Ledger { dir, network, writer, reader, blocks: vec![] }, 3, 1)
     };
-    let (ours, shorter, fork) = (grown(Ledger::new(), 3, 1), grown(Ledger::new(), 2, 1), grown(Ledger::new(), 4, 2));
+    let (ours, shorter, fork) =
+        (grown(Ledger::new(), 3, 1), grown(Ledger::new(), 2, 1), grown(Ledger::new(), 4, 2));
     let (_directory, scratch) = checkpoint();
     for as_blocks in [false, true] {
         let check = |ledger: &Ledger| {
             run(&scratch, None, |options| match as_blocks {
-                true => verify_blocks(&BlockList::of(&ledger.reader), &ledger.network.genesis, options),
+                true => {
+                    verify_blocks(&BlockList::of(&ledger.reader), &ledger.network.genesis, options)
+                }
                 false => verify_with(&ledger.reader, options),
             })
         };
         check(&ours).0.unwrap();
-        for (other, reason) in [(&foreign, "network"), (&shorter, "a block 3 that"), (&fork, "a block 3 that")] {
+        for (other, reason) in
+            [(&foreign, "network"), (&shorter, "a block 3 that"), (&fork, "a block 3 that")]
+        {
             let refused = check(other).0.unwrap_err();
             assert!(matches!(refused, VerifyError::Checkpoint { .. }), "{refused}");
             assert!(refused.to_string().contains(reason), "{refused}");
@@ -208,14 +256,19 @@ fn checkpoint_of_another_chain_is_refused() {
 fn signatures_count_only_with_the_keys_of_their_height() {
     let mut ledger = Ledger::new();
     let new_key = Some(key(110).public_key());
-    ledger.add(|network, head| vec![network.change_user(head, BROKER.0, |user| user.public_key = new_key)]);
+    ledger.add(|network, head| {
+        vec![network.change_user(head, BROKER.0, |user| user.public_key = new_key)]
+    });
     let record = Operation::records(vec![Content::from_json(&json!({}))]);
     ledger.add(|network, head| vec![network.signed(head, (BROKER.0, 110), record.clone())]);
     verify(&ledger.reader).expect("the new key counts");
     let with_former_key = ledger.network.signed(&ledger.reader.head(), BROKER, record);
     ledger.collude(vec![with_former_key]);
     let bad = first_bad(verify(&ledger.reader));
-    assert!(bad.height.get() == 3 && bad.what.starts_with("transaction 0: the author's signature"), "{bad}");
+    assert!(
+        bad.height.get() == 3 && bad.what.starts_with("transaction 0: the author's signature"),
+        "{bad}"
+    );
 
     let ledger = Ledger::with_two_changes_of_voters();
     let mut blocks = BlockList::of(&ledger.reader);
@@ -227,7 +280,11 @@ fn signatures_count_only_with_the_keys_of_their_height() {
 
 /// About 1 MB, half a batch.
 fn bulk(network: &mut Network, head: &Head) -> Transaction {
-    network.signed(head, TRADER, Operation::records(vec![Content::from_json(&json!("x".repeat(500_000))); 2]))
+    network.signed(
+        head,
+        TRADER,
+        Operation::records(vec![Content::from_json(&json!("x".repeat(500_000))); 2]),
+    )
 }
 
 #[test]
@@ -240,16 +297,21 @@ fn first_error_is_reported_whatever_is_found_first() {
             continue;
         }
         let honest = ledger.network.transaction(&ledger.reader.head());
-        let mut forged = SignedTransaction::sign(&open(honest.bytes.as_slice()).unwrap().1, &key(TRADER.1));
+        let mut forged =
+            SignedTransaction::sign(&open(honest.bytes.as_slice()).unwrap().1, &key(TRADER.1));
         forged.signature = Signature::from_bytes([1; 64]);
         ledger.collude(vec![Transaction::parse((&forged).into(), &ledger.network.id).unwrap()]);
     }
     let cut = ledger.copy(|db| remove(db, "blocks", 9_u64.to_be_bytes()));
-    let unindexed = ledger.copy(|db| remove(db, "transactions", ledger.blocks[4].transactions[0].id.as_bytes()));
+    let unindexed = ledger
+        .copy(|db| remove(db, "transactions", ledger.blocks[4].transactions[0].id.as_bytes()));
     for threads in [1, 2, 5] {
-        let options = Options { threads: NonZeroUsize::new(threads).unwrap(), ..Options::default() };
+        let options =
+            Options { threads: NonZeroUsize::new(threads).unwrap(), ..Options::default() };
         let height = |copy: &TempDir| {
-            first_bad(verify_directory_with(copy.path(), &ledger.network.genesis, &options)).height.get()
+            first_bad(verify_directory_with(copy.path(), &ledger.network.genesis, &options))
+                .height
+                .get()
         };
         assert_eq!([&cut, &unindexed].map(height), [7, 5], "{threads} threads");
     }
@@ -258,7 +320,8 @@ fn first_error_is_reported_whatever_is_found_first() {
 #[test]
 fn row_that_misleads_a_contract_is_named_and_not_its_effect() {
     let ledger = varied();
-    let copy = ledger.copy(|db| remove(db, "transactions", ledger.blocks[0].transactions[0].id.as_bytes()));
+    let copy = ledger
+        .copy(|db| remove(db, "transactions", ledger.blocks[0].transactions[0].id.as_bytes()));
     let bad = first_bad(verify_directory(copy.path(), &ledger.network.genesis));
     assert!(bad.height.get() == 1 && bad.what.starts_with("transactions: "), "{bad}");
 }
@@ -271,7 +334,8 @@ impl BlockList {
     pub fn of(reader: &Reader) -> Self {
         let with_results = |certified: CertifiedBlock| {
             let network = reader.lineage().network_at(certified.block.header.height);
-            let ids: Vec<_> = certified.block.parse(&network).unwrap().iter().map(|one| one.id).collect();
+            let ids: Vec<_> =
+                certified.block.parse(&network).unwrap().iter().map(|one| one.id).collect();
             (certified, reader.outcomes(&ids).unwrap())
         };
         let blocks = reader.blocks(Height::new(1), usize::MAX, usize::MAX).unwrap();
@@ -288,8 +352,9 @@ impl Blocks for BlockList {
         &self,
         height: Height,
     ) -> impl Iterator<Item = Result<(CertifiedBlock, Vec<ExecutionResult>), SourceError>> {
-        let read =
-            |(block, at): (&(_, _), u64)| if self.1 == Some(at) { Err("cut off".into()) } else { Ok(block.clone()) };
+        let read = |(block, at): (&(_, _), u64)| {
+            if self.1 == Some(at) { Err("cut off".into()) } else { Ok(block.clone()) }
+        };
         self.0.iter().zip(1..).skip(height.get() as usize - 1).map(read)
     }
 }
@@ -313,7 +378,9 @@ fn blocks_from_elsewhere_are_verified_with_their_results() {
         let (mut blocks, (_directory, scratch)) = (sound.clone(), checkpoint());
         change(&mut blocks.0);
         for time in ["at first", "from the checkpoint"] {
-            let bad = first_bad(run(&scratch, None, |options| verify_blocks(&blocks, genesis, options)).0);
+            let bad = first_bad(
+                run(&scratch, None, |options| verify_blocks(&blocks, genesis, options)).0,
+            );
             assert!(bad.height.get() == height && bad.what.contains(what), "{time}: {bad}");
         }
     }
@@ -326,23 +393,36 @@ fn blocks_from_elsewhere_are_verified_with_their_results() {
     assert!(bad.height.get() == HEAD + 2 && bad.what.contains("in block 1 already"), "{bad}");
 }
 
-/// Checks that the data directory has the ledger and nothing else, and that its node can start on it.
+/// Checks that the data directory has the ledger and nothing else, and that its node can start on
+/// it.
 #[test]
 fn balances_are_recomputed_and_survive_restore_and_recovery() {
     let mut ledger = Ledger::of(Network::of(with_cash(support::genesis("test")).into()));
     let revise = |ledger: &mut Ledger, edits| {
         ledger.add(|network, head| vec![network.signed(head, TRADER, Operation::Revise(edits))]);
     };
-    revise(&mut ledger, vec![moving("issue", "Org01", "EUR", "100.5"), moving("hold", "Org01/x", "EUR", "30")]);
+    revise(
+        &mut ledger,
+        vec![moving("issue", "Org01", "EUR", "100.5"), moving("hold", "Org01/x", "EUR", "30")],
+    );
     // More than are read at once.
-    revise(&mut ledger, (0..70).map(|n| moving("pay", &format!("Org01/{n}"), "EUR", "1")).collect());
+    revise(
+        &mut ledger,
+        (0..70).map(|n| moving("pay", &format!("Org01/{n}"), "EUR", "1")).collect(),
+    );
     revise(&mut ledger, vec![moving("pay", "Org01/uncovered", "EUR", "0.51")]);
     let expected = Summary { balances: 71, ..ledger.summary() };
     assert_eq!(verify(&ledger.reader).unwrap(), expected);
     assert!(expected.to_string().ends_with("; 71 balances recomputed from their records"));
 
     let (data, blocks) = (tempdir().unwrap(), BlockList::of(&ledger.reader));
-    let restored = restore_blocks(data.path(), &ledger.network.genesis, &identity(1), &blocks, &Options::default());
+    let restored = restore_blocks(
+        data.path(),
+        &ledger.network.genesis,
+        &identity(1),
+        &blocks,
+        &Options::default(),
+    );
     assert_eq!(restored.unwrap().summary, expected);
 
     let mut recovered = ledger.recovered(&[2, 3]);
@@ -364,9 +444,12 @@ fn assert_restored(data: &Path, ledger: &Ledger) {
 #[ignore = "ci"]
 fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
     let (ledger, data) = (varied(), tempdir().unwrap());
-    let (data, genesis, unused) = (data.path(), &ledger.network.genesis, Options::default().scratch);
+    let (data, genesis, unused) =
+        (data.path(), &ledger.network.genesis, Options::default().scratch);
     let from_copy = |copy: &TempDir, stop| {
-        run(&unused, stop, |options| restore_with(data, genesis, &identity(1), copy.path(), options))
+        run(&unused, stop, |options| {
+            restore_with(data, genesis, &identity(1), copy.path(), options)
+        })
     };
     let from_blocks = |blocks: &BlockList, stop| {
         run(&unused, stop, |options| restore_blocks(data, genesis, &identity(1), blocks, options))
@@ -383,7 +466,8 @@ fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
         resumed
     };
     let (sound, blocks) = (ledger.copy(|_| ()), BlockList::of(&ledger.reader));
-    let damaged_at = |height: u64| ledger.copy(|db| remove(db, "certificates", height.to_be_bytes()));
+    let damaged_at =
+        |height: u64| ledger.copy(|db| remove(db, "certificates", height.to_be_bytes()));
 
     assert_eq!(stopped(from_copy(&sound, Some(6))), None);
     assert_eq!(done(from_copy(&sound, None)), Some(6));
@@ -393,7 +477,10 @@ fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
 
     stopped(from_copy(&sound, Some(6)));
     let (refused, resumed) = from_copy(&damaged_at(2), None);
-    assert!(matches!(refused, Err(RestoreError::Bad(_))) && resumed.is_none() && names(data).is_empty(), "{refused:?}");
+    assert!(
+        matches!(refused, Err(RestoreError::Bad(_))) && resumed.is_none() && names(data).is_empty(),
+        "{refused:?}"
+    );
     // Its damage has not been found yet.
     stopped(from_copy(&damaged_at(8), Some(6)));
     assert_eq!(done(from_blocks(&blocks, None)), None);
@@ -423,7 +510,13 @@ fn restore_from_blocks_goes_on_after_a_kill() {
             _ => ControlFlow::Continue(()),
         };
         let options = Options { progress, ..Options::default() };
-        return drop(restore_blocks(&directory.join("data"), &genesis, &identity(1), &blocks, &options));
+        return drop(restore_blocks(
+            &directory.join("data"),
+            &genesis,
+            &identity(1),
+            &blocks,
+            &options,
+        ));
     }
     let (mut ledger, directory) = (Ledger::new(), tempdir().unwrap());
     (0..BLOCKS).for_each(|_| ledger.add(|network, head| vec![bulk(network, head)]));
@@ -437,8 +530,9 @@ fn restore_from_blocks_goes_on_after_a_kill() {
 
     let (data, blocks) = (directory.path().join("data"), BlockList::of(&ledger.reader));
     assert_eq!(names(&data), [".ledger.unfinished"]);
-    let restore =
-        |options: &Options<'_>| restore_blocks(&data, &ledger.network.genesis, &identity(1), &blocks, options);
+    let restore = |options: &Options<'_>| {
+        restore_blocks(&data, &ledger.network.genesis, &identity(1), &blocks, options)
+    };
     let (restored, resumed) = run(&Options::default().scratch, None, restore);
     assert_eq!((restored.unwrap().summary, resumed.is_some()), (ledger.summary(), true));
     assert_restored(&data, &ledger);

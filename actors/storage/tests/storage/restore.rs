@@ -1,4 +1,5 @@
-//! Restores a node's ledger from the copy of another node's ledger: complete and verified, or not at all.
+//! Restores a node's ledger from the copy of another node's ledger: complete and verified, or not
+//! at all.
 
 use std::{
     collections::BTreeMap,
@@ -57,7 +58,8 @@ impl LostLedger {
     /// Opens the restored ledger as the node does, and commits more blocks.
     fn goes_on(&mut self, blocks: u64) {
         let (directory, genesis) = (self.data().join("ledger"), self.network.genesis.clone());
-        let (mut writer, reader) = open(Settings::new(directory, genesis, identity(OTHER))).unwrap();
+        let (mut writer, reader) =
+            open(Settings::new(directory, genesis, identity(OTHER))).unwrap();
         assert_eq!(reader.head().height, Height::new(blocks));
         self.network.follow(&reader);
         self.network.grow(&mut writer, &reader, 2, 2);
@@ -74,11 +76,18 @@ fn restored_ledger_belongs_to_its_new_node_with_its_own_mark() {
     let mut lost = LostLedger::new();
     let before = files(&lost.copy);
     let Restoration { summary, forgot_votes } = lost.restore(&lost.copy).unwrap();
-    assert_eq!((summary.head.height, summary.transactions), (Height::new(BLOCKS as u64), 2 * BLOCKS as u64));
+    assert_eq!(
+        (summary.head.height, summary.transactions),
+        (Height::new(BLOCKS as u64), 2 * BLOCKS as u64)
+    );
     assert!(!forgot_votes);
     assert_eq!(files(&lost.copy), before);
     let mark = |ledger: &Path| fs::read(ledger.join("write-mark")).unwrap();
-    assert_ne!(mark(&lost.copy), mark(&lost.data().join("ledger")), "the copy's owner knows that one");
+    assert_ne!(
+        mark(&lost.copy),
+        mark(&lost.data().join("ledger")),
+        "the copy's owner knows that one"
+    );
     let network = &lost.network;
     let other = network.open(&lost.data().join("ledger")).map(drop);
     assert!(matches!(other, Err(OpenError::OtherNode { .. })), "{other:?}");
@@ -90,7 +99,10 @@ fn restored_ledger_belongs_to_its_new_node_with_its_own_mark() {
 fn restored_ledger_has_the_rows_that_a_filter_of_the_copy_hides() {
     let lost = LostLedger::new();
     let reader = |ledger: &Path| open_copy(ledger, lost.network.genesis.clone()).unwrap();
-    let id = reader(&lost.copy).block(Height::new(1)).unwrap().unwrap().parse(&lost.network.id).unwrap()[0].id;
+    let id =
+        reader(&lost.copy).block(Height::new(1)).unwrap().unwrap().parse(&lost.network.id).unwrap()
+            [0]
+        .id;
 
     // Opening it moves the log into tables. These have one small filter each, and no checksums.
     let (mut table, mut options) = (BlockBasedOptions::default(), Options::default());
@@ -98,8 +110,10 @@ fn restored_ledger_has_the_rows_that_a_filter_of_the_copy_hides() {
     table.set_optimize_filters_for_memory(false);
     table.set_checksum_type(ChecksumType::NoChecksum);
     options.set_block_based_table_factory(&table);
-    let families = DB::list_cf(&options, &lost.copy).unwrap().into_iter().map(|name| (name, options.clone()));
-    let tables = DB::open_cf_with_opts(&options, &lost.copy, families).unwrap().live_files().unwrap();
+    let families =
+        DB::list_cf(&options, &lost.copy).unwrap().into_iter().map(|name| (name, options.clone()));
+    let tables =
+        DB::open_cf_with_opts(&options, &lost.copy, families).unwrap().live_files().unwrap();
     let table = tables.iter().find(|table| table.column_family_name == "transactions").unwrap();
     let path = lost.copy.join(table.name.trim_start_matches('/'));
     // The filter is 64 bytes, and then its kind and the number of probes.
@@ -116,11 +130,16 @@ fn restored_ledger_has_the_rows_that_a_filter_of_the_copy_hides() {
 #[test]
 fn restore_cuts_off_a_torn_last_write_of_the_copy() {
     let mut lost = LostLedger::new();
-    let logs = files(&lost.copy).into_keys().filter(|path| path.extension().is_some_and(|end| end == "log"));
+    let logs = files(&lost.copy)
+        .into_keys()
+        .filter(|path| path.extension().is_some_and(|end| end == "log"));
     let log = logs.filter(|path| path.metadata().unwrap().len() > 0).max().unwrap();
     let bytes = fs::read(&log).unwrap();
     fs::write(&log, &bytes[..bytes.len() - 1]).unwrap();
-    assert_eq!(lost.restore(&lost.copy).unwrap().summary.head.height, Height::new(BLOCKS as u64 - 1));
+    assert_eq!(
+        lost.restore(&lost.copy).unwrap().summary.head.height,
+        Height::new(BLOCKS as u64 - 1)
+    );
     assert_eq!(fs::read(&log).unwrap().len(), bytes.len() - 1);
     lost.goes_on(BLOCKS as u64 - 1);
 }
@@ -134,8 +153,13 @@ fn restore_removes_an_old_vote_log() {
     }
     fs::remove_file(lost.data().join("signer-1.log")).unwrap();
     fs::create_dir(lost.data().join("signer-1.log")).unwrap();
-    assert!(matches!(lost.restore(&lost.copy), Err(RestoreError::Votes(_))), "it cannot be removed");
-    assert!(!lost.data().join("ledger").exists() && !lost.data().join(".ledger.unfinished").exists());
+    assert!(
+        matches!(lost.restore(&lost.copy), Err(RestoreError::Votes(_))),
+        "it cannot be removed"
+    );
+    assert!(
+        !lost.data().join("ledger").exists() && !lost.data().join(".ledger.unfinished").exists()
+    );
     fs::remove_dir(lost.data().join("signer-1.log")).unwrap();
     fs::write(lost.data().join("signer-1.log"), "").unwrap();
     assert!(lost.restore(&lost.copy).unwrap().forgot_votes);
@@ -180,26 +204,41 @@ fn restore_from_an_unusable_copy_is_refused_and_leaves_nothing() {
     let mut lost = LostLedger::new();
     let refused = |lost: &LostLedger, from: &Path| {
         let error = lost.restore(from).unwrap_err();
-        assert!(!lost.data().join("ledger").exists() && !lost.data().join(".ledger.unfinished").exists(), "{error}");
+        assert!(
+            !lost.data().join("ledger").exists()
+                && !lost.data().join(".ledger.unfinished").exists(),
+            "{error}"
+        );
         error
     };
     let missing = refused(&lost, &lost.dir.path().join("nowhere"));
-    assert!(matches!(missing, RestoreError::Copy(CopyError::Open(OpenError::Missing(_)))), "{missing}");
+    assert!(
+        matches!(missing, RestoreError::Copy(CopyError::Open(OpenError::Missing(_)))),
+        "{missing}"
+    );
     fs::create_dir(lost.dir.path().join("empty")).unwrap();
     let empty = refused(&lost, &lost.dir.path().join("empty"));
     assert!(matches!(empty, RestoreError::Copy(CopyError::Open(OpenError::Missing(_)))), "{empty}");
     let running = lost.network.open(&lost.copy).unwrap();
     let in_use = refused(&lost, &lost.copy);
-    assert!(matches!(in_use, RestoreError::Copy(CopyError::Open(OpenError::Locked(_)))), "{in_use}");
+    assert!(
+        matches!(in_use, RestoreError::Copy(CopyError::Open(OpenError::Locked(_)))),
+        "{in_use}"
+    );
     drop(running);
 
     let genesis = support::genesis("another");
     let foreign = restore(&lost.data(), &genesis, &identity(OTHER), &lost.copy).unwrap_err();
-    assert!(matches!(&foreign, RestoreError::Bad(_)) && foreign.to_string().contains("network"), "{foreign}");
+    assert!(
+        matches!(&foreign, RestoreError::Bad(_)) && foreign.to_string().contains("network"),
+        "{foreign}"
+    );
 
     // After another start, the blocks are in tables.
     drop(lost.network.open(&lost.copy).unwrap());
-    let tables = files(&lost.copy).into_iter().filter(|(path, _)| path.extension().is_some_and(|end| end == "sst"));
+    let tables = files(&lost.copy)
+        .into_iter()
+        .filter(|(path, _)| path.extension().is_some_and(|end| end == "sst"));
     let tables: Vec<_> = tables.collect();
     assert!(!tables.is_empty());
     for (path, sound) in tables {
@@ -237,9 +276,13 @@ impl LostLedger {
         let transactions = reader.block(head.height).unwrap().expect("a block").transactions;
         let state = state::entries(&reader.state(), head.certified_version).unwrap();
         let snapshot = ChainSnapshot { voter_changes, last, transactions, state };
-        let mut successor =
-            make_restart_genesis(&self.network.genesis, snapshot, [identity(3)].into(), self.network.genesis.created)
-                .unwrap();
+        let mut successor = make_restart_genesis(
+            &self.network.genesis,
+            snapshot,
+            [identity(3)].into(),
+            self.network.genesis.created,
+        )
+        .unwrap();
         successor.consent(ADMIN.0.parse().unwrap(), &support::key(ADMIN.1));
         genesis::check(&successor).unwrap();
         successor
@@ -260,7 +303,9 @@ fn recovery_genesis_continues_the_state_of_a_ledger() {
     network.commit(&mut writer, &reader, vec![enrol]);
     network.grow(&mut writer, &reader, 3, 1);
     // The last block changes the state, too, although no header certifies that.
-    let suspend = network.change_user(&reader.head(), TRADER.0, |user| user.standing = Some(MemberStatus::Suspended));
+    let suspend = network.change_user(&reader.head(), TRADER.0, |user| {
+        user.standing = Some(MemberStatus::Suspended)
+    });
     network.commit(&mut writer, &reader, vec![suspend]);
     let before = reader.registry();
     drop((writer, reader));
@@ -271,7 +316,8 @@ fn recovery_genesis_continues_the_state_of_a_ledger() {
     assert_eq!(after.orderers().as_slice().len(), before.orderers().as_slice().len() - 1);
 
     let (directory, genesis) = (lost.dir.path().join("new"), Arc::new(successor));
-    let (writer, reader) = open(Settings::new(directory.clone(), genesis.clone(), identity(OTHER))).unwrap();
+    let (writer, reader) =
+        open(Settings::new(directory.clone(), genesis.clone(), identity(OTHER))).unwrap();
     assert_eq!(*reader.registry(), after);
     drop((writer, reader));
     verify_directory(&directory, &genesis).unwrap();
@@ -294,17 +340,28 @@ fn recovery_genesis_keeps_the_chain_of_the_former_network() {
     assert_eq!((before.chain, before.fork, before.votes), (kept(&own), None, true));
     assert!(!own.join("ledger").exists());
     let copied = keep(&stale, &genesis, &lost.copy).unwrap();
-    assert_eq!((copied.chain, copied.fork, copied.votes), (kept(&stale), None, false), "it may have voted");
+    assert_eq!(
+        (copied.chain, copied.fork, copied.votes),
+        (kept(&stale), None, false),
+        "it may have voted"
+    );
     for (data, votes) in [(&own, true), (&stale, false)] {
         let summary = verify_directory(&kept(data), &lost.network.genesis).unwrap();
         assert_eq!(summary.head.height, Height::new(BLOCKS as u64));
-        assert_eq!(record(data), votes.then_some(Height::GENESIS), "in this network it signed nothing");
+        assert_eq!(
+            record(data),
+            votes.then_some(Height::GENESIS),
+            "in this network it signed nothing"
+        );
         // The command may have been interrupted before it reported success, so it can be repeated.
         for from in [&kept(data), &lost.copy] {
             keep(data, &genesis, from).unwrap();
             assert_eq!(record(data), votes.then_some(Height::GENESIS));
         }
-        drop(open(Settings::new(data.join("ledger"), genesis.clone().into(), identity(OTHER))).unwrap());
+        drop(
+            open(Settings::new(data.join("ledger"), genesis.clone().into(), identity(OTHER)))
+                .unwrap(),
+        );
         let begun = keep(data, &genesis, &lost.copy).unwrap_err();
         assert!(matches!(begun, RestoreError::Exists(_)), "{begun}");
     }
@@ -333,13 +390,15 @@ fn recovery_genesis_never_resets_votes_in_the_new_network() {
     assert!(again(&data.join("ledger")).forgot_votes);
     assert_eq!(record(&data), Some(Height::GENESIS));
     voted(&data, 5);
-    // The ledger of the new network is lost. The old chain, kept or copied, does not show whether the node has voted.
+    // The ledger of the new network is lost. The old chain, kept or copied, does not show whether
+    // the node has voted.
     for from in [data.join("ledger"), lost.copy.clone()] {
         let restored = again(&from);
         assert!(!restored.forgot_votes && restored.votes);
         assert_eq!(record(&data), Some(Height::new(5)));
     }
-    // The chain that was kept is lost, too. Now nobody can tell to which network the vote log belongs.
+    // The chain that was kept is lost, too. Now nobody can tell to which network the vote log
+    // belongs.
     fs::remove_dir_all(data.join("predecessors")).unwrap();
     let restored = again(&lost.copy);
     assert!(restored.forgot_votes && !restored.votes);
@@ -347,12 +406,17 @@ fn recovery_genesis_never_resets_votes_in_the_new_network() {
     again(&lost.copy);
     assert_eq!(record(&data), None);
     // A copy in the place of the node's own ledger does not show it either.
-    fs::rename(data.join("predecessors").join(&lost.network.id.to_string()[..16]), data.join("ledger")).unwrap();
+    fs::rename(
+        data.join("predecessors").join(&lost.network.id.to_string()[..16]),
+        data.join("ledger"),
+    )
+    .unwrap();
     again(&data.join("ledger"));
     assert_eq!(record(&data), None);
 }
 
-const CUTS: [&str; 5] = ["before anything", "votes forgotten", "ledger moved", "fork moved", "votes begun"];
+const CUTS: [&str; 5] =
+    ["before anything", "votes forgotten", "ledger moved", "fork moved", "votes begun"];
 
 /// Repeats the command after a crash at any of its steps.
 #[test]
@@ -362,8 +426,11 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
     let genesis = lost.successor();
     for cut in CUTS {
         let reached = |step: &str| {
-            let at =
-                |cut| ["votes forgotten", "ledger moved", "fork moved", "votes begun"].iter().position(|s| *s == cut);
+            let at = |cut| {
+                ["votes forgotten", "ledger moved", "fork moved", "votes begun"]
+                    .iter()
+                    .position(|s| *s == cut)
+            };
             at(cut) >= at(step)
         };
         let dir = tempdir().unwrap();
@@ -391,9 +458,16 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
         let fork = (!reached("fork moved")).then(|| beside.clone());
         let votes = !reached("votes forgotten") || reached("votes begun");
         assert_eq!((&restored.chain, restored.fork, restored.votes), (&kept, fork, votes), "{cut}");
-        assert_eq!(record(&data), votes.then_some(Height::GENESIS), "{cut}: nothing of the old record");
+        assert_eq!(
+            record(&data),
+            votes.then_some(Height::GENESIS),
+            "{cut}: nothing of the old record"
+        );
         assert!(kept.exists() && !data.join("ledger").exists() && !seen.exists(), "{cut}");
-        assert!(fs::read_to_string(&beside).unwrap().contains(&proof.ours.hash.to_string()), "{cut}");
+        assert!(
+            fs::read_to_string(&beside).unwrap().contains(&proof.ours.hash.to_string()),
+            "{cut}"
+        );
     }
 }
 

@@ -38,10 +38,16 @@ fn ledger_with_100_000_transactions_opens_quickly() {
 
     let first = last.unwrap();
     let started = Instant::now();
-    first.transactions.iter().for_each(|transaction| drop(reader.receipt(&transaction.id).unwrap().unwrap()));
+    first
+        .transactions
+        .iter()
+        .for_each(|transaction| drop(reader.receipt(&transaction.id).unwrap().unwrap()));
     println!("{TRANSACTIONS} receipts of one block made in {:?}", started.elapsed());
     let started = Instant::now();
-    first.transactions.iter().for_each(|transaction| assert!(reader.contains(&transaction.id).unwrap()));
+    first
+        .transactions
+        .iter()
+        .for_each(|transaction| assert!(reader.contains(&transaction.id).unwrap()));
     println!("{TRANSACTIONS} ids looked up in {:?}", started.elapsed());
     let head = reader.head();
     drop((writer, reader));

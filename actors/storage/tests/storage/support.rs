@@ -72,10 +72,12 @@ pub fn address_of(node: u8) -> String {
 }
 
 pub fn genesis(network: &str) -> Genesis {
-    let nodes =
-        (0..NODES).map(|node| Node::new(identity(node), node_key(node).public_key(), both_roles(), address_of(node)));
+    let nodes = (0..NODES).map(|node| {
+        Node::new(identity(node), node_key(node).public_key(), both_roles(), address_of(node))
+    });
     let user = |(who, seed): (&str, u8), roles: &[Role]| {
-        let (roles, gateways) = (roles.iter().copied().collect(), (0..NODES).map(identity).collect());
+        let (roles, gateways) =
+            (roles.iter().copied().collect(), (0..NODES).map(identity).collect());
         User::new(who.parse().unwrap(), key(seed).public_key(), roles, gateways)
     };
     let orderers = Policy::Leaf { organisation: name("Org01"), role: Role::Admin.into() };
@@ -105,7 +107,15 @@ pub fn genesis(network: &str) -> Genesis {
 /// The recovery genesis after the last block of this ledger, without these nodes.
 pub fn successor(reader: &Reader, without: &[u8]) -> Genesis {
     let (before, end) = (reader.lineage().genesis(), reader.end().unwrap().unwrap());
-    signed(make_recovery_genesis(before, end, without.iter().copied().map(identity).collect(), before.created).unwrap())
+    signed(
+        make_recovery_genesis(
+            before,
+            end,
+            without.iter().copied().map(identity).collect(),
+            before.created,
+        )
+        .unwrap(),
+    )
 }
 
 pub fn signed(mut genesis: Genesis) -> Genesis {
@@ -119,7 +129,13 @@ impl Network {
     }
 
     pub fn of(genesis: Arc<Genesis>) -> Self {
-        Self { id: genesis.id(), registry: Arc::new(genesis.registry()), rules: genesis.rules, genesis, nonce: 0 }
+        Self {
+            id: genesis.id(),
+            registry: Arc::new(genesis.registry()),
+            rules: genesis.rules,
+            genesis,
+            nonce: 0,
+        }
     }
 
     pub fn settings(&self, directory: &Path) -> Settings {
@@ -149,7 +165,12 @@ impl Network {
         let (public_key, address) = (node_key(node).public_key(), address_of(node));
         self.change(
             head,
-            Change::EnrolNode(EnrolNode { node: identity(node), public_key, roles: both_roles(), address }),
+            Change::EnrolNode(EnrolNode {
+                node: identity(node),
+                public_key,
+                roles: both_roles(),
+                address,
+            }),
         )
     }
 
@@ -174,23 +195,45 @@ impl Network {
         self.change(head, Change::ChangeNode(change))
     }
 
-    pub fn change_user(&mut self, head: &Head, user: &str, edit: impl FnOnce(&mut ChangeUser)) -> Transaction {
+    pub fn change_user(
+        &mut self,
+        head: &Head,
+        user: &str,
+        edit: impl FnOnce(&mut ChangeUser),
+    ) -> Transaction {
         let user: Identity = user.parse().unwrap();
         let revision = self.registry.users[&user].revision;
-        let mut change = ChangeUser { user, revision, public_key: None, roles: None, gateways: None, standing: None };
+        let mut change = ChangeUser {
+            user,
+            revision,
+            public_key: None,
+            roles: None,
+            gateways: None,
+            standing: None,
+        };
         edit(&mut change);
         self.change(head, Change::ChangeUser(change))
     }
 
     /// Commits a block with these transactions.
-    pub fn commit(&mut self, writer: &mut Writer, reader: &Reader, transactions: Vec<Transaction>) -> DecidedBlock {
+    pub fn commit(
+        &mut self,
+        writer: &mut Writer,
+        reader: &Reader,
+        transactions: Vec<Transaction>,
+    ) -> DecidedBlock {
         let block = self.decide(&reader.head(), transactions);
         writer.commit(&block).unwrap();
         self.follow(reader);
         block
     }
 
-    pub fn signed(&mut self, head: &Head, (author, seed): (&str, u8), operation: Operation) -> Transaction {
+    pub fn signed(
+        &mut self,
+        head: &Head,
+        (author, seed): (&str, u8),
+        operation: Operation,
+    ) -> Transaction {
         self.nonce += 1;
         let body = Body {
             network: self.id,
@@ -214,7 +257,11 @@ impl Network {
     pub fn prevote(&self, node: u8, height: u64, block: Option<u8>) -> SignedVote {
         let (height, block) = (Height::new(height), block.map(|byte| Hash::from_bytes([byte; 32])));
         let vote = Vote { phase: Phase::Prevote, height, round: Round::ZERO, block };
-        SignedVote { voter: identity(node), signature: node_key(node).sign(&vote.statement(&self.id)), vote }
+        SignedVote {
+            voter: identity(node),
+            signature: node_key(node).sign(&vote.statement(&self.id)),
+            vote,
+        }
     }
 
     /// Evidence of equivocation: two different prevotes of a validator in one round.
@@ -233,7 +280,8 @@ impl Network {
             nonce: 0,
             operation: Operation::Evidence(evidence.into()),
         };
-        Transaction::parse((&SignedTransaction::sign(&body, &node_key(author))).into(), &self.id).unwrap()
+        Transaction::parse((&SignedTransaction::sign(&body, &node_key(author))).into(), &self.id)
+            .unwrap()
     }
 
     /// A block with new transactions that can follow `head`.
@@ -242,13 +290,24 @@ impl Network {
         self.decide(head, transactions)
     }
 
-    /// A block with these transactions, certified by all validators but one. At each height, another one is missing.
+    /// A block with these transactions, certified by all validators but one. At each height,
+    /// another one is missing.
     pub fn decide(&self, head: &Head, transactions: Vec<Transaction>) -> DecidedBlock {
         let validators = self.registry.validators_at(head.height.next());
-        let verify = |transaction: Transaction| Arc::new(transaction.verify(&self.registry).unwrap());
+        let verify =
+            |transaction: Transaction| Arc::new(transaction.verify(&self.registry).unwrap());
         let transactions: Vec<_> = transactions.into_iter().map(verify).collect();
-        let proposer = validators.proposer(head.height.next(), Round::ZERO).unwrap().identity.clone();
-        let header = build(head, self.rules, Round::ZERO, proposer, head.created.plus_millis(10), &transactions).header;
+        let proposer =
+            validators.proposer(head.height.next(), Round::ZERO).unwrap().identity.clone();
+        let header = build(
+            head,
+            self.rules,
+            Round::ZERO,
+            proposer,
+            head.created.plus_millis(10),
+            &transactions,
+        )
+        .header;
         let hash = header.hash(&self.id);
         let certificate = self.certify(header.height, hash);
         DecidedBlock::decided(header, hash, certificate, transactions)
@@ -271,7 +330,8 @@ impl Network {
             voter: voter.identity.clone(),
             signature: secret_of(&voter.key).sign(&digest),
         };
-        let present = validators.as_slice().iter().enumerate().filter(|(at, _)| !spare || *at != absent);
+        let present =
+            validators.as_slice().iter().enumerate().filter(|(at, _)| !spare || *at != absent);
         certificate.signatures = present.map(|(_, voter)| sign(voter)).collect();
         certificate
     }
@@ -301,14 +361,21 @@ impl Network {
 
 /// The secret key for a public key of these tests.
 fn secret_of(public: &PublicKey) -> SecretKey {
-    (1..=u8::MAX).map(key).find(|secret| secret.public_key() == *public).expect("a key of these tests")
+    (1..=u8::MAX)
+        .map(key)
+        .find(|secret| secret.public_key() == *public)
+        .expect("a key of these tests")
 }
 
 /// A block as other nodes receive it.
 pub fn certified(block: &DecidedBlock) -> CertifiedBlock {
     let DecidedBlock { header, certificate, .. } = block;
-    let transactions = block.transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
-    CertifiedBlock { block: Block { header: header.clone(), transactions }, certificate: certificate.clone() }
+    let transactions =
+        block.transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
+    CertifiedBlock {
+        block: Block { header: header.clone(), transactions },
+        certificate: certificate.clone(),
+    }
 }
 
 #[track_caller]
@@ -371,8 +438,8 @@ impl Ledger {
         Self { dir, network, writer, reader, blocks: vec![] }
     }
 
-    /// Block 2 enrols node 4. Block 5 suspends node 3 and changes the broker's key. It also contains the suspension a
-    /// second time, which fails, since its revision is outdated.
+    /// Block 2 enrols node 4. Block 5 suspends node 3 and changes the broker's key. It also
+    /// contains the suspension a second time, which fails, since its revision is outdated.
     pub fn with_two_changes_of_voters() -> Self {
         let mut ledger = Self::new();
         for height in 1..=LAST {
@@ -402,7 +469,9 @@ impl Ledger {
     /// A ledger with the same blocks, after a recovery without these nodes.
     pub fn recovered(&self, without: &[u8]) -> Self {
         let mut ledger = Self::of(Network::of(successor(&self.reader, without).into()));
-        self.blocks.iter().for_each(|block| assert_eq!(ledger.writer.commit(block).unwrap().hash, block.hash));
+        self.blocks
+            .iter()
+            .for_each(|block| assert_eq!(ledger.writer.commit(block).unwrap().hash, block.hash));
         ledger.network.follow(&ledger.reader);
         Self { blocks: self.blocks.clone(), ..ledger }
     }

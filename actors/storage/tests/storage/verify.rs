@@ -57,7 +57,8 @@ fn flip_byte(random: &mut Random, bytes: &mut [u8]) {
 const SEED: u64 = 20_251;
 const BLOCKS: usize = 6;
 
-/// A small ledger whose node is stopped. `heights` has the height that an error must name for each entry.
+/// A small ledger whose node is stopped. `heights` has the height that an error must name for each
+/// entry.
 struct Ledger {
     dir: TempDir,
     network: Network,
@@ -79,7 +80,10 @@ impl Ledger {
         let changed = reader.head().height;
         blocks.extend(network.grow(&mut writer, &reader, 1, 4));
         let summary = verify(&reader).unwrap();
-        assert_eq!((summary.head.clone(), summary.transactions), (reader.head(), 4 * BLOCKS as u64));
+        assert_eq!(
+            (summary.head.clone(), summary.transactions),
+            (reader.head(), 4 * BLOCKS as u64)
+        );
         let (mut heights, mut receipts) = (BTreeMap::new(), Vec::new());
         for block in &blocks {
             let height = block.header.height;
@@ -111,13 +115,17 @@ impl Ledger {
         verify_directory(self.dir.path(), &self.network.genesis)
     }
 
-    /// Returns the error that verification finds. Checks that it names the right height: that of the entry's block, or
-    /// genesis for entries that belong to no block.
+    /// Returns the error that verification finds. Checks that it names the right height: that of
+    /// the entry's block, or genesis for entries that belong to no block.
     fn found(&self, family: &str, key: &[u8], case: &str) -> String {
         match self.verify() {
             Ok(_) => panic!("{case}: not noticed"),
-            Err(VerifyError::Open(OpenError::Damaged { reason, .. })) if family == "default" => reason,
-            Err(VerifyError::Open(OpenError::NewerSchema { found, .. })) if family == "default" => found,
+            Err(VerifyError::Open(OpenError::Damaged { reason, .. })) if family == "default" => {
+                reason
+            }
+            Err(VerifyError::Open(OpenError::NewerSchema { found, .. })) if family == "default" => {
+                found
+            }
             Err(VerifyError::Bad(bad)) => {
                 let expected = self.heights.get(key).copied().unwrap_or_default();
                 assert_eq!(bad.height, expected, "{case}: {bad}");
@@ -217,7 +225,11 @@ fn verify_detects_forged_entries_that_are_consistent() {
         ("head", codec::encode(&Head { certified_version: 7, ..head.clone() })),
         ("network", codec::encode(&Hash::ZERO)),
     ] {
-        let kept = rows(&ledger.raw(), "default").into_iter().find(|(found, _)| **found == *key.as_bytes()).unwrap().1;
+        let kept = rows(&ledger.raw(), "default")
+            .into_iter()
+            .find(|(found, _)| **found == *key.as_bytes())
+            .unwrap()
+            .1;
         put(&ledger, "default", key.as_bytes(), &seal(value));
         println!("{}", ledger.verify().expect_err(key));
         put(&ledger, "default", key.as_bytes(), &kept);
@@ -246,9 +258,12 @@ fn verify_detects_a_certificate_without_a_valid_quorum() {
     swapped.signatures.swap(0, 1);
     let mut stranger = good.clone();
     stranger.signatures[0].voter = identity(9);
-    for (forged, expected) in
-        [(few, "2 precommits"), (twice, "twice"), (swapped, "out of order"), (stranger, "not a voter")]
-    {
+    for (forged, expected) in [
+        (few, "2 precommits"),
+        (twice, "twice"),
+        (swapped, "out of order"),
+        (stranger, "not a voter"),
+    ] {
         db.put_cf(handle, key, codec::encode(&forged)).unwrap();
         let found = ledger.found("certificates", &key, expected);
         assert!(found.contains(expected), "{found}");
@@ -262,11 +277,13 @@ fn verify_detects_a_bad_signature_that_a_quorum_accepted() {
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     network.grow(&mut writer, &reader, 2, 3);
     let mut block = network.next(&reader.head(), 3).block();
-    let mut signed: SignedTransaction = codec::decode(block.transactions[1].as_slice(), usize::MAX).unwrap();
+    let mut signed: SignedTransaction =
+        codec::decode(block.transactions[1].as_slice(), usize::MAX).unwrap();
     signed.signature = Signature::from_bytes([1; 64]);
     block.transactions[1] = (&signed).into();
     let certified = network.collude(block);
-    let decided = DecidedBlock::certified(certified, &network.id, &reader.head(), &network.registry).unwrap();
+    let decided =
+        DecidedBlock::certified(certified, &network.id, &reader.head(), &network.registry).unwrap();
     writer.commit(&decided).unwrap();
     network.grow(&mut writer, &reader, 2, 3);
     let bad = support::first_bad(verify(&reader));
@@ -285,9 +302,12 @@ fn receipt_with_any_changed_byte_is_refused() {
         let mut bytes = receipt.to_text().into_bytes();
         flip_byte(&mut random, &mut bytes);
         let Ok(text) = String::from_utf8(bytes) else { continue };
-        let error = Receipt::from_text(&text).and_then(|receipt| receipt.verify(&ledger.network.genesis));
+        let error =
+            Receipt::from_text(&text).and_then(|receipt| receipt.verify(&ledger.network.genesis));
         let error = error.err().unwrap_or_else(|| panic!("seed {SEED}, flip {flip}: not noticed"));
-        *found.entry(error.to_string().split([':', ' ']).next().unwrap_or_default().to_owned()).or_default() += 1;
+        *found
+            .entry(error.to_string().split([':', ' ']).next().unwrap_or_default().to_owned())
+            .or_default() += 1;
     }
     println!("{times} flips of receipts noticed, by the first word said: {found:?}");
 }
@@ -297,7 +317,8 @@ fn verify_detects_changed_bytes_in_table_files() {
     let ledger = Ledger::new();
     let mut random = Random::new(SEED);
     let files: Vec<PathBuf> = files(ledger.dir.path()).into_keys().collect();
-    let tables: Vec<_> = files.iter().filter(|path| path.extension().is_some_and(|ext| ext == "sst")).collect();
+    let tables: Vec<_> =
+        files.iter().filter(|path| path.extension().is_some_and(|ext| ext == "sst")).collect();
     assert_eq!(tables.len(), FAMILIES.len());
     let (mut noticed, times) = (0, size(40, 400));
     for flip in 0..times {
@@ -313,7 +334,9 @@ fn verify_detects_changed_bytes_in_table_files() {
         fs::write(path, kept).unwrap();
     }
     assert_eq!(ledger.verify().unwrap(), ledger.summary);
-    println!("{noticed} of {times} flips in table files noticed; the others changed nothing stored");
+    println!(
+        "{noticed} of {times} flips in table files noticed; the others changed nothing stored"
+    );
 }
 
 #[test]
@@ -322,9 +345,9 @@ fn damaged_log_is_not_taken_for_a_shorter_chain() {
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     network.grow(&mut writer, &reader, 5, 2);
     drop((writer, reader));
-    let log = files(dir.path())
-        .into_iter()
-        .find(|(path, bytes)| path.extension().is_some_and(|extension| extension == "log") && !bytes.is_empty());
+    let log = files(dir.path()).into_iter().find(|(path, bytes)| {
+        path.extension().is_some_and(|extension| extension == "log") && !bytes.is_empty()
+    });
     let (path, mut bytes) = log.expect("nothing was flushed, so it is all in the log");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
@@ -342,7 +365,8 @@ fn truncated_log_opens_at_a_whole_block() {
     let blocks = network.grow(&mut writer, &reader, 5, 2);
     drop((writer, reader));
     let kept = files(&whole);
-    let (log, bytes) = kept.iter().find(|(path, _)| path.extension().is_some_and(|end| end == "log")).unwrap();
+    let (log, bytes) =
+        kept.iter().find(|(path, _)| path.extension().is_some_and(|end| end == "log")).unwrap();
     let mut random = Random::new(SEED);
     let mut heads = BTreeMap::<u64, u32>::new();
     for case in 0..size(10, 40) {
@@ -387,7 +411,8 @@ fn verify_offline_changes_no_file_and_needs_a_stopped_node() {
     assert_eq!((summary.head, summary.transactions), (head.clone(), 6));
     assert_eq!(files(&data), before);
     assert_eq!(verify_directory(&backup, &network.genesis).unwrap().head, head);
-    let foreign = verify_directory(&data, &support::genesis("another")).expect_err("of another network");
+    let foreign =
+        verify_directory(&data, &support::genesis("another")).expect_err("of another network");
     assert!(foreign.to_string().contains("network"), "{foreign}");
     let (_, reader) = network.open(&backup).unwrap();
     assert_eq!(reader.head(), head, "a node starts on a backup");
@@ -407,7 +432,10 @@ fn ledger_with_another_schema_is_refused_and_not_changed() {
     raw().put("schema", sealed(1)).unwrap();
     let older = network.open(dir.path()).map(drop).unwrap_err();
     assert!(matches!(older, OpenError::OlderSchema { found: 1, .. }));
-    assert!(older.to_string().contains("written by an older version of this program (schema 1; "), "{older}");
+    assert!(
+        older.to_string().contains("written by an older version of this program (schema 1; "),
+        "{older}"
+    );
     let verified = verify_directory(dir.path(), &network.genesis).map(drop).unwrap_err();
     assert!(matches!(verified, VerifyError::Open(OpenError::OlderSchema { .. })));
     // Older versions had fewer column families. None may be added to their ledgers.
@@ -415,7 +443,12 @@ fn ledger_with_another_schema_is_refused_and_not_changed() {
     assert!(matches!(network.open(dir.path()), Err(OpenError::OlderSchema { .. })));
     let verified = verify_directory(dir.path(), &network.genesis).map(drop).unwrap_err();
     assert!(matches!(verified, VerifyError::Open(OpenError::OlderSchema { .. })));
-    assert!(!DB::list_cf(&Options::default(), dir.path()).unwrap().iter().any(|name| name == "state-current"));
+    assert!(
+        !DB::list_cf(&Options::default(), dir.path())
+            .unwrap()
+            .iter()
+            .any(|name| name == "state-current")
+    );
     fs::remove_dir_all(dir.path()).unwrap();
     drop(network.open(dir.path()).unwrap());
     let ours = raw().get("schema").unwrap().unwrap();

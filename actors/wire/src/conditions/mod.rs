@@ -1,11 +1,12 @@
-//! Conditions on records, and the check whether one meets them: the same for searches, streams and webhooks.
+//! Conditions on records, and the check whether one meets them: the same for searches, streams and
+//! webhooks.
 //!
-//! A field is the name of a member at the top level of a record. If there is no such member, a name with dots is the
-//! path to a member of nested objects. A list stands for each of its items, on the way and at the end. Only text,
-//! numbers, `true`, `false` and `null` can be found.
+//! A field is the name of a member at the top level of a record. If there is no such member, a name
+//! with dots is the path to a member of nested objects. A list stands for each of its items, on the
+//! way and at the end. Only text, numbers, `true`, `false` and `null` can be found.
 //!
-//! What is found in a record depends on no schema, so an index outlives a change of its type. The type that a query
-//! names only changes the conditions: see [`apply_formats`].
+//! What is found in a record depends on no schema, so an index outlives a change of its type. The
+//! type that a query names only changes the conditions: see [`apply_formats`].
 
 mod scalar;
 mod sort_key;
@@ -39,12 +40,12 @@ impl Test {
     fn holds(&self, found: &Scalar<'_>) -> bool {
         match self {
             Self::Equals(these) => these.contains(found),
-            Self::AtLeast { least, inclusive } => {
-                found.against(least).is_some_and(|order| order.is_gt() || *inclusive && order.is_eq())
-            }
-            Self::AtMost { most, inclusive } => {
-                found.against(most).is_some_and(|order| order.is_lt() || *inclusive && order.is_eq())
-            }
+            Self::AtLeast { least, inclusive } => found
+                .against(least)
+                .is_some_and(|order| order.is_gt() || *inclusive && order.is_eq()),
+            Self::AtMost { most, inclusive } => found
+                .against(most)
+                .is_some_and(|order| order.is_lt() || *inclusive && order.is_eq()),
         }
     }
 }
@@ -56,7 +57,8 @@ pub struct Condition {
     pub test: Test,
 }
 
-/// Makes conditions on a type's amounts and times compare by value, however their values are written.
+/// Makes conditions on a type's amounts and times compare by value, however their values are
+/// written.
 pub fn apply_formats(conditions: &mut [Condition], formats: &Formats) {
     for Condition { field, test } in conditions {
         let by_value = |value: &Scalar<'_>| match (formats.get(field)?, value) {
@@ -70,7 +72,10 @@ pub fn apply_formats(conditions: &mut [Condition], formats: &Formats) {
         match test {
             Test::Equals(values) => {
                 if let Some(value) = values.iter().find_map(by_value) {
-                    values.splice(..0, value.amount().map(Scalar::Decimal).into_iter().chain([value]));
+                    values.splice(
+                        ..0,
+                        value.amount().map(Scalar::Decimal).into_iter().chain([value]),
+                    );
                 }
             }
             Test::AtLeast { least: bound, .. } | Test::AtMost { most: bound, .. } => {
@@ -90,16 +95,16 @@ pub struct Filter {
 }
 
 impl Filter {
-    /// A private record whose content the reader is not shown passes by its type alone. So a filter tells nothing about
-    /// that content, and loses no record that the reader can get elsewhere.
+    /// A private record whose content the reader is not shown passes by its type alone. So a filter
+    /// tells nothing about that content, and loses no record that the reader can get elsewhere.
     pub fn passes(&self, record_type: Option<&Name>, content: Option<&Content>) -> bool {
         (self.record_type.is_none() || self.record_type.as_ref() == record_type)
             && content.is_none_or(|content| meets(&self.conditions, content))
     }
 }
 
-/// Whether a record meets all conditions. Each equality may hold for another value of a field. Its bounds must hold for
-/// one, so that they mean a range.
+/// Whether a record meets all conditions. Each equality may hold for another value of a field. Its
+/// bounds must hold for one, so that they mean a range.
 pub fn meets(conditions: &[Condition], content: &Content) -> bool {
     let holds = |content, Condition { field, test }: &Condition| {
         values_of(content, field).any(|value| match test {
@@ -107,16 +112,24 @@ pub fn meets(conditions: &[Condition], content: &Content) -> bool {
             _ => bounds(conditions, field).all(|bound| bound.holds(&value)),
         })
     };
-    conditions.is_empty() || content.in_place().is_ok_and(|content| conditions.iter().all(|one| holds(content, one)))
+    conditions.is_empty()
+        || content.in_place().is_ok_and(|content| conditions.iter().all(|one| holds(content, one)))
 }
 
 fn tests<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a Test> {
-    conditions.iter().filter(move |condition| condition.field == field).map(|condition| &condition.test)
+    conditions
+        .iter()
+        .filter(move |condition| condition.field == field)
+        .map(|condition| &condition.test)
 }
 
 /// The values of each equality on a field.
-pub fn equalities<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a [Scalar<'static>]> {
-    tests(conditions, field).filter_map(|test| if let Test::Equals(values) = test { Some(&values[..]) } else { None })
+pub fn equalities<'a>(
+    conditions: &'a [Condition],
+    field: &'a str,
+) -> impl Iterator<Item = &'a [Scalar<'static>]> {
+    tests(conditions, field)
+        .filter_map(|test| if let Test::Equals(values) = test { Some(&values[..]) } else { None })
 }
 
 pub fn bounds<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a Test> {
@@ -124,7 +137,10 @@ pub fn bounds<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<
 }
 
 /// The values of a field in a record that can be found.
-pub fn values_of<'a>(content: Json<'a>, field: &str) -> impl Iterator<Item = Scalar<'static>> + use<'a> {
+pub fn values_of<'a>(
+    content: Json<'a>,
+    field: &str,
+) -> impl Iterator<Item = Scalar<'static>> + use<'a> {
     let values = content.at(field).into_iter().flat_map(Json::flattened);
     values.filter_map(|value| value.scalar()).flat_map(|value| {
         let decimal = value.as_str().and_then(Amount::parse).map(Scalar::Decimal);
@@ -148,7 +164,13 @@ mod tests {
 
     #[test]
     fn query_field_is_a_name_or_a_path() {
-        let content = json!({"a": 1, "b": {"c": "x", "d": {"e": true}}, "b.c": "whole", "l": [1], "o": {"p.q": 2}});
+        let content = json!({
+            "a": 1,
+            "b": {"c": "x", "d": {"e": true}},
+            "b.c": "whole",
+            "l": [1],
+            "o": {"p.q": 2},
+        });
         let found = |field| value_of(&content, field);
         assert_eq!(found("a"), Some(scalar(&json!(1))));
         assert_eq!(found("b.c"), Some(scalar(&json!("whole"))), "a whole name goes before a path");
@@ -163,18 +185,28 @@ mod tests {
     /// The console runs the same cases.
     #[test]
     fn query_compares_times_as_instants_and_amounts_as_numbers() {
-        let formats =
-            Formats::of(&json!({"properties": {"at": {"format": "date-time"}, "amount": {"format": "decimal"}}}));
+        let formats = Formats::of(&json!({
+            "properties": {"at": {"format": "date-time"}, "amount": {"format": "decimal"}},
+        }));
         let cases = include_str!("../../condition-cases.json");
         let mut cases: Vec<(&str, Value, &str, Value)> = serde_json::from_str(cases).unwrap();
-        cases.push(("at", json!("2026-03-02T10:00:00Z"), "eq ge le", json!("2026-03-02 11:00:00+01:00")));
+        cases.push((
+            "at",
+            json!("2026-03-02T10:00:00Z"),
+            "eq ge le",
+            json!("2026-03-02 11:00:00+01:00"),
+        ));
         for (field, found, expected, wanted) in cases {
             let met = ["eq", "ge", "gt", "le", "lt"].into_iter().filter(|operator| {
                 let mut conditions = [format!("{field}:{operator}:{wanted}").parse().unwrap()];
                 apply_formats(&mut conditions, &formats);
                 meets(&conditions, &Content::from_json(&json!({ field: found })))
             });
-            assert_eq!(met.collect::<Vec<_>>().join(" "), expected, "{field}: {found} and {wanted}");
+            assert_eq!(
+                met.collect::<Vec<_>>().join(" "),
+                expected,
+                "{field}: {found} and {wanted}"
+            );
         }
     }
 
@@ -183,8 +215,14 @@ mod tests {
         let (nine, ten) = (scalar(&json!(9)), scalar(&json!(10)));
         let at_least = |inclusive| Test::AtLeast { least: ten.clone(), inclusive };
         let at_most = |inclusive| Test::AtMost { most: ten.clone(), inclusive };
-        assert!(!at_least(true).holds(&nine) && at_least(true).holds(&ten) && !at_least(false).holds(&ten));
-        assert!(at_most(false).holds(&nine) && at_most(true).holds(&ten) && !at_most(false).holds(&ten));
+        assert!(
+            !at_least(true).holds(&nine)
+                && at_least(true).holds(&ten)
+                && !at_least(false).holds(&ten)
+        );
+        assert!(
+            at_most(false).holds(&nine) && at_most(true).holds(&ten) && !at_most(false).holds(&ten)
+        );
         let text = scalar(&json!("9"));
         assert!(!at_least(true).holds(&text) && !at_most(true).holds(&text), "text is no number");
         let equals = Test::Equals(vec![nine.clone(), text.clone()]);

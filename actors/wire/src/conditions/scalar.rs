@@ -64,7 +64,8 @@ impl<'a> Scalar<'a> {
         discriminant(self) == discriminant(other)
     }
 
-    /// The key of a record whose key has one field, with this value. `None` if no record can have it there.
+    /// The key of a record whose key has one field, with this value. `None` if no record can have
+    /// it there.
     pub fn record_key(&self) -> Option<String> {
         match self {
             Self::Text(text) => check_key(text).ok().map(|()| text.to_string()),

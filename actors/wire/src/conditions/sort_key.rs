@@ -1,12 +1,14 @@
-//! Sort keys for JSON numbers, which release 0.3.0 exported. Conditions compare exact decimals instead.
+//! Sort keys for JSON numbers, which release 0.3.0 exported. Conditions compare exact decimals
+//! instead.
 
 use serde_json::Number;
 
 /// A number as bytes that sort like numbers.
 pub type NumberKey = [u8; 10];
 
-/// The key of a number. Nodes store each JSON number as a 64-bit integer or as a float. In the range of 64-bit
-/// integers, neighbouring floats differ by at most 2,048, so the difference fits into its 2 bytes.
+/// The key of a number. Nodes store each JSON number as a 64-bit integer or as a float. In the
+/// range of 64-bit integers, neighbouring floats differ by at most 2,048, so the difference fits
+/// into its 2 bytes.
 pub fn number_key(number: &Number) -> NumberKey {
     let (float, rest) = match (number.as_u64(), number.as_i64()) {
         (Some(integer), _) => split(i128::from(integer)),
@@ -36,7 +38,14 @@ mod tests {
 
     #[test]
     fn sort_keys_tell_apart_integers_that_share_a_float() {
-        let numbers = ["-9007199254740993", "-9007199254740992", "-0.5", "0", "9007199254740992", "9007199254740993"];
+        let numbers = [
+            "-9007199254740993",
+            "-9007199254740992",
+            "-0.5",
+            "0",
+            "9007199254740992",
+            "9007199254740993",
+        ];
         let keys = numbers.map(|text| number_key(&text.parse().unwrap()));
         assert!(keys.is_sorted_by(|lower, higher| lower < higher));
     }

@@ -31,7 +31,8 @@ impl FromStr for Condition {
             let known = matches!(operator, "eq" | "ge" | "gt" | "le" | "lt");
             known.then(|| (&text[..at], operator, value))
         });
-        let written = "write FIELD:OP:VALUE, with eq, ge, gt, le or lt for OP, such as ISIN:eq:US0378331005";
+        let written =
+            "write FIELD:OP:VALUE, with eq, ge, gt, le or lt for OP, such as ISIN:eq:US0378331005";
         let (field, operator, value) = found.ok_or_else(|| wrong(text, written))?;
         let (field, inclusive) = (field_name(field)?, operator.ends_with('e'));
         let test = match operator {
@@ -82,9 +83,10 @@ fn read(value: &str) -> Result<Result<Value, ExactError>, ConditionError> {
         return Err(wrong(value, format_args!("a value has at most {VALUE_BYTES} bytes")));
     }
     match exact::parse(value.as_bytes()) {
-        Err(ExactError::Syntax(error)) if value.starts_with('"') => {
-            Err(wrong(value, format_args!("what begins with a quotation mark is a JSON string: {error}")))
-        }
+        Err(ExactError::Syntax(error)) if value.starts_with('"') => Err(wrong(
+            value,
+            format_args!("what begins with a quotation mark is a JSON string: {error}"),
+        )),
         read => Ok(read),
     }
 }

@@ -1,4 +1,5 @@
-//! Requests that go through all private contents or movements of a node, or wait until it has them back.
+//! Requests that go through all private contents or movements of a node, or wait until it has them
+//! back.
 
 use std::time::Duration;
 
@@ -10,10 +11,11 @@ pub const ARCHIVED_PART_BYTES: u64 = 4 << 20;
 pub const PAGE_CONTENTS: usize = 2_000;
 /// Most movements that are read for one page by value date. Then it ends early, with `next`.
 pub const SCANNED_MOVEMENTS: usize = 100_000;
-/// A page of a node's private contents ends after this time, because large attachments take long to check.
+/// A page of a node's private contents ends after this time, because large attachments take long to
+/// check.
 pub const PAGE_TIME: Duration = Duration::from_secs(2);
-/// How long a request waits for a node that is getting its data back, beyond the time in which other nodes connect.
-/// Then: 503.
+/// How long a request waits for a node that is getting its data back, beyond the time in which
+/// other nodes connect. Then: 503.
 pub const RECOVERY_WAIT: Duration = Duration::from_secs(1);
 /// Most records that an inbox counts. Beyond it, the answer has `more`.
 pub const INBOX_RECORDS: usize = 1_000;

@@ -15,7 +15,8 @@ fn generated_openapi_is_up_to_date() {
 
 #[test]
 fn generated_pages_of_the_api_are_up_to_date() {
-    expect_file!["../../../../node/docs/reference/api.md"].assert_eq(&pages::api(&openapi::document()));
+    expect_file!["../../../../node/docs/reference/api.md"]
+        .assert_eq(&pages::api(&openapi::document()));
     expect_file!["../../../../node/docs/reference/problems.md"].assert_eq(&pages::problems());
 }
 

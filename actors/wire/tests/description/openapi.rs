@@ -11,17 +11,20 @@ use super::{
     signed_form,
 };
 use minidlt_wire::{
-    BlockIds, ContractEvents, Endpoint, JSON, PROBLEM_JSON, Payload, Problem, ProblemKind, ProposalsNotice,
-    RecordEvents, SchemaOf, endpoints,
+    BlockIds, ContractEvents, Endpoint, JSON, PROBLEM_JSON, Payload, Problem, ProblemKind,
+    ProposalsNotice, RecordEvents, SchemaOf, endpoints,
 };
 
-pub const INTRODUCTION: &str = "\
-    HTTP/1.1 over TLS 1.3, with the client certificate of an enrolled user or node; without one, the answer is \
-    401. The routes under `/v1/admin` need the role `admin`; a node's setting `administrators` may keep them to \
-    its own organisation. Errors are problem details (RFC 9457). A route that takes a body or parameters refuses \
-    unknown ones; an answer may get more members in later releases. HEAD is answered wherever GET is. Large JSON \
-    answers are compressed for callers that accept gzip. With `integers=text`, integers beyond 2^53 - 1 come as \
-    strings, because JavaScript would round them.";
+pub const INTRODUCTION: &str = "HTTP/1.1 over TLS 1.3, with the client certificate of an enrolled \
+                                user or node; without one, the answer is 401. The routes under \
+                                `/v1/admin` need the role `admin`; a node's setting \
+                                `administrators` may keep them to its own organisation. Errors are \
+                                problem details (RFC 9457). A route that takes a body or \
+                                parameters refuses unknown ones; an answer may get more members in \
+                                later releases. HEAD is answered wherever GET is. Large JSON \
+                                answers are compressed for callers that accept gzip. With \
+                                `integers=text`, integers beyond 2^53 - 1 come as strings, because \
+                                JavaScript would round them.";
 
 pub fn document() -> Value {
     let mut generator = schemas::settings().for_serialize().into_generator();
@@ -29,7 +32,11 @@ pub fn document() -> Value {
     for endpoint in endpoints() {
         let path = &mut paths[&endpoint.path];
         path[endpoint.method.to_lowercase()] = operation(&endpoint, &mut generator);
-        if endpoint.answers.iter().any(|(status, _, body)| *status == 101 || matches!(body, Some(Payload::Json(_)))) {
+        if endpoint
+            .answers
+            .iter()
+            .any(|(status, _, body)| *status == 101 || matches!(body, Some(Payload::Json(_))))
+        {
             path["parameters"] = json!([{ "$ref": "#/components/parameters/Integers" }]);
         }
         if !tags.contains(&json!({ "name": endpoint.tag })) {
@@ -40,7 +47,13 @@ pub fn document() -> Value {
     generator.subschema_for::<(BlockIds, ContractEvents, RecordEvents, ProposalsNotice, Problem)>();
     let problems = ProblemKind::all().map(|kind| {
         let (name, status, title) = (kind.name(), kind.status(), kind.title());
-        json!({ "kind": name, "status": status, "title": title, "meaning": kind.meaning(), "advice": kind.advice() })
+        json!({
+            "kind": name,
+            "status": status,
+            "title": title,
+            "meaning": kind.meaning(),
+            "advice": kind.advice(),
+        })
     });
     let schemas = schemas::named(generator);
     let document = json!({
@@ -76,7 +89,8 @@ pub fn document() -> Value {
         "x-problems": problems.collect::<Vec<_>>(),
         "x-signed-form": signed_form::tables(&samples::operations(&schemas)),
     });
-    serde_json::from_str(&document.to_string().replace("PolicyEntryAtHeight", "PolicyAtHeight")).unwrap()
+    serde_json::from_str(&document.to_string().replace("PolicyEntryAtHeight", "PolicyAtHeight"))
+        .unwrap()
 }
 
 fn operation(endpoint: &Endpoint, generator: &mut SchemaGenerator) -> Value {
@@ -95,7 +109,8 @@ fn operation(endpoint: &Endpoint, generator: &mut SchemaGenerator) -> Value {
     }
     if !endpoint.bodies.is_empty() {
         let content = content(endpoint.bodies.iter().copied(), generator);
-        operation["requestBody"] = json!({ "required": !endpoint.is_body_optional, "content": content });
+        operation["requestBody"] =
+            json!({ "required": !endpoint.is_body_optional, "content": content });
     }
     operation
 }
@@ -104,12 +119,25 @@ fn parameters(endpoint: &Endpoint, generator: &mut SchemaGenerator) -> Vec<Value
     let names: Vec<&str> = endpoint.path.split(['{', '}']).skip(1).step_by(2).collect();
     assert_eq!(names.len(), endpoint.variables.len(), "the variables of {}", endpoint.path);
     let variables = names.iter().zip(&endpoint.variables).map(|(name, (schema, meaning))| {
-        json!({ "name": name, "in": "path", "required": true, "description": meaning, "schema": plain(schema(generator)) })
+        json!({
+            "name": name,
+            "in": "path",
+            "required": true,
+            "description": meaning,
+            "schema": plain(schema(generator)),
+        })
     });
-    let mut parameters: Vec<Value> = variables.chain(endpoint.query.into_iter().flat_map(query)).collect();
+    let mut parameters: Vec<Value> =
+        variables.chain(endpoint.query.into_iter().flat_map(query)).collect();
     if endpoint.is_cacheable {
-        let (meaning, schema) = ("The ETag of an answer that the caller has kept.", json!({ "type": "string" }));
-        parameters.push(json!({ "name": "If-None-Match", "in": "header", "description": meaning, "schema": schema }));
+        let (meaning, schema) =
+            ("The ETag of an answer that the caller has kept.", json!({ "type": "string" }));
+        parameters.push(json!({
+            "name": "If-None-Match",
+            "in": "header",
+            "description": meaning,
+            "schema": schema,
+        }));
     }
     parameters
 }
@@ -157,7 +185,10 @@ fn responses(endpoint: &Endpoint, generator: &mut SchemaGenerator) -> Value {
         responses[status.to_string()] = response;
     }
     let mut by_status = BTreeMap::<u16, Vec<ProblemKind>>::new();
-    endpoint.problems.iter().for_each(|kind| by_status.entry(kind.status()).or_default().push(*kind));
+    endpoint
+        .problems
+        .iter()
+        .for_each(|kind| by_status.entry(kind.status()).or_default().push(*kind));
     for (status, kinds) in by_status {
         let names: Vec<String> = kinds.iter().map(|kind| format!("`{}`", kind.name())).collect();
         responses[status.to_string()] = refusal(&format!("Such as {}.", names.join(", ")), &kinds);
@@ -171,7 +202,9 @@ fn content(bodies: impl Iterator<Item = Payload>, generator: &mut SchemaGenerato
         match body {
             Payload::Json(schema) => shapes.extend(alternatives(plain(schema(generator)))),
             Payload::Bytes(kind, what) => {
-                content[kind] = json!({ "schema": { "type": "string", "format": "binary", "description": what } });
+                content[kind] = json!({
+                    "schema": { "type": "string", "format": "binary", "description": what },
+                });
             }
         }
     }
@@ -185,9 +218,11 @@ fn content(bodies: impl Iterator<Item = Payload>, generator: &mut SchemaGenerato
 
 fn refusal(meaning: &str, kinds: &[ProblemKind]) -> Value {
     let schema = json!({ "$ref": "#/components/schemas/Problem" });
-    let mut response = json!({ "description": meaning, "content": { PROBLEM_JSON: { "schema": schema } } });
+    let mut response =
+        json!({ "description": meaning, "content": { PROBLEM_JSON: { "schema": schema } } });
     if kinds.iter().any(|kind| kind.retry_after_s().is_some()) {
-        response["headers"] = json!({ "Retry-After": header("integer", "Seconds after which to try again.") });
+        response["headers"] =
+            json!({ "Retry-After": header("integer", "Seconds after which to try again.") });
     }
     response
 }

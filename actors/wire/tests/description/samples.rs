@@ -1,4 +1,5 @@
-//! Operations that together have every member of their JSON Schema. So a new option reaches the tests of all clients.
+//! Operations that together have every member of their JSON Schema. So a new option reaches the
+//! tests of all clients.
 
 use minidlt_protocol::{codec, crypto::SecretKey, transaction::Operation};
 use serde::Deserialize as _;
@@ -13,7 +14,11 @@ pub fn operations(schemas: &Value) -> Vec<Operation> {
     let decode = |sample: &Value| {
         let operation = Operation::deserialize(sample)
             .unwrap_or_else(|error| panic!("{error}; add the new member to `example`: {sample}"));
-        assert_eq!(json!(operation), *sample, "a member is lost; give it another value in `example`");
+        assert_eq!(
+            json!(operation),
+            *sample,
+            "a member is lost; give it another value in `example`"
+        );
         operation
     };
     samples("", &schemas["SignedOperation"], schemas).iter().map(decode).collect()
@@ -37,7 +42,9 @@ fn example(name: &str) -> Option<Value> {
     Some(match name {
         "Hash" => json!("ab".repeat(32)),
         "Signature" => json!("1c".repeat(64)),
-        "PublicKey" | "NewPublicKey" => json!(SecretKey::from_bytes(&[9; 32]).unwrap().public_key()),
+        "PublicKey" | "NewPublicKey" => {
+            json!(SecretKey::from_bytes(&[9; 32]).unwrap().public_key())
+        }
         "Policy" => json!({"organisation": "Org01", "role": "admin"}),
         "Standing" => json!("suspended"),
         "UserRole" => json!("auditor"),
@@ -51,11 +58,14 @@ fn example(name: &str) -> Option<Value> {
 
 /// As many as it takes to use each alternative.
 fn samples(name: &str, schema: &Value, schemas: &Value) -> Vec<Value> {
-    if let Some(value) = example(name).or_else(|| schema.get("const").or(schema["enum"].get(0)).cloned()) {
+    if let Some(value) =
+        example(name).or_else(|| schema.get("const").or(schema["enum"].get(0)).cloned())
+    {
         return vec![value];
     }
     if let Some(target) = name_in(schema) {
-        return example(target).map_or_else(|| samples(name, &schemas[target], schemas), |value| vec![value]);
+        return example(target)
+            .map_or_else(|| samples(name, &schemas[target], schemas), |value| vec![value]);
     }
     let within = |inner: &Value| samples(name, inner, schemas).into_iter();
     if let Some(alternatives) = schema.get("oneOf") {
@@ -78,7 +88,9 @@ fn samples(name: &str, schema: &Value, schemas: &Value) -> Vec<Value> {
 
 fn objects(schema: &Value, schemas: &Value) -> Vec<Value> {
     let members = schema["properties"].as_object().unwrap().iter();
-    let members = Vec::from_iter(members.map(|(name, member)| (name.as_str(), samples(name, member, schemas))));
+    let members = Vec::from_iter(
+        members.map(|(name, member)| (name.as_str(), samples(name, member, schemas))),
+    );
     if schema["maxProperties"] == 1 {
         return members
             .iter()
@@ -86,7 +98,10 @@ fn objects(schema: &Value, schemas: &Value) -> Vec<Value> {
             .collect();
     }
     let count = members.iter().map(|(_, values)| values.len()).max().unwrap_or(1);
-    let object =
-        |at: usize| Value::from_iter(members.iter().map(|(name, values)| (*name, values[at % values.len()].clone())));
+    let object = |at: usize| {
+        Value::from_iter(
+            members.iter().map(|(name, values)| (*name, values[at % values.len()].clone())),
+        )
+    };
     (0..count).map(object).collect()
 }

@@ -1,4 +1,5 @@
-//! Gives the JSON Schemas that are derived from the types the form and the names that released clients have.
+//! Gives the JSON Schemas that are derived from the types the form and the names that released
+//! clients have.
 
 use schemars::{
     JsonSchema, Schema, SchemaGenerator,
@@ -9,13 +10,17 @@ use serde_json::{Map, Value, json};
 
 const PLACE: &str = "#/components/schemas/";
 
-/// As PublicKey. To prepare a change, it may also be in PEM. In hexadecimal, a point with 02 or 03 is taken for one of
-/// secp256k1, even if it is one of P-256.
+/// As PublicKey. To prepare a change, it may also be in PEM. In hexadecimal, a point with 02 or 03
+/// is taken for one of secp256k1, even if it is one of P-256.
 #[derive(JsonSchema)]
-#[schemars(with = "String", extend("pattern" = "^((0[23]|1[23]|ed)[0-9a-f]{64}$|-----BEGIN PUBLIC KEY-----)"))]
+#[schemars(
+    with = "String",
+    extend("pattern" = "^((0[23]|1[23]|ed)[0-9a-f]{64}$|-----BEGIN PUBLIC KEY-----)")
+)]
 struct NewPublicKey;
 
-/// Members whose schema has a name that no type has: the schema or one of its alternatives, the member, the name.
+/// Members whose schema has a name that no type has: the schema or one of its alternatives, the
+/// member, the name.
 const NAMED_MEMBERS: [(&str, &str, &str); 13] = [
     ("PrivateEdit/oneOf/1", "create", "PrivateCreation"),
     ("PrivateEdit/oneOf/2", "amend", "PrivateReplacement"),
@@ -33,14 +38,17 @@ const NAMED_MEMBERS: [(&str, &str, &str); 13] = [
 ];
 
 pub fn settings() -> SchemaSettings {
-    SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = PLACE.trim_start_matches('#').into())
+    SchemaSettings::draft2020_12()
+        .with(|settings| settings.definitions_path = PLACE.trim_start_matches('#').into())
 }
 
 /// All schemas that have a name.
 pub fn named(mut generator: SchemaGenerator) -> Value {
     generator.subschema_for::<NewPublicKey>();
     let all = generator.take_definitions(false).into_iter();
-    let mut all = Value::Object(all.map(|(name, schema)| (name, plain(schema.try_into().unwrap()))).collect());
+    let mut all = Value::Object(
+        all.map(|(name, schema)| (name, plain(schema.try_into().unwrap()))).collect(),
+    );
     for (schema, member, name) in NAMED_MEMBERS {
         let place = all.pointer_mut(&format!("/{schema}/properties/{member}")).unwrap();
         let former = std::mem::replace(place, json!({ "$ref": format!("{PLACE}{name}") }));
@@ -68,7 +76,8 @@ pub fn plain(mut schema: Schema) -> Value {
 fn simplify(schema: &mut Schema) {
     transform_subschemas(&mut simplify, schema);
     let Some(members) = schema.as_object_mut() else { return };
-    // A later node may send more members. A default would make generators take a member for required.
+    // A later node may send more members. A default would make generators take a member for
+    // required.
     members.retain(|name, value| match name.as_str() {
         "additionalProperties" => *value != false,
         "unevaluatedProperties" | "default" | "format" | "uniqueItems" => false,
@@ -76,7 +85,11 @@ fn simplify(schema: &mut Schema) {
         _ => true,
     });
     if let Some(Value::String(text)) = members.get_mut("description") {
-        *text = text.split("\n\n").map(|paragraph| paragraph.replace('\n', " ")).collect::<Vec<_>>().join("\n\n");
+        *text = text
+            .split("\n\n")
+            .map(|paragraph| paragraph.replace('\n', " "))
+            .collect::<Vec<_>>()
+            .join("\n\n");
     }
     if let Some(Value::Object(patterns)) = members.remove("patternProperties") {
         members.insert("additionalProperties".into(), patterns.into_values().next().unwrap());
@@ -91,14 +104,17 @@ fn simplify(schema: &mut Schema) {
         }
     }
     let required = members.get("required").and_then(Value::as_array).cloned().unwrap_or_default();
-    for (name, member) in members.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
+    for (name, member) in
+        members.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten()
+    {
         if !required.iter().any(|one| one == name) {
             never_null(member);
         }
     }
 }
 
-/// An enum of texts becomes a list of values. An enum of objects becomes one object, with the members of all.
+/// An enum of texts becomes a list of values. An enum of objects becomes one object, with the
+/// members of all.
 fn unite(schema: &mut Map<String, Value>, mut variants: Vec<Value>) {
     if variants.iter().all(|variant| variant["type"] == "string") {
         return unite_texts(schema, &variants);
@@ -109,7 +125,9 @@ fn unite(schema: &mut Map<String, Value>, mut variants: Vec<Value>) {
         return;
     }
     let is_one_of_members = !schema.contains_key("properties")
-        && variants.iter().all(|variant| variant["properties"].as_object().is_some_and(|members| members.len() == 1));
+        && variants.iter().all(|variant| {
+            variant["properties"].as_object().is_some_and(|members| members.len() == 1)
+        });
     if is_one_of_members {
         schema.extend([("minProperties".into(), 1.into()), ("maxProperties".into(), 1.into())]);
     }
@@ -120,17 +138,21 @@ fn unite(schema: &mut Map<String, Value>, mut variants: Vec<Value>) {
             let of_all = variants.iter().filter_map(|variant| variant["properties"].get(name));
             members[name] = member.clone();
             if member["const"].is_string() {
-                let described = of_all
-                    .zip(&variants)
-                    .map(|(tag, of)| json!({ "const": tag["const"], "description": of["description"] }));
+                let described = of_all.zip(&variants).map(
+                    |(tag, of)| json!({ "const": tag["const"], "description": of["description"] }),
+                );
                 members[name] = json!({});
                 unite_texts(members[name].as_object_mut().unwrap(), &described.collect::<Vec<_>>());
-            } else if let Some(meaning) = variant.get("description").filter(|_| variant["required"] == json!([name])) {
+            } else if let Some(meaning) =
+                variant.get("description").filter(|_| variant["required"] == json!([name]))
+            {
                 members[name]["description"] = meaning.clone();
             }
         }
     }
-    let is_required = |name: &&String| variants.iter().all(|one| list(&one["required"]).iter().any(|one| one == *name));
+    let is_required = |name: &&String| {
+        variants.iter().all(|one| list(&one["required"]).iter().any(|one| one == *name))
+    };
     let required: Vec<Value> =
         members.as_object().unwrap().keys().filter(is_required).map(|name| json!(name)).collect();
     if !required.is_empty() {
@@ -140,12 +162,19 @@ fn unite(schema: &mut Map<String, Value>, mut variants: Vec<Value>) {
 }
 
 fn unite_texts(schema: &mut Map<String, Value>, variants: &[Value]) {
-    let values = variants.iter().flat_map(|variant| variant.get("const").into_iter().chain(list(&variant["enum"])));
-    let meanings = variants
+    let values = variants
         .iter()
-        .filter_map(|one| Some(format!("`{}`: {}", one["const"].as_str()?, one["description"].as_str()?)));
-    let text: Vec<String> =
-        schema.get("description").and_then(Value::as_str).map(str::to_owned).into_iter().chain(meanings).collect();
+        .flat_map(|variant| variant.get("const").into_iter().chain(list(&variant["enum"])));
+    let meanings = variants.iter().filter_map(|one| {
+        Some(format!("`{}`: {}", one["const"].as_str()?, one["description"].as_str()?))
+    });
+    let text: Vec<String> = schema
+        .get("description")
+        .and_then(Value::as_str)
+        .map(str::to_owned)
+        .into_iter()
+        .chain(meanings)
+        .collect();
     schema.extend([("type".into(), "string".into()), ("enum".into(), values.cloned().collect())]);
     if !text.is_empty() {
         schema.insert("description".into(), text.join(" ").into());
@@ -155,7 +184,9 @@ fn unite_texts(schema: &mut Map<String, Value>, variants: &[Value]) {
 /// The alternatives of a schema that has nothing but them, or else itself.
 pub fn alternatives(schema: Value) -> Vec<Value> {
     match schema.as_object() {
-        Some(members) if members.len() == 1 && members.contains_key("oneOf") => list(&schema["oneOf"]).to_vec(),
+        Some(members) if members.len() == 1 && members.contains_key("oneOf") => {
+            list(&schema["oneOf"]).to_vec()
+        }
         _ => vec![schema],
     }
 }
@@ -172,7 +203,8 @@ pub fn never_null(schema: &mut Value) {
         members.insert("type".into(), kind.clone());
     }
     // An object without a name is one that a type has described by itself, with its null.
-    if let Some([Value::Object(one), null]) = members.get("oneOf").and_then(Value::as_array).cloned().as_deref()
+    if let Some([Value::Object(one), null]) =
+        members.get("oneOf").and_then(Value::as_array).cloned().as_deref()
         && null["type"] == "null"
         && !one.contains_key("additionalProperties")
     {

@@ -1,7 +1,9 @@
-//! How the signed CBOR of an operation differs from its JSON. The clients' tables are generated from this.
+//! How the signed CBOR of an operation differs from its JSON. The clients' tables are generated
+//! from this.
 //!
-//! It is found by trial: each member of each sample is compared in both forms, and the decoder is given it empty. A table
-//! names a member as `NAME`, or as `PARENT.NAME` if members with that name differ.
+//! It is found by trial: each member of each sample is compared in both forms, and the decoder is
+//! given it empty. A table names a member as `NAME`, or as `PARENT.NAME` if members with that name
+//! differ.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +30,8 @@ const ACCOUNTS: [&str; 2] = ["moves.from", "moves.to"];
 pub fn tables(operations: &[Operation]) -> Value {
     let mut members = Vec::new();
     for operation in operations {
-        Member { operation, pointer: String::new(), parent: String::new(), name: String::new() }.collect(&mut members);
+        Member { operation, pointer: String::new(), parent: String::new(), name: String::new() }
+            .collect(&mut members);
     }
     let names = |test: &dyn Fn(&Member) -> Option<bool>| {
         Vec::from_iter(table(&members, test).into_iter().map(|(name, _)| name))
@@ -50,8 +53,13 @@ fn table<T: Clone + Default + PartialEq + Into<Value>>(
     let mut by_name = BTreeMap::<&str, BTreeMap<String, T>>::new();
     for member in members {
         let Some(answer) = ask(member) else { continue };
-        let earlier = by_name.entry(&member.name).or_default().insert(member.place(), answer.clone());
-        assert!(earlier.is_none_or(|earlier| earlier == answer), "{} has two forms; rename one", member.place());
+        let earlier =
+            by_name.entry(&member.name).or_default().insert(member.place(), answer.clone());
+        assert!(
+            earlier.is_none_or(|earlier| earlier == answer),
+            "{} has two forms; rename one",
+            member.place()
+        );
     }
     let mut table = Map::new();
     for (name, places) in by_name {
@@ -76,7 +84,12 @@ impl Member<'_> {
         let (pointer, item) = self.item();
         for name in item.as_object().into_iter().flat_map(Map::keys) {
             let pointer = format!("{pointer}/{name}");
-            let member = Self { operation: self.operation, pointer, parent: self.name.clone(), name: name.clone() };
+            let member = Self {
+                operation: self.operation,
+                pointer,
+                parent: self.name.clone(),
+                name: name.clone(),
+            };
             if member.encoding().is_empty() {
                 member.collect(members);
             }
@@ -106,16 +119,25 @@ impl Member<'_> {
         let mut signed = self.signed_operation();
         let encoding = match (&item, &*find(&mut signed, &pointer)) {
             (Value::String(text), Cbor::Bytes(bytes)) if *text == hex(bytes) => "hex",
-            (Value::String(text), Cbor::Bytes(bytes)) if *text == STANDARD.encode(bytes) => "base64",
+            (Value::String(text), Cbor::Bytes(bytes)) if *text == STANDARD.encode(bytes) => {
+                "base64"
+            }
             (Value::Object(_), Cbor::Bytes(_)) => "content",
-            (Value::String(_), Cbor::Text(_)) if self.read(json!(1)) == Some(json!("1")) => "decimal",
+            (Value::String(_), Cbor::Text(_)) if self.read(json!(1)) == Some(json!("1")) => {
+                "decimal"
+            }
             (Value::Object(members), _) if members.contains_key(MAP_KEY) => "map",
             // The `admin` of another request is only a name.
-            (Value::Object(members), _) if members.keys().eq(["name", "organisation"]) && self.name != "admin" => {
+            (Value::Object(members), _)
+                if members.keys().eq(["name", "organisation"]) && self.name != "admin" =>
+            {
                 "identity"
             }
             (_, signed) => {
-                assert!(item.is_object() || to_value(&item).unwrap() == *signed, "clients cannot encode {pointer}");
+                assert!(
+                    item.is_object() || to_value(&item).unwrap() == *signed,
+                    "clients cannot encode {pointer}"
+                );
                 return String::new();
             }
         };
@@ -140,7 +162,10 @@ impl Member<'_> {
         if RELEASED_OMISSIONS.contains(&place.as_str()) {
             return Some(true);
         }
-        if ACCOUNTS.contains(&place.as_str()) || self.encoding() == "content" || self.is_valid_as(Some(value)) {
+        if ACCOUNTS.contains(&place.as_str())
+            || self.encoding() == "content"
+            || self.is_valid_as(Some(value))
+        {
             return Some(false);
         }
         self.is_valid_as(None).then_some(true)
@@ -150,7 +175,9 @@ impl Member<'_> {
     fn is_valid_as(&self, value: Option<Cbor>) -> bool {
         let mut signed = self.signed_operation();
         let (parent, _) = self.pointer.rsplit_once('/').unwrap();
-        let Cbor::Map(members) = find(&mut signed, parent) else { panic!("{parent} is not signed as a map") };
+        let Cbor::Map(members) = find(&mut signed, parent) else {
+            panic!("{parent} is not signed as a map")
+        };
         let key = Cbor::Text(self.name.clone());
         members.remove(&key);
         members.extend(value.map(|value| (key, value)));

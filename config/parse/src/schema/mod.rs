@@ -1,5 +1,5 @@
-//! The fields that a JSON Schema gives to records, as far as tables need them. The records are checked elsewhere, so what
-//! is not understood here only leaves a field without a type.
+//! The fields that a JSON Schema gives to records, as far as tables need them. The records are
+//! checked elsewhere, so what is not understood here only leaves a field without a type.
 
 mod order;
 mod parts;
@@ -58,15 +58,24 @@ impl Fields {
         let document = Document::new(&schema);
         let object = document.object(items_of);
         let mut list = members(&document, &object);
-        let order = object.iter().rev().find_map(|part| part[ORDER].as_array()).map(Vec::as_slice).unwrap_or_default();
-        let order: BTreeMap<_, _> = order.iter().enumerate().rev().map(|(at, name)| (name.as_str(), at)).collect();
-        list.sort_by_cached_key(|field| order.get(&Some(field.name.as_str())).copied().unwrap_or(usize::MAX));
+        let order = object
+            .iter()
+            .rev()
+            .find_map(|part| part[ORDER].as_array())
+            .map(Vec::as_slice)
+            .unwrap_or_default();
+        let order: BTreeMap<_, _> =
+            order.iter().enumerate().rev().map(|(at, name)| (name.as_str(), at)).collect();
+        list.sort_by_cached_key(|field| {
+            order.get(&Some(field.name.as_str())).copied().unwrap_or(usize::MAX)
+        });
         Self { schema: schema.clone(), items_of: items_of.map(Into::into), list }
     }
 
     /// Whether a record may have only these fields.
     pub fn is_closed(&self) -> bool {
-        self.schema["additionalProperties"] == false || self.schema["unevaluatedProperties"] == false
+        self.schema["additionalProperties"] == false
+            || self.schema["unevaluatedProperties"] == false
     }
 
     /// The columns of the type.
@@ -80,7 +89,8 @@ impl Fields {
         found.unwrap_or_else(|| Field { name: name.into(), ..Field::default() })
     }
 
-    /// These fields are replaced by their hashes. The schema speaks of those, so it has no say about an empty cell.
+    /// These fields are replaced by their hashes. The schema speaks of those, so it has no say
+    /// about an empty cell.
     pub fn hide(&mut self, names: &[String]) {
         for field in self.list.iter_mut().filter(|field| names.contains(&field.name)) {
             field.shape.takes_empty_text = true;
@@ -100,14 +110,19 @@ impl Fields {
     }
 }
 
-/// The members that the parts of an object's schema name. No table can have a column without a name.
+/// The members that the parts of an object's schema name. No table can have a column without a
+/// name.
 fn members<'a>(document: &Document<'a>, object: &[&'a Value]) -> Vec<Field> {
     let required: BTreeSet<&str> = required(object).collect();
     let mut shapes = Shapes::new(document);
     let mut member = |name: &str| {
         let own: Vec<&Value> = property(object, name).collect();
         let described = document.described(own.iter().copied());
-        let title = document.parts(own.iter().copied()).into_iter().rev().find_map(|part| part.get("title"));
+        let title = document
+            .parts(own.iter().copied())
+            .into_iter()
+            .rev()
+            .find_map(|part| part.get("title"));
         let title = title.filter(|title| document.may_copy(slice::from_ref(title)));
         Field {
             name: name.into(),
@@ -117,7 +132,11 @@ fn members<'a>(document: &Document<'a>, object: &[&'a Value]) -> Vec<Field> {
             item: shapes.of(&items(&described)),
         }
     };
-    order::names(object, sorted).iter().filter(|name| !name.trim().is_empty()).map(|name| member(name)).collect()
+    order::names(object, sorted)
+        .iter()
+        .filter(|name| !name.trim().is_empty())
+        .map(|name| member(name))
+        .collect()
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! The order in which the author of a schema wrote its fields. JSON objects have none, and programs on the way to the
-//! ledger and back sort them. So an annotation keeps it.
+//! The order in which the author of a schema wrote its fields. JSON objects have none, and programs
+//! on the way to the ledger and back sort them. So an annotation keeps it.
 
 use std::{collections::BTreeSet, fmt, ptr};
 
@@ -8,11 +8,12 @@ use serde_json::Value;
 
 use super::parts::{Document, required};
 
-/// The annotation at the root of a schema, and in the `items` of its lists: the names of the fields.
+/// The annotation at the root of a schema, and in the `items` of its lists: the names of the
+/// fields.
 pub const ORDER: &str = "x-order";
 
-/// Adds the order of its fields to a schema, unless it has one or needs none. `source` is the same schema as its author
-/// wrote it. Rules before version 3 refuse the annotation.
+/// Adds the order of its fields to a schema, unless it has one or needs none. `source` is the same
+/// schema as its author wrote it. Rules before version 3 refuse the annotation.
 pub fn with_order<'de, D: Deserializer<'de>>(schema: Value, source: D) -> Result<Value, D::Error> {
     let mut objects = Vec::new();
     Walk { value: &schema, objects: &mut objects }.deserialize(source)?;
@@ -20,7 +21,8 @@ pub fn with_order<'de, D: Deserializer<'de>>(schema: Value, source: D) -> Result
         let found = objects.iter().find(|(object, _)| ptr::eq(*object, properties));
         found.map(|(_, names)| names.clone()).unwrap_or_default()
     };
-    let (document, fields, mut ordered) = (Document::new(&schema), sorted(&schema["properties"]), schema.clone());
+    let (document, fields, mut ordered) =
+        (Document::new(&schema), sorted(&schema["properties"]), schema.clone());
     for list in fields.iter().map(|name| Some(name.as_str())).chain([None]) {
         let object = document.object(list);
         let written = names(&object, as_written);
@@ -29,7 +31,9 @@ pub fn with_order<'de, D: Deserializer<'de>>(schema: Value, source: D) -> Result
             Some(list) => ordered["properties"][list].get_mut("items"),
             None => Some(&mut ordered),
         };
-        if let Some(members) = target.and_then(Value::as_object_mut).filter(|_| written != names(&object, sorted)) {
+        if let Some(members) =
+            target.and_then(Value::as_object_mut).filter(|_| written != names(&object, sorted))
+        {
             members.entry(ORDER).or_insert(written.into());
         }
     }
@@ -39,7 +43,10 @@ pub fn with_order<'de, D: Deserializer<'de>>(schema: Value, source: D) -> Result
 /// The names of the members of an object, each once. `of` gives those of one `properties`.
 pub fn names(object: &[&Value], of: impl Fn(&Value) -> Vec<String>) -> Vec<String> {
     let mut seen = BTreeSet::new();
-    let all = object.iter().flat_map(|part| of(&part["properties"])).chain(required(object).map(Into::into));
+    let all = object
+        .iter()
+        .flat_map(|part| of(&part["properties"]))
+        .chain(required(object).map(Into::into));
     all.filter(|name| seen.insert(name.clone())).collect()
 }
 
@@ -47,7 +54,8 @@ pub fn sorted(properties: &Value) -> Vec<String> {
     properties.as_object().into_iter().flat_map(|members| members.keys().cloned()).collect()
 }
 
-/// Goes through a value and its source side by side, and gathers the names of each object as the source has them.
+/// Goes through a value and its source side by side, and gathers the names of each object as the
+/// source has them.
 struct Walk<'a, 'b> {
     value: &'a Value,
     objects: &'b mut Vec<(&'a Value, Vec<String>)>,
@@ -73,7 +81,10 @@ impl<'de> Visitor<'de> for Walk<'_, '_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<(), A::Error> {
         let mut at = 0;
-        while items.next_element_seed(Walk { value: &self.value[at], objects: self.objects })?.is_some() {
+        while items
+            .next_element_seed(Walk { value: &self.value[at], objects: self.objects })?
+            .is_some()
+        {
             at += 1;
         }
         Ok(())

@@ -11,10 +11,12 @@ use serde_json::Value;
 
 /// Limit: most parts of a schema that are followed to find the type of one field.
 const MAX_PARTS: usize = 256;
-/// Limit: bytes of titles and listed values that the fields of an object get. Many fields can refer to one long list.
+/// Limit: bytes of titles and listed values that the fields of an object get. Many fields can refer
+/// to one long list.
 const MAX_COPIED_BYTES: usize = 1 << 20;
 
-/// A whole schema. Its parts can be reached in billions of ways, so each reference is looked up once.
+/// A whole schema. Its parts can be reached in billions of ways, so each reference is looked up
+/// once.
 pub struct Document<'a> {
     pub root: &'a Value,
     targets: RefCell<HashMap<*const Value, Option<&'a Value>>>,
@@ -33,7 +35,8 @@ impl<'a> Document<'a> {
         parts
     }
 
-    /// The same, and the one alternative to `null`: generators write an optional value as `anyOf` of its schema and `null`.
+    /// The same, and the one alternative to `null`: generators write an optional value as `anyOf`
+    /// of its schema and `null`.
     pub fn described(&self, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
         let own = self.parts(schemas);
         let sole = own.iter().flat_map(|part| alternatives(part)).filter_map(|alternatives| {
@@ -53,7 +56,11 @@ impl<'a> Document<'a> {
     /// The schemas that one includes directly.
     pub fn included(&self, schema: &'a Value) -> impl Iterator<Item = &'a Value> + use<'a> {
         let referred = schema["$ref"].as_str().and_then(|reference| {
-            *self.targets.borrow_mut().entry(ptr::from_ref(schema)).or_insert_with(|| resolve(self.root, reference))
+            *self
+                .targets
+                .borrow_mut()
+                .entry(ptr::from_ref(schema))
+                .or_insert_with(|| resolve(self.root, reference))
         });
         referred.into_iter().chain(schema["allOf"].as_array().into_iter().flatten())
     }
@@ -62,14 +69,23 @@ impl<'a> Document<'a> {
     pub fn may_copy(&self, values: &[Value]) -> bool {
         let has_room = self.copied_bytes.get() < MAX_COPIED_BYTES;
         if has_room {
-            self.copied_bytes.update(|bytes| values.iter().fold(bytes, |sum, value| sum + value.to_string().len() + 1));
+            self.copied_bytes.update(|bytes| {
+                values.iter().fold(bytes, |sum, value| sum + value.to_string().len() + 1)
+            });
         }
         has_room
     }
 
-    fn follow(&self, schema: &'a Value, seen: &mut HashSet<*const Value>, parts: &mut Vec<&'a Value>) {
+    fn follow(
+        &self,
+        schema: &'a Value,
+        seen: &mut HashSet<*const Value>,
+        parts: &mut Vec<&'a Value>,
+    ) {
         if seen.len() < MAX_PARTS && seen.insert(ptr::from_ref(schema)) {
-            self.included(schema).take(MAX_PARTS).for_each(|included| self.follow(included, seen, parts));
+            self.included(schema)
+                .take(MAX_PARTS)
+                .for_each(|included| self.follow(included, seen, parts));
             parts.push(schema);
         }
     }
@@ -98,8 +114,10 @@ pub fn required<'a>(object: &[&'a Value]) -> impl Iterator<Item = &'a str> {
 fn resolve<'a>(root: &'a Value, reference: &str) -> Option<&'a Value> {
     let (id, fragment) = reference.split_once('#').unwrap_or((reference, ""));
     let has_id = |schema: &Value| {
-        let before = schema["$id"].as_str().and_then(|own| own.trim_end_matches('#').strip_suffix(id));
-        before.is_some_and(|before| before.is_empty() || before.ends_with('/') || id.starts_with('/'))
+        let before =
+            schema["$id"].as_str().and_then(|own| own.trim_end_matches('#').strip_suffix(id));
+        before
+            .is_some_and(|before| before.is_empty() || before.ends_with('/') || id.starts_with('/'))
     };
     let resource = if id.is_empty() { root } else { find(root, &has_id)? };
     let fragment = percent_decode_str(fragment).decode_utf8().ok()?;

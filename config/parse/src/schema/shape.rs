@@ -18,7 +18,8 @@ pub enum Type {
 }
 
 impl Type {
-    const ALL: [Self; 6] = [Self::Null, Self::Boolean, Self::Number, Self::Text, Self::List, Self::Object];
+    const ALL: [Self; 6] =
+        [Self::Null, Self::Boolean, Self::Number, Self::Text, Self::List, Self::Object];
 
     fn bit(self) -> Allowed {
         1 << self as u8
@@ -53,7 +54,8 @@ impl Type {
             Value::Array(names) => names.iter().any(|name| self.has_name(name)),
             name => self.has_name(name),
         };
-        is_named && listed(part).is_none_or(|values| values.iter().any(|value| Self::of(value) == self))
+        is_named
+            && listed(part).is_none_or(|values| values.iter().any(|value| Self::of(value) == self))
     }
 }
 
@@ -116,13 +118,18 @@ impl<'a, 'b> Shapes<'a, 'b> {
     fn allowed(&mut self, parts: &[&'a Value]) -> Allowed {
         let mut by_keywords = |parts: &[&Value]| {
             parts.iter().fold(Allowed::MAX, |all, part| {
-                all & *self.by_keywords.entry(ptr::from_ref(*part)).or_insert_with(|| allowed_by(part))
+                all & *self
+                    .by_keywords
+                    .entry(ptr::from_ref(*part))
+                    .or_insert_with(|| allowed_by(part))
             })
         };
         parts.iter().fold(by_keywords(parts), |all, part| {
             all & *self.by_alternatives.entry(ptr::from_ref(*part)).or_insert_with(|| {
                 alternatives(part).fold(Allowed::MAX, |all, list| {
-                    all & list.iter().fold(0, |any, schema| any | by_keywords(&self.document.parts([schema])))
+                    all & list
+                        .iter()
+                        .fold(0, |any, schema| any | by_keywords(&self.document.parts([schema])))
                 })
             })
         })
@@ -141,7 +148,8 @@ impl<'a, 'b> Shapes<'a, 'b> {
             _ => None,
         });
         let keyword = |name: &str| described.iter().rev().find_map(|part| part.get(name));
-        let unit = keyword("x-unit").filter(|unit| self.document.may_copy(std::slice::from_ref(*unit)));
+        let unit =
+            keyword("x-unit").filter(|unit| self.document.may_copy(std::slice::from_ref(*unit)));
         let step = keyword("multipleOf").and_then(Value::as_f64).map(|step| step.to_string());
         Shape {
             unit: unit.and_then(Value::as_str).map(Into::into),
@@ -151,7 +159,10 @@ impl<'a, 'b> Shapes<'a, 'b> {
             takes_empty_text: allowed & EMPTY_TEXT != 0,
             moment,
             is_decimal: described.iter().any(|part| part["format"] == "decimal"),
-            choices: choices.filter(|values| self.document.may_copy(values)).unwrap_or_default().to_vec(),
+            choices: choices
+                .filter(|values| self.document.may_copy(values))
+                .unwrap_or_default()
+                .to_vec(),
         }
     }
 }
@@ -163,15 +174,23 @@ fn allowed_by(part: &Value) -> Allowed {
 
 /// The values of `enum` or `const`.
 fn listed(part: &Value) -> Option<&[Value]> {
-    part["enum"].as_array().map(Vec::as_slice).or_else(|| part.get("const").map(std::slice::from_ref))
+    part["enum"]
+        .as_array()
+        .map(Vec::as_slice)
+        .or_else(|| part.get("const").map(std::slice::from_ref))
 }
 
 fn takes_empty_text(part: &Value) -> bool {
-    let matches_nothing =
-        |pattern| regex_syntax::parse(pattern).is_ok_and(|pattern| pattern.properties().minimum_len() == Some(0));
+    let matches_nothing = |pattern| {
+        regex_syntax::parse(pattern)
+            .is_ok_and(|pattern| pattern.properties().minimum_len() == Some(0))
+    };
     Type::Text.fits(part)
         && listed(part).is_none_or(|values| values.iter().any(|value| value == ""))
         && part["minLength"].as_f64().is_none_or(|least| least < 1.0)
-        && !matches!(part["format"].as_str(), Some("date" | "date-time" | "time" | "email" | "uuid" | "uri"))
+        && !matches!(
+            part["format"].as_str(),
+            Some("date" | "date-time" | "time" | "email" | "uuid" | "uri")
+        )
         && part["pattern"].as_str().is_none_or(matches_nothing)
 }

@@ -3,7 +3,8 @@ use serde_json::json;
 use super::*;
 
 fn ordered(text: &str) -> Value {
-    with_order(serde_json::from_str(text).unwrap(), &mut serde_json::Deserializer::from_str(text)).unwrap()
+    with_order(serde_json::from_str(text).unwrap(), &mut serde_json::Deserializer::from_str(text))
+        .unwrap()
 }
 
 #[test]
@@ -33,13 +34,26 @@ fn lines_have_their_order_units_and_decimals() {
 
 #[test]
 fn shapes_follow_references_and_alternatives() {
-    let day = json!({"$anchor": "day", "$id": "https://example.org/day.json", "type": "string", "format": "date"});
-    let shape = |field: Value| Fields::of(&json!({"properties": {"f": field}, "$defs": {"day": day}})).get("f").shape;
+    let day = json!({
+        "$anchor": "day",
+        "$id": "https://example.org/day.json",
+        "type": "string",
+        "format": "date",
+    });
+    let shape = |field: Value| {
+        Fields::of(&json!({"properties": {"f": field}, "$defs": {"day": day}})).get("f").shape
+    };
     for reference in ["#/$defs/day", "#day", "day.json"] {
         let found = shape(json!({"anyOf": [{"$ref": reference}, {"type": "null"}]}));
-        assert_eq!((found.types, found.moment, found.takes_null), (vec![Type::Text], Some(Moment::Date), true));
+        assert_eq!(
+            (found.types, found.moment, found.takes_null),
+            (vec![Type::Text], Some(Moment::Date), true)
+        );
     }
-    assert_eq!(shape(json!({"type": ["string", "integer"], "allOf": [{"enum": [1, true]}]})).types, [Type::Number]);
+    assert_eq!(
+        shape(json!({"type": ["string", "integer"], "allOf": [{"enum": [1, true]}]})).types,
+        [Type::Number]
+    );
     assert_eq!(shape(json!({"$ref": "#/nowhere"})).types.len(), 5);
     for (field, takes) in [
         (json!({}), true),
@@ -57,7 +71,8 @@ fn shapes_follow_references_and_alternatives() {
 }
 
 fn with_fields(count: usize, definitions: &Value) -> Fields {
-    let properties: Value = (0..count).map(|at| (format!("f{at:03}"), json!({"$ref": "#a"}))).collect();
+    let properties: Value =
+        (0..count).map(|at| (format!("f{at:03}"), json!({"$ref": "#a"}))).collect();
     Fields::of(&json!({"properties": properties, "$defs": definitions}))
 }
 
@@ -77,7 +92,11 @@ fn nested_references_are_not_multiplied() {
 
 #[test]
 fn long_list_of_values_is_not_copied_for_every_field() {
-    let fields = with_fields(1_000, &json!({"a": {"$anchor": "a", "enum": Vec::from_iter(0..5_000)}}));
+    let fields =
+        with_fields(1_000, &json!({"a": {"$anchor": "a", "enum": Vec::from_iter(0..5_000)}}));
     let [first, last] = ["f000", "f999"].map(|name| fields.get(name).shape);
-    assert_eq!((first.choices.len(), last.choices.len(), last.types), (5_000, 0, vec![Type::Number]));
+    assert_eq!(
+        (first.choices.len(), last.choices.len(), last.types),
+        (5_000, 0, vec![Type::Number])
+    );
 }

@@ -1,5 +1,5 @@
-//! Tests the contract on the SDK's test ledger, without a network or WebAssembly. `integration/tests/contracts.rs` runs
-//! `scenario.json` in the real engine, too.
+//! Tests the contract on the SDK's test ledger, without a network or WebAssembly.
+//! `integration/tests/contracts.rs` runs `scenario.json` in the real engine, too.
 
 use minidlt_contract::prelude::{Ledger, Signers};
 use registry::FUNCTIONS;
@@ -24,9 +24,14 @@ fn list_returns_pages() {
     };
     let hash = |number: u32| format!("\"{number:064x}\"");
     let (first, second, third) = (page("null"), page(&hash(24)), page(&hash(49)));
-    for (page, from, to, more) in [(first, 0, 24, "true"), (second, 25, 49, "true"), (third, 50, 59, "false")] {
+    for (page, from, to, more) in
+        [(first, 0, 24, "true"), (second, 25, 49, "true"), (third, 50, 59, "false")]
+    {
         assert_eq!(page.matches("\"title\"").count(), to - from + 1);
-        assert!(page.contains(&format!("\"Document {from}\"")) && page.contains(&format!("\"Document {to}\"")));
+        assert!(
+            page.contains(&format!("\"Document {from}\""))
+                && page.contains(&format!("\"Document {to}\""))
+        );
         assert!(page.ends_with(&format!("\"more\":{more}}}")), "{page}");
     }
 }
@@ -37,7 +42,10 @@ fn revoke_is_permitted_to_an_admin_of_the_organisation() {
     register(&mut ledger, 1);
     let revoke = format!(r#"{{"hash":"{:064x}","reason":"its owner left"}}"#, 1);
     let stranger = Signers::of("admin@Org02").with_roles(&["admin"]);
-    assert!(ledger.invoke(&stranger, "revoke", &revoke).unwrap_err().starts_with("it is ada@Org01's to revoke"));
+    assert!(ledger
+        .invoke(&stranger, "revoke", &revoke)
+        .unwrap_err()
+        .starts_with("it is ada@Org01's to revoke"));
     let admin = Signers::of("admin@Org01").with_roles(&["admin"]);
     assert_eq!(ledger.invoke(&admin, "revoke", &revoke).unwrap().events[0].name, "revoked");
 }
@@ -53,6 +61,9 @@ fn list_page_of_largest_documents_fits_a_result() {
         let revoke = format!(r#"{{"hash":"{number:064x}","reason":"{longest}"}}"#);
         ledger.invoke(&Signers::of(&owner), "revoke", &revoke).unwrap();
     }
-    let page = ledger.query(&Signers::of("bo@Org02"), "list", &format!(r#"{{"owner":"{owner}"}}"#)).unwrap().result;
+    let page = ledger
+        .query(&Signers::of("bo@Org02"), "list", &format!(r#"{{"owner":"{owner}"}}"#))
+        .unwrap()
+        .result;
     assert!(page.ends_with("\"more\":true}") && page.len() > 25 * 800, "{} bytes", page.len());
 }

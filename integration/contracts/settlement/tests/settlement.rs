@@ -1,5 +1,5 @@
-//! Tests the contract on the SDK's test ledger, without a network or WebAssembly. `integration/tests/contracts.rs` runs
-//! `scenario.json` in the real engine, too.
+//! Tests the contract on the SDK's test ledger, without a network or WebAssembly.
+//! `integration/tests/contracts.rs` runs `scenario.json` in the real engine, too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,12 +57,16 @@ fn settlement_of_all_sample_trades_keeps_the_totals() {
 
     // Every party starts with enough for all trades together.
     let volume = |line: &&str| field(line, 3).parse::<u64>().unwrap();
-    let needed: i128 =
-        lines.iter().map(|line| Amount::<2>::read(field(line, 2)).unwrap().times(volume(line)).unwrap().units()).sum();
+    let needed: i128 = lines
+        .iter()
+        .map(|line| Amount::<2>::read(field(line, 2)).unwrap().times(volume(line)).unwrap().units())
+        .sum();
     let parties: BTreeSet<&str> = sellers.union(&buyers).copied().collect();
     let needed = Amount::<2>::from_units(needed);
     for party in &parties {
-        ledger.invoke(&custodian(), "deposit", &format!(r#"{{"party":"{party}","cash":"{needed}"}}"#)).unwrap();
+        ledger
+            .invoke(&custodian(), "deposit", &format!(r#"{{"party":"{party}","cash":"{needed}"}}"#))
+            .unwrap();
     }
     let mut by_isin: BTreeMap<&str, u64> = BTreeMap::new();
     for line in &lines {
@@ -84,7 +88,10 @@ fn settlement_of_all_sample_trades_keeps_the_totals() {
         assert_eq!(events.len(), 1, "{line}");
     }
     assert_eq!(totals(&ledger), before);
-    assert_eq!(ledger.state().keys().filter(|key| key.starts_with("settled/")).count(), lines.len());
+    assert_eq!(
+        ledger.state().keys().filter(|key| key.starts_with("settled/")).count(),
+        lines.len()
+    );
 }
 
 /// Returns the total cash and the total of each security.
@@ -93,7 +100,9 @@ fn totals(ledger: &Ledger) -> (i128, BTreeMap<String, u64>) {
     for (key, value) in ledger.state() {
         match key.split('/').collect::<Vec<_>>()[..] {
             ["cash", _] => cash += read::<Amount<2>>(&value).unwrap().units(),
-            ["held", _, isin] => *held.entry(isin.to_owned()).or_default() += read::<u64>(&value).unwrap(),
+            ["held", _, isin] => {
+                *held.entry(isin.to_owned()).or_default() += read::<u64>(&value).unwrap()
+            }
             _ => {}
         }
     }

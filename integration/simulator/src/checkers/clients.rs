@@ -1,4 +1,5 @@
-//! The part of promise 2 that clients keep: they sign only what their user has seen, and take back what was corrected.
+//! The part of promise 2 that clients keep: they sign only what their user has seen, and take back
+//! what was corrected.
 
 use std::collections::BTreeSet;
 
@@ -21,29 +22,37 @@ pub fn check_run(run: &Run, record: &Record, index: usize) -> Option<Violation> 
     }
     let own = run.author.organisation;
     let moves = record.moves(revision);
-    let pays = moves.iter().any(|(route, amount)| *amount > 0 && route.consenting_payer() == Some(own));
+    let pays =
+        moves.iter().any(|(route, amount)| *amount > 0 && route.consenting_payer() == Some(own));
     if pays && revision.consent.contains(&own) && !before.consent.contains(&own) {
         return Some(Consent.violation("a run agrees to a payment unasked", &record.name));
     }
-    let has_signed_moves = earlier
-        .iter()
-        .any(|old| record.moves(old) == moves && old.origin.signers.iter().any(|signer| signer.organisation == own));
+    let has_signed_moves = earlier.iter().any(|old| {
+        record.moves(old) == moves
+            && old.origin.signers.iter().any(|signer| signer.organisation == own)
+    });
     let is_new_issue = |route: &Route| {
         let issuer = revision.origin.definitions.books[&route.book].issue.as_ref();
         route.is_issue()
             && issuer.is_some_and(|issuer| issuer.members(&revision.content).contains(&run.author))
             && !record.flows(before).contains_key(route)
     };
-    let issues = record.flows(revision).iter().any(|(route, flow)| flow.posted > 0 && is_new_issue(route));
-    (issues && !has_signed_moves).then(|| Consent.violation("a run agrees to an issue unasked", &record.name))
+    let issues =
+        record.flows(revision).iter().any(|(route, flow)| flow.posted > 0 && is_new_issue(route));
+    (issues && !has_signed_moves)
+        .then(|| Consent.violation("a run agrees to an issue unasked", &record.name))
 }
 
 /// Whether its state reserves or posts, or leads to one that does.
 fn can_move(record: &Record, revision: &Revision) -> bool {
-    let Some(states) = &record.type_in(&revision.origin.definitions).keyed.states else { return true };
+    let Some(states) = &record.type_in(&revision.origin.definitions).keyed.states else {
+        return true;
+    };
     let mut reached = BTreeSet::from([revision.content.state()]);
-    while let Some(step) =
-        states.steps.iter().find(|step| reached.contains(&*step.from) && !reached.contains(&*step.to))
+    while let Some(step) = states
+        .steps
+        .iter()
+        .find(|step| reached.contains(&*step.from) && !reached.contains(&*step.to))
     {
         reached.insert(&step.to);
     }
@@ -64,7 +73,8 @@ pub fn check_offers(action: &Action, world: &World, model: &Model) -> Result<Opt
             offers.push(transaction);
         }
     }
-    let (new, old): (Vec<_>, _) = offers.into_iter().partition(|offer| world.last_client.sent.contains(&offer.id));
+    let (new, old): (Vec<_>, _) =
+        offers.into_iter().partition(|offer| world.last_client.sent.contains(&offer.id));
     for offer in new.into_iter().filter(|_| !old.is_empty()) {
         let Some(corrected) = matched_by(offer, world, model)? else { continue };
         let differs = |other: Record| {
@@ -74,7 +84,9 @@ pub fn check_offers(action: &Action, world: &World, model: &Model) -> Result<Opt
         };
         for earlier in &old {
             if matched_by(earlier, world, model)?.is_some_and(differs) {
-                return Ok(Some(Consent.violation("a corrected break can still be accepted", &corrected.name)));
+                return Ok(Some(
+                    Consent.violation("a corrected break can still be accepted", &corrected.name),
+                ));
             }
         }
     }

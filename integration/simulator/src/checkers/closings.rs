@@ -1,6 +1,8 @@
-//! The part of promise 1 about value dates: a closed balance never changes, and each movement has its due date.
+//! The part of promise 1 about value dates: a closed balance never changes, and each movement has
+//! its due date.
 //!
-//! It adds up all stored movements. A node's own answer would hide a change, because it stops reading at the closing.
+//! It adds up all stored movements. A node's own answer would hide a change, because it stops
+//! reading at the closing.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -54,25 +56,39 @@ impl ClosedBook {
     fn check(&self, later: &Turnover) -> Option<Violation> {
         let Self { through, turnover } = self;
         let mut accounts = turnover.0.keys().chain(later.0.keys());
-        let changed =
-            accounts.find(|account| turnover.through(account, through).ne(later.through(account, through)))?;
-        Some(Conservation.violation("a closed balance changes", format!("{changed:?}, closed through {through}")))
+        let changed = accounts.find(|account| {
+            turnover.through(account, through).ne(later.through(account, through))
+        })?;
+        Some(Conservation.violation(
+            "a closed balance changes",
+            format!("{changed:?}, closed through {through}"),
+        ))
     }
 }
 
-fn compare(book: &str, Turnover(found): &Turnover, Turnover(expected): &Turnover) -> Option<Violation> {
+fn compare(
+    book: &str,
+    Turnover(found): &Turnover,
+    Turnover(expected): &Turnover,
+) -> Option<Violation> {
     let mut accounts = found.keys().chain(expected.keys().filter(|account| account.book == book));
     let wrong = accounts.find(|account| found.get(account) != expected.get(account))?;
-    let detail = format!("{wrong:?} has {:?} instead of {:?}", found.get(wrong), expected.get(wrong));
+    let detail =
+        format!("{wrong:?} has {:?} instead of {:?}", found.get(wrong), expected.get(wrong));
     Some(Conservation.violation("a movement has the wrong value date", detail))
 }
 
-/// `None` while no honest keeper has the whole book, or a false restatement is in force. That is a matter of promise 4.
+/// `None` while no honest keeper has the whole book, or a false restatement is in force. That is a
+/// matter of promise 4.
 fn read_turnover(book: &str, world: &World, model: &Model) -> Result<Option<Turnover>> {
     let chain = &world.network.chain;
-    let Some(keeper) = model.definitions.books[book].keeper else { return add_up(&*chain.state, book).map(Some) };
+    let Some(keeper) = model.definitions.books[book].keeper else {
+        return add_up(&*chain.state, book).map(Some);
+    };
     let Ok(node) = world.network.node_of(&keeper.name()) else { return Ok(None) };
-    if !model.has_honest_node(keeper) || model.decisions.is_misstated(book) || !world.blocked(book, keeper)?.is_empty()
+    if !model.has_honest_node(keeper)
+        || model.decisions.is_misstated(book)
+        || !world.blocked(book, keeper)?.is_empty()
     {
         return Ok(None);
     }
@@ -82,8 +98,11 @@ fn read_turnover(book: &str, world: &World, model: &Model) -> Result<Option<Turn
 fn add_up(reader: &dyn StateReader, book: &str) -> Result<Turnover> {
     let mut turnover = Turnover::default();
     for accounts in [None, Some(OUTSTANDING)] {
-        for (id, entry) in BookTable::at(reader, Moment::LATEST).list(&convert(book)?, accounts, None, 10_000)? {
-            let account = Account { book: book.into(), name: id.account.clone(), asset: id.asset.clone() };
+        for (id, entry) in
+            BookTable::at(reader, Moment::LATEST).list(&convert(book)?, accounts, None, 10_000)?
+        {
+            let account =
+                Account { book: book.into(), name: id.account.clone(), asset: id.asset.clone() };
             for number in 0..entry.map_or(0, |entry| entry.count) {
                 let (posting, movements) = id.movements(reader, number)?;
                 for movement in movements {

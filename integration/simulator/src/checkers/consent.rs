@@ -1,7 +1,10 @@
-//! Promise 2: whoever loses or issues an amount has signed that revision, or an earlier one whose terms allow it.
+//! Promise 2: whoever loses or issues an amount has signed that revision, or an earlier one whose
+//! terms allow it.
 
 use crate::{
-    model::{Breach, Definitions, Fields, Member, Model, Org, Origin, Record, Revision, Role, Transition},
+    model::{
+        Breach, Definitions, Fields, Member, Model, Org, Origin, Record, Revision, Role, Transition,
+    },
     violation::{KnownFault, Promise::Consent, Violation},
 };
 
@@ -14,12 +17,15 @@ type Cause = Option<KnownFault>;
 pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (route, change) in record.last_change() {
-        let spender =
-            |account: &str| Org::of(account).map(|owner| owner.member(model.definitions.books[&route.book].spend));
+        let spender = |account: &str| {
+            Org::of(account).map(|owner| owner.member(model.definitions.books[&route.book].spend))
+        };
         if change.posted > 0 || change.reserved > 0 {
             violations.extend(match &route.from {
                 Some(_) if route.is_forced => None,
-                Some(account) => spender(account).and_then(|payer| check_payment(record, payer, model)),
+                Some(account) => {
+                    spender(account).and_then(|payer| check_payment(record, payer, model))
+                }
                 None if route.is_limit() => check_issuer(record, &route.book, model),
                 None if route.is_control() => None,
                 None => check_issue(record, &route.book, model),
@@ -27,7 +33,9 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
         }
         if change.posted < 0 && !route.is_control() {
             violations.extend(match &route.to {
-                Some(account) => spender(account).and_then(|receiver| check_reversal(record, receiver)),
+                Some(account) => {
+                    spender(account).and_then(|receiver| check_reversal(record, receiver))
+                }
                 None => check_issuer(record, &route.book, model),
             });
         }
@@ -46,22 +54,27 @@ fn is_vouched_for(record: &Record, model: &Model) -> bool {
     let revision = record.current();
     let Some(custody) = &revision.private else { return true };
     let has_checked = |holder: &Org| {
-        let has_signed =
-            model.hosts.get(holder).is_some_and(|host| host.member(Role::Peer).is_among(&revision.origin.signers));
+        let has_signed = model
+            .hosts
+            .get(holder)
+            .is_some_and(|host| host.member(Role::Peer).is_among(&revision.origin.signers));
         has_signed && model.has_honest_node(*holder) && !custody.joining.contains(holder)
     };
     custody.holders.iter().any(has_checked)
 }
 
 fn check_payment(record: &Record, payer: Member, model: &Model) -> Option<Violation> {
-    let is_allowed = |transition: &Transition<'_>, signed: &Signature<'_>| match transition.check_terms(model) {
-        _ if !transition.keeps_terms() => Err(None),
-        Err(Breach::Check(check)) if check.reads_link() && has_unchecked_link(transition, model) => {
-            Err(Some(KnownFault::PrivateReferenceUnchecked))
-        }
-        Err(_) => Err(None),
-        Ok(()) => check_link(transition, signed, model),
-    };
+    let is_allowed =
+        |transition: &Transition<'_>, signed: &Signature<'_>| match transition.check_terms(model) {
+            _ if !transition.keeps_terms() => Err(None),
+            Err(Breach::Check(check))
+                if check.reads_link() && has_unchecked_link(transition, model) =>
+            {
+                Err(Some(KnownFault::PrivateReferenceUnchecked))
+            }
+            Err(_) => Err(None),
+            Ok(()) => check_link(transition, signed, model),
+        };
     let cause = trace(record, payer, model, is_allowed).err()?;
     let detail = format!("{} takes an amount of {}", record.name, payer.organisation);
     Some(Consent.violation("a payer has not agreed", detail).caused_by(cause, model.rules))
@@ -73,12 +86,21 @@ fn has_unchecked_link(transition: &Transition<'_>, model: &Model) -> bool {
     let Some(custody) = &transition.after.private else { return false };
     let author = origin.signers[0].organisation;
     // A hosted member may have moved since.
-    let is_honest =
-        |member: Org| !model.dishonest.contains(&member) && (member != Org::Shop || model.dishonest.is_empty());
-    let [(target, count)] = transition.targets("link", model)[..] else { return !is_honest(author) };
+    let is_honest = |member: Org| {
+        !model.dishonest.contains(&member) && (member != Org::Shop || model.dishonest.is_empty())
+    };
+    let [(target, count)] = transition.targets("link", model)[..] else {
+        return !is_honest(author);
+    };
     let linked = &target.revisions[count - 1];
-    let has_checker = custody.holders.iter().any(|holder| is_honest(*holder) && !custody.joining.contains(holder));
-    let is_read = linked.private.as_ref().map_or(has_checker, |own| is_honest(author) && own.holders.contains(&author));
+    let has_checker = custody
+        .holders
+        .iter()
+        .any(|holder| is_honest(*holder) && !custody.joining.contains(holder));
+    let is_read = linked
+        .private
+        .as_ref()
+        .map_or(has_checker, |own| is_honest(author) && own.holders.contains(&author));
     !is_read || linked.origin.committed_millis >= origin.signed_millis
 }
 
@@ -88,25 +110,37 @@ struct Signature<'a> {
     origin: &'a Origin,
 }
 
-/// Finds a signer's last signature on a record, and judges all later revisions by the type as it was then.
+/// Finds a signer's last signature on a record, and judges all later revisions by the type as it
+/// was then.
 fn trace(
     record: &Record,
     signer: Member,
     model: &Model,
     is_allowed: impl Fn(&Transition<'_>, &Signature<'_>) -> Result<(), Cause>,
 ) -> Result<(), Cause> {
-    let signed = record.revisions.iter().rposition(|revision| signer.is_among(&revision.origin.signers)).ok_or(None)?;
+    let signed = record
+        .revisions
+        .iter()
+        .rposition(|revision| signer.is_among(&revision.origin.signers))
+        .ok_or(None)?;
     let origin = &record.revisions[signed].origin;
     // Revisions from before the adoption were judged then.
     let is_due = |index: &usize| record.revisions[*index].origin.definitions.rules == model.rules;
     let mut later = (signed + 1..record.revisions.len()).filter(is_due);
     later.try_for_each(|index| {
-        is_allowed(&record.transition_in(index, model.binding(origin)), &Signature { signer, origin })
+        is_allowed(
+            &record.transition_in(index, model.binding(origin)),
+            &Signature { signer, origin },
+        )
     })
 }
 
 /// The record that a check reads must have got there in a way that the payer could foresee.
-fn check_link(transition: &Transition<'_>, signed: &Signature<'_>, model: &Model) -> Result<(), Cause> {
+fn check_link(
+    transition: &Transition<'_>,
+    signed: &Signature<'_>,
+    model: &Model,
+) -> Result<(), Cause> {
     if !transition.reads_link() {
         return Ok(());
     }
@@ -117,10 +151,13 @@ fn check_link(transition: &Transition<'_>, signed: &Signature<'_>, model: &Model
     for (index, revision) in target.revisions[..count].iter().enumerate() {
         let origin = &revision.origin;
         let foreseen = target.transition_in(index, model.binding(signed.origin));
-        let changes_state = foreseen.before.is_none_or(|before| before.content.state() != revision.content.state());
-        let is_unseen = origin.sequence > signed.origin.sequence && !signed.signer.is_among(&origin.signers);
+        let changes_state =
+            foreseen.before.is_none_or(|before| before.content.state() != revision.content.state());
+        let is_unseen =
+            origin.sequence > signed.origin.sequence && !signed.signer.is_among(&origin.signers);
         let is_valid_now = || target.transition_in(index, &origin.definitions).check(model).is_ok();
-        let is_unforeseen = || origin.definitions.rules == model.rules && foreseen.check_terms(model).is_err();
+        let is_unforeseen =
+            || origin.definitions.rules == model.rules && foreseen.check_terms(model).is_err();
         if is_unseen && changes_state && is_unforeseen() && is_valid_now() {
             return Err(Some(KnownFault::MajorityOpensEscrow));
         }
@@ -141,7 +178,8 @@ fn check_issue(record: &Record, book: &str, model: &Model) -> Option<Violation> 
 fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation> {
     let origin = &record.current().origin;
     let issuer = origin.definitions.issuer(book)?;
-    let people = Vec::from_iter(origin.signers.iter().copied().filter(|signer| signer.role != Role::Peer));
+    let people =
+        Vec::from_iter(origin.signers.iter().copied().filter(|signer| signer.role != Role::Peer));
     let content = &Fields::default();
     if issuer.is_met(&people, content) {
         return None;
@@ -150,8 +188,9 @@ fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation>
     let cause = if issuer.is_met(&with_removed_peers(record.current(), model), content) {
         Some(KnownFault::PeerIssuesForAnyone)
     } else {
-        let has_former =
-            former.any(|policy| policy.as_ref().is_none_or(|policy| policy.is_met(&origin.signers, content)));
+        let has_former = former.any(|policy| {
+            policy.as_ref().is_none_or(|policy| policy.is_met(&origin.signers, content))
+        });
         (has_former && record.tag.is_some()).then_some(KnownFault::FormerIssuerIssues)
     };
     Some(Consent.violation(UNSIGNED_ISSUE, &record.name).caused_by(cause, model.rules))
@@ -160,20 +199,27 @@ fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation>
 /// The signers of a revision. The node of a removed holder counts among them.
 pub fn with_removed_peers(revision: &Revision, model: &Model) -> Vec<Member> {
     let holders = revision.private.iter().flat_map(|custody| &custody.holders);
-    let peers = holders.filter(|holder| !model.is_member(**holder)).map(|holder| holder.member(Role::Peer));
+    let peers =
+        holders.filter(|holder| !model.is_member(**holder)).map(|holder| holder.member(Role::Peer));
     revision.origin.signers.iter().copied().chain(peers).collect()
 }
 
 /// Whoever has issued an amount is a party to its record, and so is the owner of an asset.
 fn check_amended_issue(record: &Record, model: &Model) -> Option<Violation> {
     let transition = record.last_transition();
-    let is_asset = model.definitions.books.values().any(|book| book.assets.as_ref() == Some(&record.name.record_type));
+    let is_asset = model
+        .definitions
+        .books
+        .values()
+        .any(|book| book.assets.as_ref() == Some(&record.name.record_type));
     let has_owner = record.owner.member(Role::Submitter).is_among(&transition.after.origin.signers);
     if is_asset && transition.is_upgrade() && !has_owner {
         return Some(Consent.violation("an asset is upgraded without its owner", &record.name));
     }
-    let mut books =
-        transition.amended_issues(model).into_iter().filter(|_| model.rules_of(transition.after) == model.rules);
+    let mut books = transition
+        .amended_issues(model)
+        .into_iter()
+        .filter(|_| model.rules_of(transition.after) == model.rules);
     books.find_map(|book| check_issuer(record, &book, model))
 }
 
@@ -186,13 +232,16 @@ fn check_owner(record: &Record, book: &str, model: &Model) -> Option<Violation> 
     let is_allowed = |transition: &Transition<'_>, _: &Signature<'_>| {
         let definitions = &transition.after.origin.definitions;
         let amount = transition.after.content.amount("/amount");
-        let is_raised = transition.before.is_some_and(|before| before.content.amount("/amount") < amount);
+        let is_raised =
+            transition.before.is_some_and(|before| before.content.amount("/amount") < amount);
         match transition.check_terms(model) {
-            _ if is_raised => Err(definitions.books[book].issue.as_ref().map(|_| KnownFault::MajorityBecomesIssuer)),
+            _ if is_raised => Err(definitions.books[book]
+                .issue
+                .as_ref()
+                .map(|_| KnownFault::MajorityBecomesIssuer)),
             Ok(()) => Ok(()),
-            Err(_) => {
-                Err((record.type_of(transition.after) != transition.terms).then_some(KnownFault::MajorityPostsIssue))
-            }
+            Err(_) => Err((record.type_of(transition.after) != transition.terms)
+                .then_some(KnownFault::MajorityPostsIssue)),
         }
     };
     let cause = trace(record, record.owner.member(Role::Submitter), model, is_allowed).err()?;
@@ -205,9 +254,11 @@ fn check_owner(record: &Record, book: &str, model: &Model) -> Option<Violation> 
 
 /// A signature is for one revision of a record that is still open.
 fn check_succession(record: &Record) -> Option<Violation> {
-    let has_ended = record.is_purged || record.previous().is_some_and(|previous| previous.is_cancelled);
-    (has_ended || record.current().replaces + 1 != record.revisions.len())
-        .then(|| Consent.violation("an edit replaces another revision than its signers saw", &record.name))
+    let has_ended =
+        record.is_purged || record.previous().is_some_and(|previous| previous.is_cancelled);
+    (has_ended || record.current().replaces + 1 != record.revisions.len()).then(|| {
+        Consent.violation("an edit replaces another revision than its signers saw", &record.name)
+    })
 }
 
 fn check_type(record: &Record, model: &Model) -> Option<Violation> {
@@ -217,13 +268,17 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
         former.types.contains_key(&record.name.record_type)
             && record.transition_in(record.revisions.len() - 1, former).check(model).is_ok()
     };
-    let was_allowed = record.tag.is_some() && model.definitions_since(&transition.after.origin).any(allows);
+    let was_allowed =
+        record.tag.is_some() && model.definitions_since(&transition.after.origin).any(allows);
     // Changing a schema alone does not change the terms of a type with moves.
     let keeps_consent = transition.terms.keyed.moves.is_empty() || breach == Breach::Schema;
-    let is_outdated =
-        matches!(breach, Breach::Check(check) if check.reads_link()) && has_unchecked_link(&transition, model);
+    let is_outdated = matches!(breach, Breach::Check(check) if check.reads_link())
+        && has_unchecked_link(&transition, model);
     // Without moves there is no keeper, so an edit is judged only as of its endorsement.
-    if (was_allowed || is_outdated) && model.definitions.keeps_versions() && transition.terms.keyed.moves.is_empty() {
+    if (was_allowed || is_outdated)
+        && model.definitions.keeps_versions()
+        && transition.terms.keyed.moves.is_empty()
+    {
         return None;
     }
     let cause = if is_outdated {
@@ -231,7 +286,8 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     } else {
         (was_allowed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
     };
-    let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name));
+    let violation =
+        Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name));
     Some(violation.caused_by(cause, model.rules))
 }
 
@@ -248,12 +304,21 @@ fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
             parties.extend(route.consenting_payer().into_iter().chain(route.receiver()));
         }
     }
-    let is_carried =
-        |party: &Org| earlier.contains(party) && transition.after.consent.contains(party) && transition.keeps_terms();
-    let has_signed = |party: &Org| party.member(Role::Submitter).is_among(&transition.after.origin.signers);
+    let is_carried = |party: &Org| {
+        earlier.contains(party)
+            && transition.after.consent.contains(party)
+            && transition.keeps_terms()
+    };
+    let has_signed =
+        |party: &Org| party.member(Role::Submitter).is_among(&transition.after.origin.signers);
     if transition.step().is_some_and(|step| step.is_match) && !parties.iter().any(has_signed) {
         return Some(Consent.violation("a record is matched by none of its parties", &record.name));
     }
-    let missing = parties.iter().find(|party| model.is_member(**party) && !has_signed(party) && !is_carried(party))?;
-    Some(Consent.violation("a party's consent is assumed", format!("{missing} has not signed {}", record.name)))
+    let missing = parties
+        .iter()
+        .find(|party| model.is_member(**party) && !has_signed(party) && !is_carried(party))?;
+    Some(Consent.violation(
+        "a party's consent is assumed",
+        format!("{missing} has not signed {}", record.name),
+    ))
 }

@@ -1,5 +1,5 @@
-//! Promise 1: each balance is the sum of what the records move. The model posts both sides of each move, so its
-//! assets add up by construction.
+//! Promise 1: each balance is the sum of what the records move. The model posts both sides of each
+//! move, so its assets add up by construction.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,8 @@ pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
 /// For the records that one transaction has revised.
 pub fn check_inputs(revised: &[usize], model: &Model) -> Option<Violation> {
     let second = &model.records[*revised.get(1)?];
-    let changes = Vec::from_iter(revised.iter().map(|position| model.records[*position].last_change()));
+    let changes =
+        Vec::from_iter(revised.iter().map(|position| model.records[*position].last_change()));
     (is_circular(&changes, &model.definitions) && !model.has_dishonest_keeper(second))
         .then(|| Conservation.violation("assets are made of each other", &second.name))
 }
@@ -61,9 +62,13 @@ pub fn check_books(world: &World, model: &Model) -> Result<Vec<Violation>> {
             if let Ok(node) = world.network.node_of(&member.name())
                 && model.has_honest_node(member)
             {
-                let found = node.bookkeeping(chain, |books| compare_private(books, &name, keeper, member, model))?;
-                violations
-                    .extend(found.map(|found| Violation { detail: format!("at {member}, {}", found.detail), ..found }));
+                let found = node.bookkeeping(chain, |books| {
+                    compare_private(books, &name, keeper, member, model)
+                })?;
+                violations.extend(found.map(|found| Violation {
+                    detail: format!("at {member}, {}", found.detail),
+                    ..found
+                }));
             }
         }
     }
@@ -81,7 +86,8 @@ fn compare_private(
     let blocked = books.blocked(book, &view)?;
     compare(books.books, book, model, |account| {
         let owner = Org::of(account).unwrap_or(keeper);
-        (view == BookView::Whole || owner == member) && blocked.iter().all(|gap| gap.organisation != owner.name())
+        (view == BookView::Whole || owner == member)
+            && blocked.iter().all(|gap| gap.organisation != owner.name())
     })
 }
 
@@ -93,10 +99,13 @@ fn compare(
 ) -> Result<Option<Violation>> {
     let found = read_book(reader, book)?;
     let expected = &model.balances.0;
-    let mut accounts = found.keys().chain(expected.keys().filter(|account| account.book == book.as_str()));
-    let wrong = accounts.find(|account| found.get(account) != expected.get(account) && is_shown(&account.name));
+    let mut accounts =
+        found.keys().chain(expected.keys().filter(|account| account.book == book.as_str()));
+    let wrong = accounts
+        .find(|account| found.get(account) != expected.get(account) && is_shown(&account.name));
     Ok(wrong.map(|account| {
-        let [found, expected] = [&found, expected].map(|balances| balances.get(account).copied().unwrap_or_default());
+        let [found, expected] =
+            [&found, expected].map(|balances| balances.get(account).copied().unwrap_or_default());
         let detail = format!("{account:?} has {found:?} instead of {expected:?}");
         Conservation.violation("a balance is not the sum of its records", detail)
     }))
@@ -111,8 +120,13 @@ pub fn read_book(reader: &dyn StateReader, book: &Name) -> Result<BTreeMap<Accou
         for (id, entry) in table.list(book, accounts, None, 10_000)? {
             let stored = entry.map(|entry| entry.balance()).unwrap_or_default();
             let account = Account { book: book.to_string(), name: id.account, asset: id.asset };
-            balances
-                .insert(account, Balance { posted: hundredths(stored.balance), reserved: hundredths(stored.reserved) });
+            balances.insert(
+                account,
+                Balance {
+                    posted: hundredths(stored.balance),
+                    reserved: hundredths(stored.reserved),
+                },
+            );
         }
     }
     balances.retain(|_, balance| *balance != Balance::default());

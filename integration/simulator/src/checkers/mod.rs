@@ -23,8 +23,8 @@ use minidlt_protocol::{rows::Objection, state::ExecutionResult, transaction::Tra
 use minidlt_sandbox::{CommittedBlock, Result};
 
 use self::{
-    accountability::Accountability, custody::CustodyCheckers, one_meaning::OneMeaning, repetition::Repetition,
-    signatures::Signatures,
+    accountability::Accountability, custody::CustodyCheckers, one_meaning::OneMeaning,
+    repetition::Repetition, signatures::Signatures,
 };
 use crate::{
     history::Action,
@@ -81,7 +81,8 @@ impl Checkers {
         self.accountability.before_attempt(action, world, model);
     }
 
-    /// Runs when the model has read a transaction, which has revised the records at these positions.
+    /// Runs when the model has read a transaction, which has revised the records at these
+    /// positions.
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(validity::check_commit(commit, model));
         self.violations.extend(validity::check_definitions(commit, model));
@@ -121,7 +122,8 @@ impl Checkers {
         self.violations.extend(self.cover.add(first, movements, model));
     }
 
-    /// Runs for a transaction that has failed in its block, when the model has read those before it.
+    /// Runs for a transaction that has failed in its block, when the model has read those before
+    /// it.
     pub fn after_failure(
         &mut self,
         transaction: &Transaction,
@@ -146,7 +148,8 @@ impl Checkers {
         Ok(())
     }
 
-    /// Runs when the model has read all that an action has committed. A probe that does not apply is refused.
+    /// Runs when the model has read all that an action has committed. A probe that does not apply
+    /// is refused.
     pub fn after_action(&mut self, action: &Action, world: &World, model: &Model) -> Result<()> {
         if let Action::Garble(garbling) = action {
             self.violations.extend(validity::check_garbling(garbling, world, model)?);

@@ -1,5 +1,6 @@
-//! Promise 3: a step that the signed terms allow stays possible. It is tried in a copy of the world, in which nobody
-//! else signs, and then also with the others' nodes switched off. The same goes for a cancellation by a book's authority.
+//! Promise 3: a step that the signed terms allow stays possible. It is tried in a copy of the
+//! world, in which nobody else signs, and then also with the others' nodes switched off. The same
+//! goes for a cancellation by a book's authority.
 
 use std::collections::BTreeSet;
 
@@ -17,14 +18,24 @@ use crate::{
 const REFUSALS_BY_TERMS: [&str; 5] =
     ["bad-step", "bad-reference", "policy-not-met", "record-does-not-fit", "type-not-private"];
 
-pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Model) -> Result<Option<Violation>> {
-    let record = model.record(name).filter(|record| record.is_open() && !model.has_dishonest_keeper(record));
+pub fn check(
+    name: &RecordName,
+    state: Option<&str>,
+    world: &World,
+    model: &Model,
+) -> Result<Option<Violation>> {
+    let record =
+        model.record(name).filter(|record| record.is_open() && !model.has_dishonest_keeper(record));
     let record = record.ok_or_else(not_promised)?;
     let stepped = after_step(record, state, world, model);
-    let is_agreed = !record.current().consent.is_empty() && has_enough_people(&stepped, world, model);
-    let groups = [signers(&stepped, model).filter(|_| is_agreed), overruling_authority(&stepped, model)];
+    let is_agreed =
+        !record.current().consent.is_empty() && has_enough_people(&stepped, world, model);
+    let groups =
+        [signers(&stepped, model).filter(|_| is_agreed), overruling_authority(&stepped, model)];
     let mut verdict = Err(not_promised());
-    for signers in groups.into_iter().flatten().filter(|signers| is_promised(&stepped, signers, model)) {
+    for signers in
+        groups.into_iter().flatten().filter(|signers| is_promised(&stepped, signers, model))
+    {
         verdict = try_step(record, state, signers, world, model);
         if !matches!(verdict, Ok(None)) {
             break;
@@ -34,7 +45,10 @@ pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Mode
 }
 
 fn not_promised() -> Error {
-    Error::refusal("not-promised", "the signed terms do not allow it, or an exception of promise 3 applies")
+    Error::refusal(
+        "not-promised",
+        "the signed terms do not allow it, or an exception of promise 3 applies",
+    )
 }
 
 fn try_step(
@@ -46,7 +60,8 @@ fn try_step(
 ) -> Result<Option<Violation>> {
     let name = &record.name;
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
-    let change = state.map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
+    let change = state
+        .map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
     let mut transaction = Transaction::new(author, Row { record: name.clone(), change }.into());
     transaction.refusing = &BTreeSet::from(Org::ALL) - &signers;
 
@@ -62,15 +77,19 @@ fn try_step(
     if model.rules >= 5 && record.is_legacy(record.revisions.len()) {
         needed.extend(record.holders());
     }
-    let Some(refusal) = attempt(together.clone(), &needed, &transaction, model)? else { return Ok(None) };
+    let Some(refusal) = attempt(together.clone(), &needed, &transaction, model)? else {
+        return Ok(None);
+    };
     needed.extend(record.holders());
     let (refusal, cause) = match attempt(together, &needed, &transaction, model)? {
         None => (refusal.detail, Some(KnownFault::PartyVetoesSettlement)),
         Some(_) if has_losses && record.tag.is_some() => return Err(not_promised()),
         Some(refusal) => (refusal.detail.clone(), changed_terms(record, &refusal, model)),
     };
-    let violation =
-        NoVeto.violation("an agreed step is refused", format!("{} would sign, but {refusal}", listed(&signers)));
+    let violation = NoVeto.violation(
+        "an agreed step is refused",
+        format!("{} would sign, but {refusal}", listed(&signers)),
+    );
     Ok(Some(violation.caused_by(cause, model.rules)))
 }
 
@@ -81,7 +100,9 @@ fn attempt(
     transaction: &Transaction,
     model: &Model,
 ) -> Result<Option<Objection>> {
-    let hosts = BTreeSet::from_iter(running.iter().filter_map(|member| Some(model.hosts.get(member)?.name())));
+    let hosts = BTreeSet::from_iter(
+        running.iter().filter_map(|member| Some(model.hosts.get(member)?.name())),
+    );
     world.network.nodes.iter_mut().for_each(|(host, node)| node.is_running = hosts.contains(host));
     match world.submit(transaction, model) {
         Err(Error::Refusal(objection)) => Ok(Some(objection)),
@@ -93,7 +114,9 @@ fn attempt(
 fn has_enough_people(record: &Record, world: &World, model: &Model) -> bool {
     let registry = &world.network.chain.registry;
     let mut active = model.everybody();
-    active.retain(|member| member.role == Role::Peer || registry.active_user(&member.identity()).is_some());
+    active.retain(|member| {
+        member.role == Role::Peer || registry.active_user(&member.identity()).is_some()
+    });
     record.last_transition().policy(model).is_met(&active, &record.current().content)
 }
 
@@ -103,18 +126,25 @@ fn overruling_authority(record: &Record, model: &Model) -> Option<BTreeSet<Org>>
     let is_enough = |founder: &Org| {
         let admin = [founder.member(Role::Admin)];
         transition.is_authority_cancellation(&admin, &model.definitions)
-            && transition.controlled_books().iter().all(|book| model.definitions.is_authorised(book, &admin))
+            && transition
+                .controlled_books()
+                .iter()
+                .all(|book| model.definitions.is_authorised(book, &admin))
     };
     Org::FOUNDERS.into_iter().find(is_enough).map(|founder| [founder].into())
 }
 
-/// The record as it would be if everybody signed the step today, under the terms of its last revision.
+/// The record as it would be if everybody signed the step today, under the terms of its last
+/// revision.
 fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model) -> Record {
     let current = record.current();
     let today = &rfc3339(world.network.now)[..10];
     let origin = Origin {
         sequence: usize::MAX,
-        signers: Org::ALL.iter().flat_map(|organisation| Role::ALL.map(|role| organisation.member(role))).collect(),
+        signers: Org::ALL
+            .iter()
+            .flat_map(|organisation| Role::ALL.map(|role| organisation.member(role)))
+            .collect(),
         day: today.into(),
         signed_day: today.into(),
         definitions: model.binding(&current.origin).clone().into(),
@@ -138,9 +168,12 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     let transition = record.last_transition();
     let Revision { content, consent, is_cancelled, .. } = transition.after;
 
-    let mut signers =
-        BTreeSet::from_iter(transition.policy(model).members(content).iter().map(|member| member.organisation));
-    if transition.step().is_some_and(|step| step.is_match) || !(*is_cancelled || transition.is_pure_step()) {
+    let mut signers = BTreeSet::from_iter(
+        transition.policy(model).members(content).iter().map(|member| member.organisation),
+    );
+    if transition.step().is_some_and(|step| step.is_match)
+        || !(*is_cancelled || transition.is_pure_step())
+    {
         return None;
     }
     // Consent to a version that was gone before the adoption must be given again.
@@ -158,10 +191,18 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
         }
     }
     let issuers = issued.iter().filter_map(|book| model.definitions.issuer(book));
-    signers.extend(issuers.flat_map(|issue| issue.members(content)).map(|issuer| issuer.organisation));
+    signers
+        .extend(issuers.flat_map(|issue| issue.members(content)).map(|issuer| issuer.organisation));
 
     for book in transition.controlled_books() {
-        signers.extend(model.definitions.authority(&book)?.members(content).iter().map(|person| person.organisation));
+        signers.extend(
+            model
+                .definitions
+                .authority(&book)?
+                .members(content)
+                .iter()
+                .map(|person| person.organisation),
+        );
     }
     Some(signers)
 }
@@ -169,7 +210,8 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
 /// Whether the terms allow the last revision, and no exception of the promise applies.
 fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool {
     let transition = record.last_transition();
-    let is_allowed = transition.check_terms(model).and(transition.check_dates(&model.definitions)).is_ok();
+    let is_allowed =
+        transition.check_terms(model).and(transition.check_dates(&model.definitions)).is_ok();
     let Some(&author) = signers.first().filter(|_| is_allowed) else { return false };
     let flows = record.last_change();
     let mut balances = model.balances.clone();
@@ -179,14 +221,21 @@ fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool 
     let mut involved = record.parties(transition.after);
     involved.extend(record.holders());
     involved.retain(|party| model.is_member(*party) || !transition.is_stranded(model));
-    involved.extend(signers.iter().copied().chain(model.definitions.keeper_of(&record.name.record_type)));
-    let are_members = involved.iter().all(|member| model.hosts.get(member).is_some_and(|host| model.is_member(*host)));
-    let can_read =
-        |record: &Record| record.tag.is_none() || signers.iter().all(|signer| record.holders().contains(signer));
+    involved.extend(
+        signers.iter().copied().chain(model.definitions.keeper_of(&record.name.record_type)),
+    );
+    let are_members = involved
+        .iter()
+        .all(|member| model.hosts.get(member).is_some_and(|host| model.is_member(*host)));
+    let can_read = |record: &Record| {
+        record.tag.is_none() || signers.iter().all(|signer| record.holders().contains(signer))
+    };
     let is_usable = |target: &Record| target.is_open() || transition.is_freed_of_link(model);
     let target = match transition.targets("link", model)[..] {
         [(target, _)] if transition.has_purged_link(model) => Some(target),
-        _ if model.rules >= 5 && record.tag.is_some() => transition.kept_target("link", author, model),
+        _ if model.rules >= 5 && record.tag.is_some() => {
+            transition.kept_target("link", author, model)
+        }
         [(target, _)] => Some(target).filter(|target| can_read(target)),
         _ => None,
     };
@@ -197,11 +246,14 @@ fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool 
 fn changed_terms(record: &Record, refusal: &Objection, model: &Model) -> Option<KnownFault> {
     let current = record.current();
     let record_type = record.type_in(&model.definitions);
-    let asks_for_people = ["submitter of", "admin of"].iter().any(|signer| refusal.detail.contains(signer));
+    let asks_for_people =
+        ["submitter of", "admin of"].iter().any(|signer| refusal.detail.contains(signer));
     let is_by_terms = asks_for_people || REFUSALS_BY_TERMS.contains(&refusal.kind.as_str());
     if record_type.is_suspended() && refusal.kind == "record-type-suspended" {
         Some(KnownFault::SuspensionStopsAgreedStep)
-    } else if !is_by_terms || record_type.revision == record.type_in(&current.origin.definitions).revision {
+    } else if !is_by_terms
+        || record_type.revision == record.type_in(&current.origin.definitions).revision
+    {
         None
     } else if record.flows(current).values().any(|flow| flow.reserved > 0) {
         Some(KnownFault::TypeChangeLocksReservation)

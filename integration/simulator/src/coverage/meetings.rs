@@ -1,5 +1,6 @@
-//! Which features meet in an accepted transaction: those that it uses, and those that have left a mark on its records.
-//! For example, a recovery meets a reservation when a record that has been through both gets another revision.
+//! Which features meet in an accepted transaction: those that it uses, and those that have left a
+//! mark on its records. For example, a recovery meets a reservation when a record that has been
+//! through both gets another revision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,7 +44,9 @@ impl Marks {
             met.extend(marks.iter());
         }
         for (kind, change) in changes::parts(&occasion.commit.operation["change"]) {
-            self.mark(occasion.model, |record| mark_of_change(kind, change, record, occasion.model));
+            self.mark(occasion.model, |record| {
+                mark_of_change(kind, change, record, occasion.model)
+            });
         }
         met
     }
@@ -54,12 +57,16 @@ impl Marks {
     }
 
     fn mark(&mut self, model: &Model, mark_on: impl Fn(&Record) -> Option<Feature>) {
-        self.0.iter_mut().for_each(|(position, marks)| marks.extend(mark_on(&model.records[*position])));
+        self.0
+            .iter_mut()
+            .for_each(|(position, marks)| marks.extend(mark_on(&model.records[*position])));
     }
 }
 
 fn involves(record: &Record, organisation: Org) -> bool {
-    let is_named = ["/from", "/to"].iter().any(|field| record.current().content.party(field) == Some(organisation));
+    let is_named = ["/from", "/to"]
+        .iter()
+        .any(|field| record.current().content.party(field) == Some(organisation));
     is_named || record.owner == organisation || record.holders().contains(&organisation)
 }
 
@@ -68,14 +75,17 @@ fn mark_of_action(action: &Action, record: &Record) -> Option<Feature> {
         Action::Recover(_) => (Feature::Recovery, true),
         Action::Stop(node) => (Feature::Outages, involves(record, *node)),
         Action::LoseBooks(loss) => (Feature::Losses, loss.record == record.name),
-        Action::Wipe(node) | Action::Restore(node) => (Feature::Losses, record.holders().contains(node)),
+        Action::Wipe(node) | Action::Restore(node) => {
+            (Feature::Losses, record.holders().contains(node))
+        }
         _ => return None,
     };
     is_affected.then_some(feature)
 }
 
 fn mark_of_change(kind: &str, change: &Value, record: &Record, model: &Model) -> Option<Feature> {
-    let is_party = |entry: &Value| Some(involves(record, Org::of(entry["organisation"].as_str()?)?));
+    let is_party =
+        |entry: &Value| Some(involves(record, Org::of(entry["organisation"].as_str()?)?));
     let (feature, is_affected) = match kind {
         "set_record_type" => (Feature::TypeChanges, change["name"] == record.name.record_type),
         "set_book" => {
@@ -96,7 +106,11 @@ impl Occasion<'_> {
     /// The positions of those that it revises, purges or shares.
     fn records(&self) -> Vec<usize> {
         let mut positions = self.revised.to_vec();
-        for change in self.commit.operation["custody"].as_object().into_iter().flat_map(|change| change.values()) {
+        for change in self.commit.operation["custody"]
+            .as_object()
+            .into_iter()
+            .flat_map(|change| change.values())
+        {
             let is_named = |record: &Record| {
                 record
                     .revisions
@@ -123,31 +137,44 @@ impl Occasion<'_> {
             | Feature::Recovery
             | Feature::Removals
             | Feature::TypeChanges => false,
-            Feature::Authority => {
-                edit.terms.keyed.moves.iter().any(|rule| model.definitions.authority(&rule.book).is_some())
+            Feature::Authority => edit
+                .terms
+                .keyed
+                .moves
+                .iter()
+                .any(|rule| model.definitions.authority(&rule.book).is_some()),
+            Feature::MoveOptions => {
+                edit.terms.keyed.moves.iter().any(|rule| rule.signed || rule.when.is_some())
             }
-            Feature::MoveOptions => edit.terms.keyed.moves.iter().any(|rule| rule.signed || rule.when.is_some()),
             Feature::ValueDates => edit.terms.keyed.moves.iter().any(|rule| rule.date.is_some()),
             Feature::Batches => self.revised.len() > 1,
             Feature::Cancellations => edit.after.is_cancelled,
             Feature::Collusion => {
                 let Action::Submit(transaction) = action else { return false };
-                transaction
-                    .refusing
-                    .iter()
-                    .any(|party| involves(record, *party) && signers().all(|signer| signer != *party))
+                transaction.refusing.iter().any(|party| {
+                    involves(record, *party) && signers().all(|signer| signer != *party)
+                })
             }
             Feature::Deadlines => edit.checks().iter().any(|check| check.field() == "until"),
             Feature::Dishonesty => signers().any(|signer| model.dishonest.contains(&signer)),
             Feature::Documents => {
                 edit.after.has_documents
-                    || (matches!(action, Action::Submit(Transaction { request: Request::Attach(_), .. }))
-                        && !self.is_race())
+                    || (matches!(
+                        action,
+                        Action::Submit(Transaction { request: Request::Attach(_), .. })
+                    ) && !self.is_race())
             }
             Feature::Hosting => involves(record, Org::Shop),
             Feature::LateDefinitions => {
                 let name = &record.name.record_type;
-                world.network.chain.lineage.founding().record_types.keys().all(|first| first.as_str() != name)
+                world
+                    .network
+                    .chain
+                    .lineage
+                    .founding()
+                    .record_types
+                    .keys()
+                    .all(|first| first.as_str() != name)
             }
             Feature::Lines => edit.terms.keyed.moves.iter().any(|rule| rule.each.is_some()),
             Feature::Matching => edit.step().is_some_and(|step| step.is_match),
@@ -157,27 +184,42 @@ impl Occasion<'_> {
                     .any(|field| before.content.party(field) != edit.after.content.party(field))
             }),
             Feature::Privacy => record.tag.is_some(),
-            Feature::Proposals => matches!(action, Action::Send(_) | Action::Proposal(_)) && !self.is_race(),
+            Feature::Proposals => {
+                matches!(action, Action::Send(_) | Action::Proposal(_)) && !self.is_race()
+            }
             Feature::PurgePolicy => {
                 operation["custody"].get("purge").is_some()
                     && world.network.chain.registry.policy("private.purge").is_some()
             }
             Feature::Purges => operation["custody"].get("purge").is_some(),
             Feature::Races => self.is_race(),
-            Feature::Readers => edit.after.private.iter().any(|custody| !custody.readers.is_empty()),
-            Feature::RecordAssets => {
-                edit.terms.keyed.moves.iter().any(|rule| model.definitions.books[&rule.book].assets.is_some())
+            Feature::Readers => {
+                edit.after.private.iter().any(|custody| !custody.readers.is_empty())
             }
+            Feature::RecordAssets => edit
+                .terms
+                .keyed
+                .moves
+                .iter()
+                .any(|rule| model.definitions.books[&rule.book].assets.is_some()),
             Feature::References => edit.after.content.0.contains_key("link"),
-            Feature::Reservations => record.flows(record.current()).values().any(|flow| flow.reserved > 0),
+            Feature::Reservations => {
+                record.flows(record.current()).values().any(|flow| flow.reserved > 0)
+            }
             Feature::Shares => operation["custody"].get("share").is_some(),
-            Feature::Sheets => matches!(action, Action::Load(_) | Action::Run(_)) && !self.is_race(),
+            Feature::Sheets => {
+                matches!(action, Action::Load(_) | Action::Run(_)) && !self.is_race()
+            }
         }
     }
 
     /// Whether it shares its block. It may then be left over from an earlier action.
     fn is_race(&self) -> bool {
-        self.block.transactions.iter().filter(|transaction| !matches!(transaction.effect, Effect::Decide(_))).count()
+        self.block
+            .transactions
+            .iter()
+            .filter(|transaction| !matches!(transaction.effect, Effect::Decide(_)))
+            .count()
             > 1
     }
 }

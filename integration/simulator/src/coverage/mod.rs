@@ -1,6 +1,7 @@
 //! Counts what was reached. A run in which nearly everything is refused tests nothing.
 //!
-//! New actions, operations and options are counted without further code. A new [`Feature`] needs a line in `meetings`.
+//! New actions, operations and options are counted without further code. A new [`Feature`] needs a
+//! line in `meetings`.
 
 mod cases;
 mod meetings;
@@ -27,7 +28,8 @@ use crate::{
     model::Model,
 };
 
-/// The options that no history uses, each with the reason. One that is used after all is reported, too.
+/// The options that no history uses, each with the reason. One that is used after all is reported,
+/// too.
 const EXCEPTIONS: &[(&str, &str)] = &[
     ("Book.closed_through", "only the ledger sets it"),
     ("Privacy.accepted", "only the ledger sets it"),
@@ -67,11 +69,17 @@ fn pairs(features: &[Feature]) -> impl Iterator<Item = [Feature; 2]> {
 /// The names of an enum's variant, and of those directly inside it.
 fn variants(value: &Value) -> impl Iterator<Item = &str> {
     let nested = std::iter::successors(Some(value), |outer| outer.as_object()?.values().next());
-    nested.map_while(|value| Some(value.as_object().filter(|members| members.len() == 1)?.keys().next()?.as_str()))
+    nested.map_while(|value| {
+        Some(value.as_object().filter(|members| members.len() == 1)?.keys().next()?.as_str())
+    })
 }
 
 fn name_of_action(action: &Action) -> String {
-    let value = if let Action::Submit(transaction) = action { json!(transaction.request) } else { json!(action) };
+    let value = if let Action::Submit(transaction) = action {
+        json!(transaction.request)
+    } else {
+        json!(action)
+    };
     let names = variants(&value).take_while(|name| name.starts_with(char::is_uppercase));
     Vec::from_iter(names.chain(value.as_str())).join(".")
 }
@@ -90,7 +98,9 @@ impl Coverage {
     pub fn count_action(&mut self, action: &Action, result: &Result<()>) {
         let results = self.actions.entry(name_of_action(action)).or_default();
         match result {
-            Err(Error::Refusal(objection)) => add(&mut results.refusals, [(objection.kind.clone(), 1)]),
+            Err(Error::Refusal(objection)) => {
+                add(&mut results.refusals, [(objection.kind.clone(), 1)])
+            }
             _ => results.accepted += 1,
         }
         let Err(Error::Refusal(objection)) = result else { return };
@@ -120,14 +130,25 @@ impl Coverage {
     /// At the end of a history: counts its genesis, and the transactions that never took effect.
     pub fn count_rest(&mut self, network: &Network) {
         let genesis = network.chain.lineage.founding();
-        genesis.record_types.values().for_each(|definition| self.count_options::<TypeDefinition>(&json!(definition)));
+        genesis
+            .record_types
+            .values()
+            .for_each(|definition| self.count_options::<TypeDefinition>(&json!(definition)));
         genesis.books.values().for_each(|book| self.count_options::<Book>(&json!(book)));
         let committed = network.chain.blocks.iter().flat_map(|block| &block.transactions);
-        let all = committed.map(|transaction| (&transaction.id, &transaction.bytes)).chain(&network.submitted);
-        for (id, bytes) in BTreeMap::from_iter(all.filter(|(id, _)| network.result_of(id).is_err())) {
+        let all = committed
+            .map(|transaction| (&transaction.id, &transaction.bytes))
+            .chain(&network.submitted);
+        for (id, bytes) in BTreeMap::from_iter(all.filter(|(id, _)| network.result_of(id).is_err()))
+        {
             let Ok((_, body)) = open(bytes.as_slice()) else { continue };
-            let kind = if network.chain.transaction(id).is_some() { "in a block" } else { "before a block" };
-            let results = self.operations.entry(name_of_operation(&json!(body.operation))).or_default();
+            let kind = if network.chain.transaction(id).is_some() {
+                "in a block"
+            } else {
+                "before a block"
+            };
+            let results =
+                self.operations.entry(name_of_operation(&json!(body.operation))).or_default();
             add(&mut results.refusals, [(kind.into(), 1)]);
         }
     }
@@ -139,7 +160,9 @@ impl Coverage {
     }
 
     pub fn merge(&mut self, other: Self) {
-        for (own, more) in [(&mut self.actions, other.actions), (&mut self.operations, other.operations)] {
+        for (own, more) in
+            [(&mut self.actions, other.actions), (&mut self.operations, other.operations)]
+        {
             for (name, results) in more {
                 let sum = own.entry(name).or_default();
                 sum.accepted += results.accepted;
@@ -153,20 +176,30 @@ impl Coverage {
         add(&mut self.pairs, other.pairs);
     }
 
-    /// A sentence for each operation, option or case that was never accepted, and for each exception that is wrong.
+    /// A sentence for each operation, option or case that was never accepted, and for each
+    /// exception that is wrong.
     pub fn gaps(&self) -> Vec<String> {
         let excepted = BTreeSet::from_iter(EXCEPTIONS.iter().map(|(option, _)| *option));
         let all = CATALOGUE.options.iter().map(String::as_str);
         let unused = BTreeSet::from_iter(all.filter(|option| !self.options.contains_key(option)));
-        let missing = unused.difference(&excepted).map(|option| format!("{option} was never accepted: generate it"));
+        let missing = unused
+            .difference(&excepted)
+            .map(|option| format!("{option} was never accepted: generate it"));
         let unreached = cases::CASES.iter().filter(|(case, _)| !self.cases.contains_key(case));
         missing
-            .chain(unreached.map(|(case, _)| format!("it never happened that {case}: generate that")))
-            .chain(excepted.difference(&unused).map(|option| format!("{option} needs no exception: remove it")))
+            .chain(
+                unreached.map(|(case, _)| format!("it never happened that {case}: generate that")),
+            )
+            .chain(
+                excepted
+                    .difference(&unused)
+                    .map(|option| format!("{option} needs no exception: remove it")),
+            )
             .collect()
     }
 
-    /// A sentence for each pair of features that never met. All can, but rare ones take thousands of seeds.
+    /// A sentence for each pair of features that never met. All can, but rare ones take thousands
+    /// of seeds.
     pub fn pair_gaps(&self) -> Vec<String> {
         let unmet = pairs(Feature::ALL).filter(|pair| !self.pairs.contains_key(pair));
         unmet.map(|[first, second]| format!("{first:?} never met {second:?}")).collect()
@@ -176,7 +209,8 @@ impl Coverage {
         writeln!(f, "Accepted transactions in which two features met")?;
         for feature in Feature::ALL {
             let partners = self.pairs.iter().filter(|([first, _], _)| first == feature);
-            let partners = listed(partners.map(|([_, second], count)| format!("{second:?} {count}")));
+            let partners =
+                listed(partners.map(|([_, second], count)| format!("{second:?} {count}")));
             if !partners.is_empty() {
                 writeln!(f, "  {feature:?}: {partners}")?;
             }
@@ -197,23 +231,32 @@ impl fmt::Display for Results {
 
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (title, table) in [("Action", &self.actions), ("Operation of the ledger", &self.operations)] {
+        for (title, table) in
+            [("Action", &self.actions), ("Operation of the ledger", &self.operations)]
+        {
             writeln!(f, "{title:<28}accepted  refused")?;
             table.iter().try_for_each(|(name, results)| writeln!(f, "  {name:<26}{results}"))?;
         }
         let mut rarest = Vec::from_iter(&self.options);
         rarest.sort_by_key(|(_, count)| **count);
-        let rarest = listed(rarest.iter().take(30).map(|(option, count)| format!("{option} {count}")));
+        let rarest =
+            listed(rarest.iter().take(30).map(|(option, count)| format!("{option} {count}")));
         writeln!(
             f,
             "{} of {} options were accepted. The rarest: {rarest}",
             self.options.len(),
             CATALOGUE.options.len()
         )?;
-        EXCEPTIONS.iter().try_for_each(|(option, reason)| writeln!(f, "  Never {option}: {reason}"))?;
+        EXCEPTIONS
+            .iter()
+            .try_for_each(|(option, reason)| writeln!(f, "  Never {option}: {reason}"))?;
         writeln!(f, "Cases in books")?;
         for (case, places) in &self.cases {
-            writeln!(f, "  {case:<26}{}", listed(places.iter().map(|(place, count)| format!("{place} {count}"))))?;
+            writeln!(
+                f,
+                "  {case:<26}{}",
+                listed(places.iter().map(|(place, count)| format!("{place} {count}")))
+            )?;
         }
         self.write_pairs(f)
     }

@@ -1,7 +1,9 @@
-//! All operations and options of the ledger, read from its JSON Schemas. So nobody has to remember to list a new one.
+//! All operations and options of the ledger, read from its JSON Schemas. So nobody has to remember
+//! to list a new one.
 //!
-//! An option is named after its Rust type: `Change.set_vote`, `Step.match`, `Standing = revoked`. The forms of a policy
-//! are told apart by their fields: `Policy{at_least, of}.of`. An option is used if it is not null, false or empty.
+//! An option is named after its Rust type: `Change.set_vote`, `Step.match`, `Standing = revoked`.
+//! The forms of a policy are told apart by their fields: `Policy{at_least, of}.of`. An option is
+//! used if it is not null, false or empty.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,7 +16,8 @@ use serde_json::Value;
 
 use crate::history::listed;
 
-pub static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(Catalogue::of::<(Operation, TypeDefinition, Book)>);
+pub static CATALOGUE: LazyLock<Catalogue> =
+    LazyLock::new(Catalogue::of::<(Operation, TypeDefinition, Book)>);
 
 #[derive(Default)]
 pub struct Catalogue {
@@ -45,7 +48,8 @@ fn list<'a>(schema: &'a Value, keyword: &str) -> impl Iterator<Item = &'a Value>
 }
 
 fn is_used(value: &Value) -> bool {
-    !matches!(value, Value::Null | Value::Bool(false)) && value.as_array().is_none_or(|items| !items.is_empty())
+    !matches!(value, Value::Null | Value::Bool(false))
+        && value.as_array().is_none_or(|items| !items.is_empty())
 }
 
 impl Catalogue {
@@ -63,18 +67,30 @@ impl Catalogue {
     fn read(&mut self, name: &str, schema: &Value) -> Shape {
         let reference = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next());
         let mut shape = Shape { reference: reference.map(String::from), ..Shape::default() };
-        for alternative in ["oneOf", "anyOf", "allOf"].into_iter().flat_map(|keyword| list(schema, keyword)) {
+        for alternative in
+            ["oneOf", "anyOf", "allOf"].into_iter().flat_map(|keyword| list(schema, keyword))
+        {
             let required = Vec::from_iter(list(alternative, "required").filter_map(Value::as_str));
-            let form = if required.len() > 1 { format!("{name}{{{}}}", listed(required)) } else { name.into() };
+            let form = if required.len() > 1 {
+                format!("{name}{{{}}}", listed(required))
+            } else {
+                name.into()
+            };
             shape.alternatives.push(self.read(&form, alternative));
         }
-        let items = schema.get("items").or(schema.get("additionalProperties")).filter(|items| items.is_object());
+        let items = schema
+            .get("items")
+            .or(schema.get("additionalProperties"))
+            .filter(|items| items.is_object());
         shape.items = items.map(|items| self.read(name, items).into());
         for (field, inner) in schema["properties"].as_object().into_iter().flatten() {
             let option = format!("{name}.{field}");
             let is_required = list(schema, "required").any(|required| required == field);
             self.options.insert(option.clone());
-            shape.fields.insert(field.clone(), Field { shape: self.read(&option, inner), option, is_required });
+            shape.fields.insert(
+                field.clone(),
+                Field { shape: self.read(&option, inner), option, is_required },
+            );
         }
         for constant in list(schema, "enum").chain(schema.get("const")).filter_map(Value::as_str) {
             let option = format!("{name} = {constant}");
@@ -98,8 +114,12 @@ impl Catalogue {
         }
         match (value, &shape.items) {
             (Value::String(text), _) => used.extend(shape.constants.get(text).map(String::as_str)),
-            (Value::Array(items), Some(inner)) => items.iter().for_each(|item| self.walk(inner, item, used)),
-            (Value::Object(map), Some(inner)) => map.values().for_each(|item| self.walk(inner, item, used)),
+            (Value::Array(items), Some(inner)) => {
+                items.iter().for_each(|item| self.walk(inner, item, used))
+            }
+            (Value::Object(map), Some(inner)) => {
+                map.values().for_each(|item| self.walk(inner, item, used))
+            }
             _ => {}
         }
         for (name, field) in &shape.fields {
@@ -113,8 +133,13 @@ impl Catalogue {
 
 impl Shape {
     fn fits(&self, value: &Value) -> bool {
-        let Some(members) = value.as_object().filter(|_| !self.fields.is_empty()) else { return true };
+        let Some(members) = value.as_object().filter(|_| !self.fields.is_empty()) else {
+            return true;
+        };
         members.keys().all(|name| self.fields.contains_key(name))
-            && self.fields.iter().all(|(name, field)| !field.is_required || members.contains_key(name))
+            && self
+                .fields
+                .iter()
+                .all(|(name, field)| !field.is_required || members.contains_key(name))
     }
 }

@@ -9,7 +9,8 @@ use crate::{
 };
 
 impl Generator {
-    /// The book that was kept back with all its types, and some changes of the others. Rules 4 must refuse it.
+    /// The book that was kept back with all its types, and some changes of the others. Rules 4 must
+    /// refuse it.
     pub(super) fn apply_application(&mut self, world: &World, model: &Model) -> Option<Action> {
         if model.rules < 5 && self.chance(95) {
             return None;
@@ -29,7 +30,8 @@ impl Generator {
             if self.sometimes(feature, percent)
                 && let Some(Action::Submit(single)) = source(self, world, model)
                 && subject(&single.request).is_some()
-                && (self.chance(5) || parts.iter().all(|part| subject(part) != subject(&single.request)))
+                && (self.chance(5)
+                    || parts.iter().all(|part| subject(part) != subject(&single.request)))
             {
                 parts.push(single.request);
             }

@@ -22,7 +22,9 @@ impl Generator {
             let mut custodies = record.revisions.iter().flat_map(|revision| &revision.private);
             custodies.any(|custody| !custody.leaving.is_empty())
         };
-        self.pick(private().filter(has_changed)).filter(|_| self.chance(65)).or_else(|| self.pick(private()))
+        self.pick(private().filter(has_changed))
+            .filter(|_| self.chance(65))
+            .or_else(|| self.pick(private()))
     }
 
     fn item(&mut self, model: &Model) -> Option<ItemName> {
@@ -61,7 +63,8 @@ impl Generator {
             1 | 2 => *found.recipients.last()?,
             _ => *self.pick(&found.holders)?,
         };
-        let outsider = self.pick(model.hosts.keys().copied().filter(|member| !found.holders.contains(member)));
+        let outsider =
+            self.pick(model.hosts.keys().copied().filter(|member| !found.holders.contains(member)));
         let with = outsider.filter(|_| self.chance(92)).unwrap_or_else(|| self.organisation(model));
         let author = self.person(author);
         self.request_custody(author, CustodyRequest::Share { item, with })
@@ -76,14 +79,17 @@ impl Generator {
     fn holder_change(&mut self, model: &Model) -> Option<(Org, Row)> {
         let record = self.record(model, |record| record.tag.is_some())?;
         let rules = &record.type_in(&model.definitions).keyed;
-        let fields = rules.private.as_ref()?.holders.iter().filter_map(|entry| entry.strip_prefix('/'));
-        let field = self.pick(fields.filter(|field| rules.fixed.iter().all(|fixed| fixed != field)))?;
+        let fields =
+            rules.private.as_ref()?.holders.iter().filter_map(|entry| entry.strip_prefix('/'));
+        let field =
+            self.pick(fields.filter(|field| rules.fixed.iter().all(|fixed| fixed != field)))?;
         let change = RowChange::Set(Fields::default().with(field, self.value(field, model)));
         Some((self.pick(record.holders())?, Row { record: record.name.clone(), change }))
     }
 
     pub(super) fn forge_private_edit(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let (author, mut row) = if self.chance(35) { self.holder_change(model)? } else { self.row(model)? };
+        let (author, mut row) =
+            if self.chance(35) { self.holder_change(model)? } else { self.row(model)? };
         model.definitions.types.get(&row.record.record_type)?.keyed.private.as_ref()?;
         if matches!(row.change, RowChange::Set(_)) && self.chance(15) {
             row.change = RowChange::Cancel;
@@ -105,7 +111,8 @@ impl Generator {
     pub(super) fn purge_item(&mut self, _: &World, model: &Model) -> Option<Action> {
         let item = self.item(model)?;
         let found = item.find(model).filter(|found| found.erased != Org::ALL || self.chance(15))?;
-        let remaining = found.holders.iter().copied().filter(|holder| !found.erased.contains(holder));
+        let remaining =
+            found.holders.iter().copied().filter(|holder| !found.erased.contains(holder));
         let holders: BTreeSet<_> = match self.random.u32(..10) {
             0 => self.some_of(Org::ALL, 50),
             1 | 2 => self.some_of(remaining, 50),
@@ -138,13 +145,19 @@ impl Generator {
         if self.chance(50) {
             let found = self.private_record(model)?;
             let record = || found.name.clone();
-            let revisions =
-                (1..=found.revisions.len()).map(|number| ItemName::Revision { record: record(), number: Some(number) });
-            let extracts = found.holders().into_iter().map(|party| ItemName::Extract { record: record(), party });
+            let revisions = (1..=found.revisions.len())
+                .map(|number| ItemName::Revision { record: record(), number: Some(number) });
+            let extracts = found
+                .holders()
+                .into_iter()
+                .map(|party| ItemName::Extract { record: record(), party });
             items = [self.some_of::<_, Vec<_>>(revisions, 90), self.some_of(extracts, 30)].concat();
         }
         let percent = self.one_of([50, 80, 100, 100]);
-        Some(Action::Custody(CustodyAction::Lose { items, nodes: self.some_of(Org::FOUNDERS, percent) }))
+        Some(Action::Custody(CustodyAction::Lose {
+            items,
+            nodes: self.some_of(Org::FOUNDERS, percent),
+        }))
     }
 
     /// A node that lacks something is more likely restored.
@@ -162,7 +175,8 @@ impl Generator {
         if self.chance(20) {
             return Some(Action::Custody(CustodyAction::WriteOff(member)));
         }
-        let item = &model.inventory.items[*model.inventory.positions.get(&lost.record.to_string())?];
+        let item =
+            &model.inventory.items[*model.inventory.positions.get(&lost.record.to_string())?];
         let record = &model.records[item.record()?];
         if self.chance(25) {
             return Some(Action::Wipe(*model.hosts.get(&record.owner)?));

@@ -12,7 +12,10 @@ use crate::{
 impl Generator {
     /// So many days after today.
     pub(super) fn day(&self, offset: i64) -> String {
-        Day::of(Timestamp::from_millis(self.now_millis.saturating_add_signed(offset * DAY_MILLIS as i64))).to_string()
+        Day::of(Timestamp::from_millis(
+            self.now_millis.saturating_add_signed(offset * DAY_MILLIS as i64),
+        ))
+        .to_string()
     }
 
     /// Mostly one that is open and due.
@@ -37,7 +40,11 @@ impl Generator {
 
     /// A payment is signed, and then its day is closed.
     pub(super) fn close_before_payment(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let dated = model.definitions.types["payment"].keyed.moves.iter().find(|rule| rule.date.is_some())?;
+        let dated = model.definitions.types["payment"]
+            .keyed
+            .moves
+            .iter()
+            .find(|rule| rule.date.is_some())?;
         let (payment, content) = self.next_payment(model)?;
         let closing = self.closing(&dated.book, content.text("/day")?.into(), model)?;
         self.overtaken(payment, closing)
@@ -46,11 +53,16 @@ impl Generator {
     /// Rarely one that the book does not allow.
     fn closing(&mut self, book: &str, through: String, model: &Model) -> Option<Transaction> {
         let officer = self.officer(book, model);
-        let is_open = model.definitions.is_dated(book) && !model.definitions.is_closed(book, &through);
+        let is_open =
+            model.definitions.is_dated(book) && !model.definitions.is_closed(book, &through);
         if !(officer.is_some() && is_open && through < self.day(0)) && self.chance(90) {
             return None;
         }
-        let author = officer.filter(|_| self.chance(70)).unwrap_or_else(|| self.organisation(model));
-        Some(Transaction::new(self.person(author), Request::CloseBook { book: book.into(), through }))
+        let author =
+            officer.filter(|_| self.chance(70)).unwrap_or_else(|| self.organisation(model));
+        Some(Transaction::new(
+            self.person(author),
+            Request::CloseBook { book: book.into(), through },
+        ))
     }
 }

@@ -1,10 +1,13 @@
-//! Random books and types. One type issues each book, `payment` and `trade` move amounts, and `order` moves nothing.
-//! An authority has `measure` for cash, and `recall` for goods.
+//! Random books and types. One type issues each book, `payment` and `trade` move amounts, and
+//! `order` moves nothing. An authority has `measure` for cash, and `recall` for goods.
 
 use super::Generator;
 use crate::{
     feature::Feature,
-    model::{Book, Check, Condition, Definitions, Move, Org, Policy, Privacy, RecordType, Role, States, Step},
+    model::{
+        Book, Check, Condition, Definitions, Move, Org, Policy, Privacy, RecordType, Role, States,
+        Step,
+    },
 };
 
 pub(super) const STATES: [&str; 4] = ["open", "held", "done", "void"];
@@ -22,7 +25,8 @@ impl Generator {
     pub(super) fn definitions(&mut self) -> Definitions {
         let mut definitions = Definitions::default();
         let keeper = self.sometimes(Feature::Privacy, 80).then(|| self.one_of(Org::FOUNDERS));
-        let readers = Vec::from_iter(self.has(Feature::Readers).then(|| self.one_of(Org::FOUNDERS)));
+        let readers =
+            Vec::from_iter(self.has(Feature::Readers).then(|| self.one_of(Org::FOUNDERS)));
         let currency = self.one_of(["EUR", "EUR", "/asset"]);
         let cash = payment("cash", currency);
         definitions.books.insert("cash".into(), self.book(keeper));
@@ -35,7 +39,8 @@ impl Generator {
             types.push(("measure", self.measures(&cash, &definitions.books["cash"])));
         }
         if self.has(Feature::RecordAssets) {
-            let own_keeper = if self.chance(65) { keeper } else { keeper.map(|_| self.one_of(Org::FOUNDERS)) };
+            let own_keeper =
+                if self.chance(65) { keeper } else { keeper.map(|_| self.one_of(Org::FOUNDERS)) };
             let mut book = Book { assets: Some("lot".into()), ..self.book(own_keeper) };
             book.issue.take_if(|_| self.chance(70));
             definitions.books.insert("goods".into(), book);
@@ -61,10 +66,20 @@ impl Generator {
     }
 
     pub(super) fn book(&mut self, keeper: Option<Org>) -> Book {
-        let authority = (self.rules >= 5 && self.sometimes(Feature::Authority, 85)).then(|| self.authority(keeper));
+        let authority = (self.rules >= 5 && self.sometimes(Feature::Authority, 85))
+            .then(|| self.authority(keeper));
         let dated = self.rules >= 5 && self.sometimes(Feature::ValueDates, 90);
-        let issue = (authority.is_none() || self.chance(50)).then(|| self.issuer().as_issuer(self.rules));
-        Book { decimals: self.one_of([0, 2]), issue, spend: self.role(), assets: None, keeper, authority, dated }
+        let issue =
+            (authority.is_none() || self.chance(50)).then(|| self.issuer().as_issuer(self.rules));
+        Book {
+            decimals: self.one_of([0, 2]),
+            issue,
+            spend: self.role(),
+            assets: None,
+            keeper,
+            authority,
+            dated,
+        }
     }
 
     pub(super) fn issuer(&mut self) -> Policy {
@@ -92,27 +107,48 @@ impl Generator {
     }
 
     /// Adds some of the options that the rules and the books allow.
-    pub(super) fn with_move_options(&mut self, mut moves: Vec<Move>, definitions: &Definitions) -> Vec<Move> {
+    pub(super) fn with_move_options(
+        &mut self,
+        mut moves: Vec<Move>,
+        definitions: &Definitions,
+    ) -> Vec<Move> {
         if self.rules < 5 {
             return moves;
         }
-        for (position, rule) in moves.iter_mut().enumerate().filter(|(_, rule)| rule.control.is_none()) {
+        for (position, rule) in
+            moves.iter_mut().enumerate().filter(|(_, rule)| rule.control.is_none())
+        {
             let book = &definitions.books[&rule.book];
             let is_main = position == 0;
             if book.dated && self.chance(85) {
-                rule.date = Some(if is_main || self.chance(90) { "/day" } else { "2030-01-01" }.into());
+                rule.date =
+                    Some(if is_main || self.chance(90) { "/day" } else { "2030-01-01" }.into());
             }
-            rule.forced |= !is_main && book.authority.is_some() && rule.from.is_some() && self.chance(20);
-            let may_be_signed = !rule.forced && (book.assets.is_none() || (rule.from.is_some() && rule.to.is_some()));
+            rule.forced |=
+                !is_main && book.authority.is_some() && rule.from.is_some() && self.chance(20);
+            let may_be_signed = !rule.forced
+                && (book.assets.is_none() || (rule.from.is_some() && rule.to.is_some()));
             rule.signed = may_be_signed && self.sometimes(Feature::MoveOptions, 60);
-            if rule.when.is_none() && rule.from.is_some() && self.sometimes(Feature::MoveOptions, 50) {
-                rule.when = Some(if rule.each.is_some() { Condition::HasAmount } else { Condition::HasNote });
+            if rule.when.is_none()
+                && rule.from.is_some()
+                && self.sometimes(Feature::MoveOptions, 50)
+            {
+                rule.when = Some(if rule.each.is_some() {
+                    Condition::HasAmount
+                } else {
+                    Condition::HasNote
+                });
             }
         }
         moves
     }
 
-    pub(super) fn record_type(&mut self, moves: Vec<Move>, readers: &[Org], definitions: &Definitions) -> RecordType {
+    pub(super) fn record_type(
+        &mut self,
+        moves: Vec<Move>,
+        readers: &[Org],
+        definitions: &Definitions,
+    ) -> RecordType {
         let book = moves.first().map(|first| &definitions.books[&first.book]);
         let issues = moves.iter().any(|rule| rule.from.is_none());
         let mut new = RecordType { tally: self.chance(30), ..RecordType::default() };
@@ -123,17 +159,27 @@ impl Generator {
             // A keeper must have the orders that its checks read.
             let keeper = match book {
                 Some(book) => book.keeper,
-                None => definitions.books["cash"].keeper.filter(|_| self.sometimes(Feature::References, 75)),
+                None => definitions.books["cash"]
+                    .keeper
+                    .filter(|_| self.sometimes(Feature::References, 75)),
             };
             new.keyed.private = Some(self.privacy(keeper, readers));
         }
         if moves.iter().any(|rule| rule.asset.as_deref() == Some("/lot")) {
             new.keyed.references.insert("lot".into(), "lot".into());
         }
-        let can_link = |order: &RecordType| order.keyed.private.is_none() || new.keyed.private.is_some();
+        let can_link =
+            |order: &RecordType| order.keyed.private.is_none() || new.keyed.private.is_some();
         // A trade can wait for a payment that waits for an order.
-        let target = if definitions.types.contains_key("payment") && self.chance(40) { "payment" } else { "order" };
-        if !issues && self.has(Feature::References) && definitions.types.get(target).is_some_and(can_link) {
+        let target = if definitions.types.contains_key("payment") && self.chance(40) {
+            "payment"
+        } else {
+            "order"
+        };
+        if !issues
+            && self.has(Feature::References)
+            && definitions.types.get(target).is_some_and(can_link)
+        {
             new.keyed.references.insert("link".into(), target.into());
         }
         if issues && book.is_some_and(|book| book.issue.is_none() && book.assets.is_some()) {
@@ -159,7 +205,11 @@ impl Generator {
         let mut holders = strings(["/from", "/to"]);
         holders.extend(self.sometimes(Feature::PartyChanges, 60).then(|| "/agent".into()));
         holders.extend(keeper.map(|keeper| keeper.to_string()));
-        Privacy { holders, readers: self.some_of(readers.iter().copied().filter(|reader| Some(*reader) != keeper), 90) }
+        Privacy {
+            holders,
+            readers: self
+                .some_of(readers.iter().copied().filter(|reader| Some(*reader) != keeper), 90),
+        }
     }
 
     pub(super) fn policy(&mut self, record_type: &RecordType) -> Policy {
@@ -167,7 +217,10 @@ impl Generator {
         match self.random.u32(..12) {
             0 => Policy::Any { any: parts },
             1 => Policy::All { all: parts },
-            2 => Policy::AtLeast { at_least: 2, of: [parts, vec![self.signer(record_type)]].concat() },
+            2 => Policy::AtLeast {
+                at_least: 2,
+                of: [parts, vec![self.signer(record_type)]].concat(),
+            },
             _ => parts.remove(0),
         }
     }
@@ -184,17 +237,25 @@ impl Generator {
                 Policy::Several { organisation, role: Role::Submitter, count: 2 }
             }
             Some(organisation) => Policy::Member(organisation.member(role)),
-            None => Policy::Party { organisation_in: self.one_of(["/from", "/to", "/to"]).into(), role },
+            None => {
+                Policy::Party { organisation_in: self.one_of(["/from", "/to", "/to"]).into(), role }
+            }
         }
     }
 
-    pub(super) fn type_checks(&mut self, record_type: &RecordType, may_need_rules_5: bool) -> Vec<Check> {
+    pub(super) fn type_checks(
+        &mut self,
+        record_type: &RecordType,
+        may_need_rules_5: bool,
+    ) -> Vec<Check> {
         let mut checks: Vec<_> = self.some_of([Check::SmallAmount, Check::NoReduction], 20);
         let has_deadline = self.sometimes(Feature::Deadlines, 10);
         let always = may_need_rules_5 && self.chance(70);
-        let deadline = if may_need_rules_5 && !always { Check::WithinYear } else { Check::BeforeDeadline };
+        let deadline =
+            if may_need_rules_5 && !always { Check::WithinYear } else { Check::BeforeDeadline };
         checks.extend(has_deadline.then_some(deadline));
-        checks.extend(self.sometimes(Feature::Deadlines, 10).then_some(Check::Unexpired { always }));
+        checks
+            .extend(self.sometimes(Feature::Deadlines, 10).then_some(Check::Unexpired { always }));
         if record_type.keyed.references.contains_key("link") && self.chance(30) {
             checks.push(Check::LinkIsNotVoid { always });
         }
@@ -204,9 +265,17 @@ impl Generator {
     fn states(&mut self, record_type: &RecordType) -> States {
         let mut states = States { first: strings(["open"]), ..States::default() };
         states.first.extend(self.some_of::<_, Vec<_>>(strings(["held"]), 60));
-        let rare = [("open", "done"), ("held", "open"), ("done", "held"), ("done", "void"), ("void", "open")];
+        let rare = [
+            ("open", "done"),
+            ("held", "open"),
+            ("done", "held"),
+            ("done", "void"),
+            ("void", "open"),
+        ];
         let rare: Vec<_> = self.some_of(rare, 25);
-        for (from, to) in [("open", "held"), ("held", "done"), ("held", "void")].into_iter().chain(rare) {
+        for (from, to) in
+            [("open", "held"), ("held", "done"), ("held", "void")].into_iter().chain(rare)
+        {
             states.steps.push(self.step(from, to, record_type));
         }
         if !record_type.keyed.moves.is_empty() {
@@ -218,12 +287,23 @@ impl Generator {
             }
         }
         // A ring cannot reserve, and only the keeper holds all its records.
-        let keeper =
-            record_type.keyed.private.iter().flat_map(|privacy| &privacy.holders).find_map(|holder| Org::of(holder));
-        if let Some(keeper) = keeper.filter(|_| !states.posted.is_empty() && self.sometimes(Feature::Races, 60)) {
+        let keeper = record_type
+            .keyed
+            .private
+            .iter()
+            .flat_map(|privacy| &privacy.holders)
+            .find_map(|holder| Org::of(holder));
+        if let Some(keeper) =
+            keeper.filter(|_| !states.posted.is_empty() && self.sometimes(Feature::Races, 60))
+        {
             states.steps.retain(|step| step.from != "open" || step.to != "done");
             let policy = Some(Policy::Member(keeper.member(Role::Submitter)));
-            states.steps.push(Step { from: "open".into(), to: "done".into(), policy, ..Step::default() });
+            states.steps.push(Step {
+                from: "open".into(),
+                to: "done".into(),
+                policy,
+                ..Step::default()
+            });
         }
         states
     }
@@ -235,12 +315,18 @@ impl Generator {
         step.fields = self.some_of(strings(["note", "fee", "agent", "to"]), 12);
         let has_dates = record_type.keyed.moves.iter().any(|rule| rule.date.is_some());
         step.fields.extend((has_dates && self.chance(20)).then(|| "day".into()));
-        if record_type.keyed.references.contains_key("link") && self.chance(if to == "done" { 80 } else { 5 }) {
+        if record_type.keyed.references.contains_key("link")
+            && self.chance(if to == "done" { 80 } else { 5 })
+        {
             step.checks.push(Check::LinkIsDone);
             step.fields.extend(self.chance(30).then(|| "link".into()));
         }
         if self.sometimes(Feature::Deadlines, 30) {
-            step.checks.push(if to == "void" { Check::AfterDeadline } else { Check::BeforeDeadline });
+            step.checks.push(if to == "void" {
+                Check::AfterDeadline
+            } else {
+                Check::BeforeDeadline
+            });
         }
         step
     }

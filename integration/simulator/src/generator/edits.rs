@@ -37,21 +37,32 @@ impl Generator {
         }
         let (record, change) = match self.random.u32(..100) {
             ..62 => self.stepping(model)?,
-            62..70 if self.has(Feature::Cancellations) => (self.record(model, |_| true)?, RowChange::Cancel),
+            62..70 if self.has(Feature::Cancellations) => {
+                (self.record(model, |_| true)?, RowChange::Cancel)
+            }
             _ => {
                 let may_be_deposit = self.chance(40);
-                let record = self.record(model, |record| may_be_deposit || record.name.record_type != "deposit")?;
+                let record = self.record(model, |record| {
+                    may_be_deposit || record.name.record_type != "deposit"
+                })?;
                 (record, RowChange::Set(self.amendment(record.type_in(&model.definitions), model)))
             }
         };
-        let author =
-            self.pick(record.holders()).filter(|_| self.chance(97)).unwrap_or_else(|| self.organisation(model));
+        let author = self
+            .pick(record.holders())
+            .filter(|_| self.chance(97))
+            .unwrap_or_else(|| self.organisation(model));
         Some((author, Row { record: record.name.clone(), change }))
     }
 
     /// Deposits come first, so that payments are covered.
     pub(super) fn type_to_create<'a>(&mut self, model: &'a Model) -> Option<&'a str> {
-        let funded = model.balances.0.keys().filter(|account| account.book == "cash" && !account.is_control()).count();
+        let funded = model
+            .balances
+            .0
+            .keys()
+            .filter(|account| account.book == "cash" && !account.is_control())
+            .count();
         if funded < 4 && self.chance(50) {
             return Some("deposit");
         }
@@ -59,7 +70,14 @@ impl Generator {
         if !model.records.iter().any(is_due) && self.sometimes(Feature::References, 50) {
             return Some("order");
         }
-        self.pick(model.definitions.types.keys().map(String::as_str).chain(["payment", "payment", "payment", "trade"]))
+        self.pick(
+            model
+                .definitions
+                .types
+                .keys()
+                .map(String::as_str)
+                .chain(["payment", "payment", "payment", "trade"]),
+        )
     }
 
     pub(super) fn creation(&mut self, name: &str, model: &Model) -> Option<(Org, Row)> {
@@ -69,7 +87,8 @@ impl Generator {
             fields = fields.with(field, self.value(field, model));
         }
         if let Some(states) = &record_type.keyed.states {
-            let state = if self.chance(3) { self.one_of(STATES) } else { self.pick(&states.first)? };
+            let state =
+                if self.chance(3) { self.one_of(STATES) } else { self.pick(&states.first)? };
             fields = fields.with("status", state);
         }
         if self.chance(92) {
@@ -81,7 +100,8 @@ impl Generator {
         fields.0.retain(|_, value| !value.is_null());
         let party = fields.party(self.one_of(["/from", "/from", "/to"]))?;
         let author = if self.chance(92) { party } else { self.organisation(model) };
-        let taken = self.pick(model.records.iter().filter(|record| record.name.record_type == name));
+        let taken =
+            self.pick(model.records.iter().filter(|record| record.name.record_type == name));
         let key = match taken.filter(|_| self.chance(if name == "lot" { 20 } else { 6 })) {
             Some(record) => record.name.key.clone(),
             None => format!("{}{}", name[..1].to_uppercase(), self.number()),
@@ -93,16 +113,28 @@ impl Generator {
     /// Adds a service line, or a line with its own date, or states a move as a negative amount.
     fn use_move_options(&mut self, rule: &Move, Fields(fields): &mut Fields) {
         if let Some(Value::Array(lines)) = fields.get_mut("lines").filter(|_| rule.each.is_some()) {
-            lines.extend((rule.when.is_some() && self.chance(40)).then(|| json!({"note": "service"})));
+            lines.extend(
+                (rule.when.is_some() && self.chance(40)).then(|| json!({"note": "service"})),
+            );
             lines.extend((rule.signed && self.chance(30)).then(|| json!({"amount": -2})));
-            lines.extend((rule.date.is_some() && self.chance(20)).then(|| json!({"amount": 1, "day": self.day(-1)})));
-        } else if let Some(field) = rule.amount.strip_prefix('/').filter(|_| rule.signed && self.chance(20)) {
+            lines.extend(
+                (rule.date.is_some() && self.chance(20))
+                    .then(|| json!({"amount": 1, "day": self.day(-1)})),
+            );
+        } else if let Some(field) =
+            rule.amount.strip_prefix('/').filter(|_| rule.signed && self.chance(20))
+        {
             fields.insert(field.into(), self.random.i32(-9..0).into());
         }
     }
 
     /// Gives a payment a payer with funds, and makes holders of those who must sign or be paid.
-    fn plausible(&mut self, mut fields: Fields, record_type: &RecordType, model: &Model) -> Option<Fields> {
+    fn plausible(
+        &mut self,
+        mut fields: Fields,
+        record_type: &RecordType,
+        model: &Model,
+    ) -> Option<Fields> {
         let Some(main) = record_type.keyed.moves.first() else { return Some(fields) };
         if main.control.is_some() {
             return self.plausible_measure(fields, &main.book, model);
@@ -115,7 +147,8 @@ impl Generator {
             }
             if record_type.keyed.references.contains_key("lot") {
                 let accounts = model.balances.0.keys().filter(|account| account.book == main.book);
-                let input = self.pick(accounts.filter(|account| fields.text("/from") == Some(&account.name)));
+                let input = self
+                    .pick(accounts.filter(|account| fields.text("/from") == Some(&account.name)));
                 fields = fields.with("lot", json!(input.map(|account| &account.asset)));
                 fields.0.retain(|field, _| field != "lines" || input.is_some());
             }
@@ -131,7 +164,8 @@ impl Generator {
         }
         // Many accounts have less than this.
         if self.chance(4) {
-            fields = fields.with("to", account.name.as_str()).with("amount", self.random.u32(40..=90));
+            fields =
+                fields.with("to", account.name.as_str()).with("amount", self.random.u32(40..=90));
         }
         if let Some(field) = main.asset.as_ref().and_then(|asset| asset.strip_prefix('/')) {
             fields = fields.with(field, account.asset.trim_start_matches(LIMIT));
@@ -141,15 +175,21 @@ impl Generator {
             let is_known = |order: &Record| order.tag.is_none() || order.holders().contains(&payer);
             let may_be_over = self.chance(25);
             let is_due = |order: &Record| may_be_over || is_under_way(order);
-            let order =
-                self.record(model, |order| order.name.record_type == *target && is_known(order) && is_due(order))?;
+            let order = self.record(model, |order| {
+                order.name.record_type == *target && is_known(order) && is_due(order)
+            })?;
             fields = fields.with("link", order.name.reference());
-            if let Some(other) = self.pick(order.holders().into_iter().filter(|holder| *holder != payer)) {
+            if let Some(other) =
+                self.pick(order.holders().into_iter().filter(|holder| *holder != payer))
+            {
                 fields = fields.with("to", other.as_str());
             }
         }
         if is_private && let Some(Value::Array(lines)) = fields.0.get_mut("lines") {
-            lines.iter_mut().filter_map(Value::as_object_mut).for_each(|line| drop(line.remove("to")));
+            lines
+                .iter_mut()
+                .filter_map(Value::as_object_mut)
+                .for_each(|line| drop(line.remove("to")));
         }
         Some(fields)
     }
@@ -163,7 +203,8 @@ impl Generator {
             && self.chance(80)
         {
             record = target;
-            step = self.pick(next_steps(target, model).into_iter().filter(|step| step.to != "void"))?;
+            step =
+                self.pick(next_steps(target, model).into_iter().filter(|step| step.to != "void"))?;
         }
         Some((record, RowChange::Set(self.step_fields(step, record, model))))
     }
@@ -182,17 +223,26 @@ impl Generator {
 
     pub(super) fn amendment(&mut self, record_type: &RecordType, model: &Model) -> Fields {
         let mut fields = fields_of(record_type);
-        fields.retain(|field| self.has(Feature::PartyChanges) || !["from", "to", "agent"].contains(field));
+        fields.retain(|field| {
+            self.has(Feature::PartyChanges) || !["from", "to", "agent"].contains(field)
+        });
         let issues = record_type.keyed.moves.iter().any(|rule| rule.from.is_none());
-        let field = self.pick(fields).filter(|_| self.chance(if issues { 50 } else { 80 })).unwrap_or("amount");
-        let value =
-            if field == "amount" && issues { self.random.u32(30..150).into() } else { self.value(field, model) };
+        let field = self
+            .pick(fields)
+            .filter(|_| self.chance(if issues { 50 } else { 80 }))
+            .unwrap_or("amount");
+        let value = if field == "amount" && issues {
+            self.random.u32(30..150).into()
+        } else {
+            self.value(field, model)
+        };
         Fields::default().with(field, value)
     }
 
     pub(super) fn value(&mut self, field: &str, model: &Model) -> Value {
         let mut reference = |target| {
-            self.record(model, |record| record.name.record_type == target).map(|record| record.name.reference())
+            self.record(model, |record| record.name.record_type == target)
+                .map(|record| record.name.reference())
         };
         match field {
             "link" => json!(reference("order")),
@@ -232,9 +282,12 @@ impl Generator {
     pub(super) fn probe(&mut self, _: &World, model: &Model) -> Option<Action> {
         let cancels = self.chance(20);
         let has_way = |record: &Record| cancels || !next_steps(record, model).is_empty();
-        let record = self.record(model, |record| !record.current().consent.is_empty() && has_way(record))?;
+        let record =
+            self.record(model, |record| !record.current().consent.is_empty() && has_way(record))?;
         let steps = record.last_transition().terms.steps().iter();
-        let step = self.pick(steps.filter(|step| step.from == record.current().content.state() && !step.is_match));
+        let step = self.pick(
+            steps.filter(|step| step.from == record.current().content.state() && !step.is_match),
+        );
         Some(Action::Probe {
             record: record.name.clone(),
             state: step.filter(|_| !cancels).map(|step| step.to.clone()),
@@ -274,9 +327,11 @@ pub(super) fn next_steps<'a>(record: &Record, model: &'a Model) -> Vec<&'a Step>
 pub(super) fn holders(row: &Row, model: &Model) -> std::collections::BTreeSet<Org> {
     let privacy = &model.definitions.types[&row.record.record_type].keyed.private;
     match &row.change {
-        RowChange::Create(fields) => {
-            privacy.iter().flat_map(|privacy| &privacy.holders).filter_map(|holder| fields.party(holder)).collect()
-        }
+        RowChange::Create(fields) => privacy
+            .iter()
+            .flat_map(|privacy| &privacy.holders)
+            .filter_map(|holder| fields.party(holder))
+            .collect(),
         _ => model.record(&row.record).into_iter().flat_map(Record::holders).collect(),
     }
 }

@@ -21,7 +21,9 @@ impl Generator {
                 forgeries.extend(self.public_forgeries(&row, model));
             }
         }
-        if let Some(keeper) = model.definitions.keeper_of(&row.record.record_type).filter(|_| self.chance(40)) {
+        if let Some(keeper) =
+            model.definitions.keeper_of(&row.record.record_type).filter(|_| self.chance(40))
+        {
             forgeries.truncate(self.random.usize(..2));
             forgeries.push(Forgery::Endorsers([keeper, author].into()));
         }
@@ -64,11 +66,16 @@ impl Generator {
 
     pub(super) fn false_fields(&mut self, row: &Row, model: &Model) -> Fields {
         let record_type = &row.record.record_type;
-        match self.pick(model.records.iter().filter(|record| record.name.record_type == *record_type)) {
-            _ if model.definitions.types[record_type].keyed.references.get("lot") == Some(record_type)
+        match self
+            .pick(model.records.iter().filter(|record| record.name.record_type == *record_type))
+        {
+            _ if model.definitions.types[record_type].keyed.references.get("lot")
+                == Some(record_type)
                 && self.chance(40) =>
             {
-                Fields::default().with("lot", row.record.reference()).with("lines", serde_json::json!([{"amount": 0}]))
+                Fields::default()
+                    .with("lot", row.record.reference())
+                    .with("lines", serde_json::json!([{"amount": 0}]))
             }
             Some(other) if self.chance(15) => Fields::default().with("id", other.name.key.as_str()),
             _ if self.chance(40) => {

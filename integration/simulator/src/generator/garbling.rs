@@ -1,4 +1,5 @@
-//! Replaces values in edits and definitions by others of their kind, whether or not that makes sense.
+//! Replaces values in edits and definitions by others of their kind, whether or not that makes
+//! sense.
 
 use serde_json::{Value, json};
 
@@ -34,7 +35,8 @@ impl Generator {
             variants = self.variants("private", Self::in_private_record, model);
             variants.extend(as_public(&row, author, model));
             let other = self.organisation(model);
-            variants.push(vec![Patch { pointer: "/author".into(), value: json!(self.person(other)) }]);
+            variants
+                .push(vec![Patch { pointer: "/author".into(), value: json!(self.person(other)) }]);
         }
         variants.push(vec![]);
         let request = Request::Edit { rows, forgeries: self.some_of([Forgery::Repetition], 8) };
@@ -50,7 +52,11 @@ impl Generator {
             (Request::ChangeType { name, changes: vec![] }, "change/set_record_type", Self::in_type)
         };
         let mut variants = self.variants(place, replacement, model);
-        let moves = model.definitions.types.values().filter_map(|record_type| record_type.keyed.moves.first());
+        let moves = model
+            .definitions
+            .types
+            .values()
+            .filter_map(|record_type| record_type.keyed.moves.first());
         let keyed = json!({
             "key": ["id"],
             "references": {"lot": "lot"},
@@ -58,16 +64,32 @@ impl Generator {
             "moves": compact(&Vec::from_iter(moves.filter(|rule| rule.from.is_some()))),
         });
         variants.push(patches(place, [("keyed", keyed)]));
-        variants.push(patches(place, ["policy", "keyed/amend", "keyed/fixed"].map(|option| (option, Value::Null))));
+        variants.push(patches(
+            place,
+            ["policy", "keyed/amend", "keyed/fixed"].map(|option| (option, Value::Null)),
+        ));
         // Much can be given only to a new definition.
         for variant in variants.iter_mut().step_by(2) {
-            variant.push(Patch { pointer: format!("/operation/{place}/name"), value: json!("copy") });
-            variant.push(Patch { pointer: format!("/operation/{place}/revision"), value: Value::Null });
+            variant
+                .push(Patch { pointer: format!("/operation/{place}/name"), value: json!("copy") });
+            variant.push(Patch {
+                pointer: format!("/operation/{place}/revision"),
+                value: Value::Null,
+            });
         }
-        Some(Action::Garble(Garbling { author: self.founder(model)?.member(Role::Admin), request, variants }))
+        Some(Action::Garble(Garbling {
+            author: self.founder(model)?.member(Role::Admin),
+            request,
+            variants,
+        }))
     }
 
-    fn variants(&mut self, place: &str, replacement: Replacement, model: &Model) -> Vec<Vec<Patch>> {
+    fn variants(
+        &mut self,
+        place: &str,
+        replacement: Replacement,
+        model: &Model,
+    ) -> Vec<Vec<Patch>> {
         let mut variants = vec![Vec::new(); VARIANTS];
         for variant in &mut variants {
             for _ in 0..self.one_of([1, 1, 2]) {
@@ -85,25 +107,32 @@ impl Generator {
         let lots = model.records.iter().filter(|record| record.name.record_type == "lot");
         let bare_keys = lots.rev().take(4).map(|lot| lot.name.key.clone());
         for lot in bare_keys.chain([row.record.reference(), row.record.key.clone()]) {
-            variants.push(patches("revise/0/content", [("lot", json!(lot)), ("lines", json!([{"amount": 0}]))]));
+            variants.push(patches(
+                "revise/0/content",
+                [("lot", json!(lot)), ("lines", json!([{"amount": 0}]))],
+            ));
         }
         if let Some(current) = model.record(&row.record).map(|record| record.current()) {
             let twice = Vec::from_iter(current.consent.iter().flat_map(|party| [party, party]));
             variants.push(patches("revise/0", [("content", json!(current.content))]));
             variants.push(patches("revise/0", [("consent/after/parties", json!(twice))]));
         }
-        if let Some(ended) = self.pick(model.records.iter().filter(|record| record.tag.is_none() && !record.is_open()))
+        if let Some(ended) = self
+            .pick(model.records.iter().filter(|record| record.tag.is_none() && !record.is_open()))
         {
             let content = &ended.current().content;
             let mut edit = json!({
-                "type": ended.name.record_type, "owner": ended.owner, "replaces": ended.revisions.len(),
+                "type": ended.name.record_type,
+                "owner": ended.owner,
+                "replaces": ended.revisions.len(),
                 "before": content, "content": content.clone().with("note", "again"),
             });
             if !ended.type_in(&model.definitions).keyed.moves.is_empty() {
                 let consent = json!({"terms": 0, "parties": []});
                 edit["consent"] = json!({"before": consent, "after": consent});
             }
-            variants.push(vec![Patch { pointer: "/operation/revise".into(), value: json!([edit]) }]);
+            variants
+                .push(vec![Patch { pointer: "/operation/revise".into(), value: json!([edit]) }]);
         }
         variants
     }
@@ -130,7 +159,10 @@ impl Generator {
             4 => ("owner", json!(self.organisation(model))),
             5 => ("content/lines", json!([1])),
             6 => ("content/id", json!("other")),
-            _ => (self.one_of(["content/amount", "content/to", "content/from"]), self.one_of([json!(""), Value::Null])),
+            _ => (
+                self.one_of(["content/amount", "content/to", "content/from"]),
+                self.one_of([json!(""), Value::Null]),
+            ),
         }
     }
 
@@ -161,19 +193,33 @@ impl Generator {
     }
 
     fn in_type(&mut self, model: &Model) -> (&'static str, Value) {
-        let moves = model.definitions.types.values().flat_map(|record_type| &record_type.keyed.moves);
+        let moves =
+            model.definitions.types.values().flat_map(|record_type| &record_type.keyed.moves);
         match self.random.u32(..11) {
             0 | 1 => ("keyed/moves", compact(&self.some_of::<_, Vec<_>>(moves, 35))),
-            2 => (self.one_of(["keyed/moves/0/from", "keyed/moves/0/to", "keyed/moves/0/asset"]), json!("/status")),
+            2 => (
+                self.one_of(["keyed/moves/0/from", "keyed/moves/0/to", "keyed/moves/0/asset"]),
+                json!("/status"),
+            ),
             3 => ("keyed/states/posted", json!(["void"])),
-            4 => ("keyed/private", json!({"holders": self.one_of([json!(["/to"]), json!(Org::FOUNDERS)])})),
+            4 => (
+                "keyed/private",
+                json!({"holders": self.one_of([json!(["/to"]), json!(Org::FOUNDERS)])}),
+            ),
             5 => (self.one_of(["keyed/moves/0/signed", "keyed/moves/0/forced"]), json!(true)),
             6 => ("keyed/moves/0/control", json!(self.one_of(["limit", "freeze"]))),
-            7 => self
-                .one_of([("keyed/moves/0/date", json!("/day")), ("keyed/moves/0/when", json!(Condition::HasAmount))]),
+            7 => self.one_of([
+                ("keyed/moves/0/date", json!("/day")),
+                ("keyed/moves/0/when", json!(Condition::HasAmount)),
+            ]),
             _ => {
-                let options =
-                    ["keyed/common", "keyed/fixed", "keyed/states/posted", "keyed/moves/0/to", "keyed/references"];
+                let options = [
+                    "keyed/common",
+                    "keyed/fixed",
+                    "keyed/states/posted",
+                    "keyed/moves/0/to",
+                    "keyed/references",
+                ];
                 (self.one_of(options), Value::Null)
             }
         }
@@ -181,22 +227,41 @@ impl Generator {
 }
 
 fn patches<const N: usize>(place: &str, values: [(&str, Value); N]) -> Vec<Patch> {
-    values.map(|(path, value)| Patch { pointer: format!("/operation/{place}/{path}"), value }).into()
+    values
+        .map(|(path, value)| Patch { pointer: format!("/operation/{place}/{path}"), value })
+        .into()
 }
 
 /// Makes a private row public, a secret, or one of a type that is not private.
 fn as_public(row: &Row, author: Org, model: &Model) -> Vec<Vec<Patch>> {
-    let [no_consent, no_readers, no_needs] = ["consent", "readers", "needs"].map(|field| (field, Value::Null));
+    let [no_consent, no_readers, no_needs] =
+        ["consent", "readers", "needs"].map(|field| (field, Value::Null));
     let mut variants = vec![
-        patches("private", [("keyed", json!("secret")), ("readers", json!([Org::Shop])), no_consent.clone()]),
-        patches("private", [("type", json!("order")), ("leaving", json!([author])), no_consent, no_readers, no_needs]),
+        patches(
+            "private",
+            [("keyed", json!("secret")), ("readers", json!([Org::Shop])), no_consent.clone()],
+        ),
+        patches(
+            "private",
+            [
+                ("type", json!("order")),
+                ("leaving", json!([author])),
+                no_consent,
+                no_readers,
+                no_needs,
+            ],
+        ),
     ];
     if let RowChange::Create(fields) = &row.change {
-        let mut edit = json!({"type": row.record.record_type, "content": fields.clone().with("id", &*row.record.key)});
+        let mut edit = json!({
+            "type": row.record.record_type,
+            "content": fields.clone().with("id", &*row.record.key),
+        });
         if model.definitions.keeper_of(&row.record.record_type).is_some() {
             edit["consent"] = json!({"after": {"terms": 0, "parties": []}});
         }
-        variants.push(vec![Patch { pointer: "/operation".into(), value: json!({"revise": [edit]}) }]);
+        variants
+            .push(vec![Patch { pointer: "/operation".into(), value: json!({"revise": [edit]}) }]);
     }
     variants
 }

@@ -25,7 +25,9 @@ impl Generator {
     }
 
     pub(super) fn change_type(&mut self, _: &World, model: &Model) -> Option<Action> {
-        if let Some((name, _)) = model.definitions.types.iter().find(|(_, record_type)| record_type.is_suspended()) {
+        if let Some((name, _)) =
+            model.definitions.types.iter().find(|(_, record_type)| record_type.is_suspended())
+        {
             let changes = vec![TypeChange::Standing("active".into())];
             return self.govern(Request::ChangeType { name: name.clone(), changes }, model);
         }
@@ -52,9 +54,14 @@ impl Generator {
             14 | 19 => TypeChange::Standing("suspended".into()),
             20..24 if self.has(Feature::Privacy) => {
                 let readers: Vec<_> = self.some_of(model.hosts.keys().copied(), 25);
-                TypeChange::Private(self.chance(90).then(|| self.privacy(model.definitions.keeper_of(name), &readers)))
+                TypeChange::Private(
+                    self.chance(90)
+                        .then(|| self.privacy(model.definitions.keeper_of(name), &readers)),
+                )
             }
-            24 => TypeChange::Moves(self.pick(model.definitions.types.values())?.keyed.moves.clone()),
+            24 => {
+                TypeChange::Moves(self.pick(model.definitions.types.values())?.keyed.moves.clone())
+            }
             25 if self.chance(30) => TypeChange::Common(!record_type.keyed.common),
             25 => TypeChange::Posted(strings(["done", self.one_of(["open", "void"])])),
             26..30 => {
@@ -69,7 +76,9 @@ impl Generator {
     pub(super) fn accept_type(&mut self, world: &World, model: &Model) -> Option<Action> {
         let name = self.pick(model.definitions.types.keys())?.clone();
         let privacy = world.network.chain.registry.privacy(&convert(&name).ok()?)?;
-        let is_awaited = |member: &&Org| privacy.accepted.keys().any(|entry| privacy.awaits(entry, &member.name()));
+        let is_awaited = |member: &&Org| {
+            privacy.accepted.keys().any(|entry| privacy.awaits(entry, &member.name()))
+        };
         let author = self.pick(model.hosts.keys().filter(is_awaited))?.member(Role::Admin);
         Some(self.submit(author, Request::AcceptType { name }))
     }
@@ -82,13 +91,15 @@ impl Generator {
 
     /// The shop joins early, and moves now and then.
     pub(super) fn host(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let host = self.founder(model).filter(|_| !model.is_member(Org::Shop) || self.chance(12))?;
+        let host =
+            self.founder(model).filter(|_| !model.is_member(Org::Shop) || self.chance(12))?;
         Some(self.submit(host.member(Role::Admin), Request::Host(host)))
     }
 
     /// At most one founder, or little could happen afterwards.
     pub(super) fn remove(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let is_time = model.records.len() > 8 && Org::FOUNDERS.iter().all(|founder| model.is_member(*founder));
+        let is_time = model.records.len() > 8
+            && Org::FOUNDERS.iter().all(|founder| model.is_member(*founder));
         let member = self.founder(model).filter(|_| is_time)?;
         self.govern(Request::Remove(member), model)
     }
@@ -97,7 +108,8 @@ impl Generator {
     pub(super) fn adopt_rules(&mut self, world: &World, model: &Model) -> Option<Action> {
         let version = Some(RulesVersion::LATEST.get()).filter(|latest| model.rules < *latest)?;
         let has_reservation = model.balances.0.values().any(|balance| balance.reserved > 0);
-        let has_proposal = world.proposals.values().next_back().is_some_and(|last| !world.is_committed(&last.id));
+        let has_proposal =
+            world.proposals.values().next_back().is_some_and(|last| !world.is_committed(&last.id));
         let percent = 7 + 40 * u32::from(has_reservation) + 15 * u32::from(has_proposal);
         self.govern(Request::AdoptRules(version), model).filter(|_| self.chance(percent))
     }

@@ -15,11 +15,17 @@ impl Generator {
     /// A dishonest keeper mostly gets an honest reader, since nobody else can check a whole book.
     pub(super) fn dishonest(&mut self, definitions: &mut Definitions) -> BTreeSet<Org> {
         let mut dishonest: BTreeSet<Org> = self.some_of(Org::FOUNDERS, 40);
-        let keepers = BTreeSet::from_iter(definitions.books.values().filter_map(|book| book.keeper));
-        let reader = self.pick(Org::FOUNDERS.into_iter().filter(|founder| !keepers.contains(founder)));
-        if let Some(reader) = reader.filter(|_| !keepers.is_disjoint(&dishonest) && self.chance(85)) {
+        let keepers =
+            BTreeSet::from_iter(definitions.books.values().filter_map(|book| book.keeper));
+        let reader =
+            self.pick(Org::FOUNDERS.into_iter().filter(|founder| !keepers.contains(founder)));
+        if let Some(reader) = reader.filter(|_| !keepers.is_disjoint(&dishonest) && self.chance(85))
+        {
             dishonest.remove(&reader);
-            let moving = definitions.types.values_mut().filter(|record_type| !record_type.keyed.moves.is_empty());
+            let moving = definitions
+                .types
+                .values_mut()
+                .filter(|record_type| !record_type.keyed.moves.is_empty());
             moving
                 .flat_map(|record_type| &mut record_type.keyed.private)
                 .for_each(|privacy| privacy.readers = vec![reader]);
@@ -27,36 +33,50 @@ impl Generator {
         dishonest
     }
 
-    /// An audit shows only a book's first difference. So most lies are told in a copy of the history, which ends after
-    /// this many more actions.
+    /// An audit shows only a book's first difference. So most lies are told in a copy of the
+    /// history, which ends after this many more actions.
     pub fn branch_length(&mut self, action: &Action, model: &Model) -> Option<u32> {
         if std::mem::take(&mut self.wants_branch) {
             return Some(2);
         }
         let is_lie = match action {
             Action::Lie { lies, .. } => lies.iter().all(|lie| lie.flaw().is_none()),
-            Action::Submit(Transaction { author, request: Request::Restate(restatement), .. }) => {
-                restatement.mistake.is_some() && model.dishonest.contains(&author.organisation)
-            }
+            Action::Submit(Transaction {
+                author, request: Request::Restate(restatement), ..
+            }) => restatement.mistake.is_some() && model.dishonest.contains(&author.organisation),
             _ => false,
         };
-        let is_mark = matches!(action, Action::Lie { lies, .. } if matches!(lies[..], [Lie::Mark(_), ..]));
+        let is_mark =
+            matches!(action, Action::Lie { lies, .. } if matches!(lies[..], [Lie::Mark(_), ..]));
         (is_lie && self.chance(96)).then(|| if is_mark { 3 } else { self.random.u32(1..=2) })
     }
 
     pub(super) fn lie(&mut self, _: &World, model: &Model) -> Option<Action> {
         if self.chance(45) {
-            let transaction = if self.chance(50) { self.inside_edit(model)? } else { self.excessive_edit(model)? };
-            let liar = keeper_of(&transaction, model).filter(|keeper| model.dishonest.contains(keeper))?;
-            return Some(Action::Lie { liar, transactions: vec![transaction], lies: vec![Lie::AcceptAll] });
+            let transaction = if self.chance(50) {
+                self.inside_edit(model)?
+            } else {
+                self.excessive_edit(model)?
+            };
+            let liar =
+                keeper_of(&transaction, model).filter(|keeper| model.dishonest.contains(keeper))?;
+            return Some(Action::Lie {
+                liar,
+                transactions: vec![transaction],
+                lies: vec![Lie::AcceptAll],
+            });
         }
         let count = self.one_of([1, 1, 2]);
         let transactions = self.kept_edits(count, model);
-        let liar = keeper_of(transactions.first()?, model).filter(|keeper| model.dishonest.contains(keeper))?;
+        let liar = keeper_of(transactions.first()?, model)
+            .filter(|keeper| model.dishonest.contains(keeper))?;
         let holders = holders(first_row(&transactions[0])?, model);
-        let victim = self.pick(holders.iter().copied().filter(|holder| *holder != liar)).filter(|_| self.chance(85));
+        let victim = self
+            .pick(holders.iter().copied().filter(|holder| *holder != liar))
+            .filter(|_| self.chance(85));
         let victim = victim.unwrap_or(liar);
-        let other = self.pick(holders.into_iter().filter(|holder| *holder != victim)).unwrap_or(liar);
+        let other =
+            self.pick(holders.into_iter().filter(|holder| *holder != victim)).unwrap_or(liar);
         let mut lies = match self.random.u32(..18) {
             0 | 1 => vec![Lie::Amount(victim, self.one_of([-1, 5]))],
             2 => vec![Lie::Amount(victim, -1), Lie::Amount(other, 1)],
@@ -93,11 +113,16 @@ impl Generator {
             BlockFlaw::ReversedTransactions,
             BlockFlaw::MissingTransaction,
         ]);
-        let count = if matches!(flaw, BlockFlaw::TwoDecisions | BlockFlaw::ReversedTransactions) { 3 } else { 1 };
+        let count = if matches!(flaw, BlockFlaw::TwoDecisions | BlockFlaw::ReversedTransactions) {
+            3
+        } else {
+            1
+        };
         let transactions = self.kept_edits(count, model);
         let keeper = keeper_of(transactions.first()?, model)?;
         let lie = Lie::Block(flaw);
-        let liar = *self.pick(model.dishonest.iter().filter(|liar| **liar == keeper || !lie.needs_keeper()))?;
+        let liar = *self
+            .pick(model.dishonest.iter().filter(|liar| **liar == keeper || !lie.needs_keeper()))?;
         Some(Action::Lie { liar, transactions, lies: vec![lie] })
     }
 
@@ -114,19 +139,30 @@ impl Generator {
     /// New lots, each made of the next.
     pub(super) fn circle(&mut self, _: &World, model: &Model) -> Option<Action> {
         model.definitions.types.get("lot")?.keyed.references.get("lot")?;
-        let (_, Row { change: RowChange::Create(fields), .. }) = self.creation("lot", model)? else { return None };
+        let (_, Row { change: RowChange::Create(fields), .. }) = self.creation("lot", model)?
+        else {
+            return None;
+        };
         let author = fields.party("/from")?;
-        let fields =
-            fields.with("from", author.as_str()).with("to", author.as_str()).with("lines", json!([{"amount": 5}]));
-        let keys = (0..self.one_of([2, 2, 3])).map(|_| Fields::default().with("id", format!("L{}", self.number())));
-        let names = Option::<Vec<_>>::from_iter(keys.map(|key| model.name_of("lot", &key, author)))?;
+        let fields = fields
+            .with("from", author.as_str())
+            .with("to", author.as_str())
+            .with("lines", json!([{"amount": 5}]));
+        let keys = (0..self.one_of([2, 2, 3]))
+            .map(|_| Fields::default().with("id", format!("L{}", self.number())));
+        let names =
+            Option::<Vec<_>>::from_iter(keys.map(|key| model.name_of("lot", &key, author)))?;
         let rows = names.iter().zip(names.iter().cycle().skip(1)).map(|(name, input)| Row {
             record: name.clone(),
             change: RowChange::Create(fields.clone().with("lot", input.reference())),
         });
-        let mut transaction =
-            Transaction::new(self.person(author), Request::Edit { rows: rows.collect(), forgeries: vec![] });
-        let Some(liar) = keeper_of(&transaction, model).filter(|keeper| model.dishonest.contains(keeper)) else {
+        let mut transaction = Transaction::new(
+            self.person(author),
+            Request::Edit { rows: rows.collect(), forgeries: vec![] },
+        );
+        let Some(liar) =
+            keeper_of(&transaction, model).filter(|keeper| model.dishonest.contains(keeper))
+        else {
             return Some(Action::Submit(transaction));
         };
         transaction.timing = Timing::NextBlock;
@@ -136,7 +172,9 @@ impl Generator {
     /// Ordinary edits that probably move a private book.
     pub(super) fn kept_edits(&mut self, count: usize, model: &Model) -> Vec<Transaction> {
         let moves = |row: &Row| {
-            let (RowChange::Create(fields) | RowChange::Set(fields)) = &row.change else { return false };
+            let (RowChange::Create(fields) | RowChange::Set(fields)) = &row.change else {
+                return false;
+            };
             let states = model.definitions.types[&row.record.record_type].keyed.states.as_ref();
             states.map_or(fields.0.contains_key("amount"), |states| {
                 states.posted.iter().chain(&states.pending).any(|state| state == fields.state())
@@ -152,32 +190,46 @@ impl Generator {
 
     /// One that probably overdraws an account of a private book, or repeats an asset.
     fn excessive_edit(&mut self, model: &Model) -> Option<Transaction> {
-        let is_kept = |record: &Record| model.definitions.keeper_of(&record.name.record_type).is_some();
-        let assets = model.records.iter().filter(|record| record.name.record_type == "lot" && is_kept(record));
+        let is_kept =
+            |record: &Record| model.definitions.keeper_of(&record.name.record_type).is_some();
+        let assets = model
+            .records
+            .iter()
+            .filter(|record| record.name.record_type == "lot" && is_kept(record));
         if let Some(asset) = self.pick(assets).filter(|_| self.chance(40)) {
-            let (author, row) = (0..8)
-                .find_map(|_| self.creation("lot", model).filter(|(_, row)| row.record.owner == asset.name.owner))?;
+            let (author, row) = (0..8).find_map(|_| {
+                self.creation("lot", model).filter(|(_, row)| row.record.owner == asset.name.owner)
+            })?;
             return Some(self.undecided(author, Row { record: asset.name.clone(), ..row }, vec![]));
         }
-        let pays = |record: &Record| record.flows(record.current()).keys().any(|route| route.from.is_some());
+        let pays = |record: &Record| {
+            record.flows(record.current()).keys().any(|route| route.from.is_some())
+        };
         let record = self.record(model, |record| is_kept(record) && pays(record))?;
         let fields = match record.current().content.0.contains_key("lines") {
             true => Fields::default().with("lines", json!([{"amount": 500}])),
             false => Fields::default().with("amount", self.one_of([90, 500])),
         };
         let author = self.pick(record.holders())?;
-        Some(self.undecided(author, Row { record: record.name.clone(), change: RowChange::Set(fields) }, vec![]))
+        Some(self.undecided(
+            author,
+            Row { record: record.name.clone(), change: RowChange::Set(fields) },
+            vec![],
+        ))
     }
 
-    /// A forged edit of a record whose keeper and other holders are all dishonest, so that only readers can object.
+    /// A forged edit of a record whose keeper and other holders are all dishonest, so that only
+    /// readers can object.
     fn inside_edit(&mut self, model: &Model) -> Option<Transaction> {
         let is_inside = |record: &Record| {
-            model.has_dishonest_keeper(record) && record.holders().iter().all(|holder| model.dishonest.contains(holder))
+            model.has_dishonest_keeper(record)
+                && record.holders().iter().all(|holder| model.dishonest.contains(holder))
         };
         let earlier = self.record(model, is_inside).filter(|_| self.chance(60));
         let (author, mut row) = match earlier {
             Some(record) if self.chance(60) => {
-                let change = RowChange::Set(self.amendment(record.type_in(&model.definitions), model));
+                let change =
+                    RowChange::Set(self.amendment(record.type_in(&model.definitions), model));
                 (self.pick(record.holders())?, Row { record: record.name.clone(), change })
             }
             _ => self.inside_creation(model)?,
@@ -192,24 +244,41 @@ impl Generator {
             // The client asks for nobody's signature on an amount of zero.
             let amount = fields.0.insert("amount".into(), 0.into())?;
             slipped.0.entry("amount").or_insert(amount);
-            let namesakes = model.records.iter().filter(|record| record.name.record_type == row.record.record_type);
-            let namesake = self.pick(namesakes.filter(|record| record.name.owner == row.record.owner));
-            slipped.0.extend(namesake.filter(|_| self.chance(40)).map(|record| ("id".into(), json!(record.name.key))));
+            let namesakes = model
+                .records
+                .iter()
+                .filter(|record| record.name.record_type == row.record.record_type);
+            let namesake =
+                self.pick(namesakes.filter(|record| record.name.owner == row.record.owner));
+            slipped.0.extend(
+                namesake
+                    .filter(|_| self.chance(40))
+                    .map(|record| ("id".into(), json!(record.name.key))),
+            );
         }
-        let forgeries = [Forgery::Content(slipped)].into_iter().chain(self.chance(50).then_some(Forgery::NoNeeds));
+        let forgeries = [Forgery::Content(slipped)]
+            .into_iter()
+            .chain(self.chance(50).then_some(Forgery::NoNeeds));
         Some(self.undecided(author, row, forgeries.collect()))
     }
 
     fn inside_creation(&mut self, model: &Model) -> Option<(Org, Row)> {
-        let is_inside =
-            |name: &&String| model.definitions.keeper_of(name).is_some_and(|keeper| model.dishonest.contains(&keeper));
+        let is_inside = |name: &&String| {
+            model
+                .definitions
+                .keeper_of(name)
+                .is_some_and(|keeper| model.dishonest.contains(&keeper))
+        };
         let name = self.pick(model.definitions.types.keys().filter(is_inside))?;
-        let (_, Row { mut record, change: RowChange::Create(mut fields) }) = self.creation(name, model)? else {
+        let (_, Row { mut record, change: RowChange::Create(mut fields) }) =
+            self.creation(name, model)?
+        else {
             return None;
         };
         let author = *self.pick(&model.dishonest)?;
         fields.0.remove("agent");
-        fields = fields.with("from", author.as_str()).with("to", self.pick(&model.dishonest)?.as_str());
+        fields =
+            fields.with("from", author.as_str()).with("to", self.pick(&model.dishonest)?.as_str());
         record.owner = record.owner.and(Some(author));
         Some((author, Row { record, change: RowChange::Create(fields) }))
     }

@@ -1,4 +1,5 @@
-//! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows no scenario.
+//! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows
+//! no scenario.
 
 mod additions;
 mod applications;
@@ -192,7 +193,11 @@ impl Generator {
             self.rules = OLDEST_RULES;
         }
         let mut definitions = self.definitions();
-        let dishonest = if self.has(Feature::Dishonesty) { self.dishonest(&mut definitions) } else { BTreeSet::new() };
+        let dishonest = if self.has(Feature::Dishonesty) {
+            self.dishonest(&mut definitions)
+        } else {
+            BTreeSet::new()
+        };
         Setup { rules: self.rules, definitions: self.postpone(definitions), dishonest }
     }
 
@@ -207,8 +212,9 @@ impl Generator {
         {
             return action;
         }
-        let sources =
-            Vec::from_iter(SOURCES.iter().filter(|(.., needs)| needs.iter().all(|feature| self.has(*feature))));
+        let sources = Vec::from_iter(
+            SOURCES.iter().filter(|(.., needs)| needs.iter().all(|feature| self.has(*feature))),
+        );
         let total: u32 = sources.iter().map(|(_, weight, _)| weight).sum();
         loop {
             let drawn = self.random.u32(..total);
@@ -262,33 +268,53 @@ impl Generator {
 
     fn pick<T>(&mut self, items: impl IntoIterator<Item = T>) -> Option<T> {
         let mut items = Vec::from_iter(items);
-        (!items.is_empty()).then(|| items.swap_remove(self.random.u32(..items.len() as u32) as usize))
+        (!items.is_empty())
+            .then(|| items.swap_remove(self.random.u32(..items.len() as u32) as usize))
     }
 
     fn one_of<T: Clone, const N: usize>(&mut self, items: [T; N]) -> T {
         items[self.random.u32(..N as u32) as usize].clone()
     }
 
-    fn some_of<T, C: FromIterator<T>>(&mut self, items: impl IntoIterator<Item = T>, percent: u32) -> C {
+    fn some_of<T, C: FromIterator<T>>(
+        &mut self,
+        items: impl IntoIterator<Item = T>,
+        percent: u32,
+    ) -> C {
         items.into_iter().filter(|_| self.chance(percent)).collect()
     }
 
     /// Rarely one that is no member.
     fn organisation(&mut self, model: &Model) -> Org {
         let anybody = self.one_of(Org::ALL);
-        if self.chance(2) { anybody } else { self.pick(model.hosts.keys().copied()).unwrap_or(anybody) }
+        if self.chance(2) {
+            anybody
+        } else {
+            self.pick(model.hosts.keys().copied()).unwrap_or(anybody)
+        }
     }
 
     fn person(&mut self, organisation: Org) -> Member {
-        organisation.member(if organisation == Org::Shop || self.chance(30) { Role::Admin } else { Role::Submitter })
+        organisation.member(if organisation == Org::Shop || self.chance(30) {
+            Role::Admin
+        } else {
+            Role::Submitter
+        })
     }
 
     /// Prefers open and recent ones, so that much happens to the same record.
-    fn record<'a>(&mut self, model: &'a Model, is_wanted: impl Fn(&Record) -> bool) -> Option<&'a Record> {
+    fn record<'a>(
+        &mut self,
+        model: &'a Model,
+        is_wanted: impl Fn(&Record) -> bool,
+    ) -> Option<&'a Record> {
         let may_have_ended = self.chance(3);
         let recent = self.one_of([3, 8, usize::MAX]);
-        let records =
-            model.records.iter().rev().filter(|record| (may_have_ended || record.is_open()) && is_wanted(record));
+        let records = model
+            .records
+            .iter()
+            .rev()
+            .filter(|record| (may_have_ended || record.is_open()) && is_wanted(record));
         self.pick(records.take(recent))
     }
 }

@@ -10,7 +10,8 @@ impl Generator {
 
     pub(super) fn prove(&mut self, _: &World, model: &Model) -> Option<Action> {
         // Records with many revisions are more likely.
-        let names = model.records.iter().flat_map(|record| record.revisions.iter().map(|_| &record.name));
+        let names =
+            model.records.iter().flat_map(|record| record.revisions.iter().map(|_| &record.name));
         self.pick(names).cloned().map(Action::Prove)
     }
 }

@@ -1,6 +1,8 @@
 //! What happens to transactions that were signed earlier.
 
-use minidlt_protocol::{endorsement::lacks_only_peers, registry::SignerRole, transaction::Transaction};
+use minidlt_protocol::{
+    endorsement::lacks_only_peers, registry::SignerRole, transaction::Transaction,
+};
 
 use super::Generator;
 use crate::{
@@ -39,15 +41,21 @@ impl Generator {
             _ => return Some(Action::Send(number)),
         };
         let clerk = organisation.member(Role::Submitter);
-        let person =
-            if signers.contains(&clerk) { organisation.member(Role::Admin) } else { self.person(organisation) };
+        let person = if signers.contains(&clerk) {
+            organisation.member(Role::Admin)
+        } else {
+            self.person(organisation)
+        };
         Some(Action::Proposal(ProposalAction::Sign { proposal: number, person }))
     }
 
     pub(super) fn approve(&mut self, world: &World, _: &Model) -> Option<Action> {
         let entry = self.pick(world.network.inbox.values())?;
-        let people = Org::ALL.into_iter().flat_map(|organisation| Role::ALL.map(|role| organisation.member(role)));
-        let person = self.pick(people.filter(|person| entry.asks(&person.identity(), &world.network)))?;
+        let people = Org::ALL
+            .into_iter()
+            .flat_map(|organisation| Role::ALL.map(|role| organisation.member(role)));
+        let person =
+            self.pick(people.filter(|person| entry.asks(&person.identity(), &world.network)))?;
         Some(Action::Proposal(ProposalAction::Approve(person)))
     }
 
@@ -55,7 +63,9 @@ impl Generator {
         let file = self.file(world)?;
         let withdrawal = self.withdrawal(&file, model)?;
         if withdrawal.author == withdrawal.user {
-            return Some(self.submit(withdrawal.author, Request::Withdraw { proposal: file.number }));
+            return Some(
+                self.submit(withdrawal.author, Request::Withdraw { proposal: file.number }),
+            );
         }
         Some(Action::Proposal(ProposalAction::Withdraw(withdrawal)))
     }
@@ -64,9 +74,21 @@ impl Generator {
     fn withdrawal(&mut self, file: &File, model: &Model) -> Option<Withdrawal> {
         let signer = *self.pick(&file.signers)?;
         let stranger = self.organisation(model);
-        let authors = [signer, signer, signer.organisation.member(self.one_of(Role::ALL)), self.person(stranger)];
+        let authors = [
+            signer,
+            signer,
+            signer.organisation.member(self.one_of(Role::ALL)),
+            self.person(stranger),
+        ];
         let author = self.one_of(authors);
-        let user = self.one_of([signer, signer, signer, author, author, author.organisation.member(Role::Peer)]);
+        let user = self.one_of([
+            signer,
+            signer,
+            signer,
+            author,
+            author,
+            author.organisation.member(Role::Peer),
+        ]);
         Some(Withdrawal { proposal: file.number, author, user, replaced: self.chance(50) })
     }
 
@@ -86,12 +108,14 @@ impl Generator {
         Some(Action::Proposal(ProposalAction::Block(entries)))
     }
 
-    /// Lets a transaction with all signatures expire or be withdrawn, or puts such a one into a block.
+    /// Lets a transaction with all signatures expire or be withdrawn, or puts such a one into a
+    /// block.
     pub(super) fn void_transaction(&mut self, world: &World, _: &Model) -> Option<Action> {
         let chain = &world.network.chain;
         let (&number, submission) =
             self.pick(world.proposals.iter().filter(|(_, file)| !world.is_committed(&file.id)))?;
-        let transaction = Transaction::parse((&submission.transaction).into(), &chain.network).ok()?;
+        let transaction =
+            Transaction::parse((&submission.transaction).into(), &chain.network).ok()?;
         if transaction.needs_decision() || !lacks_only_peers(&transaction, &chain.registry) {
             return None;
         }
@@ -114,16 +138,19 @@ impl Generator {
     /// A recent one, rarely one that is committed.
     fn file(&mut self, world: &World) -> Option<File> {
         let chosen = self.pick(world.proposals.iter().rev().take(2));
-        let (number, submission) =
-            chosen.filter(|(_, submission)| !world.is_committed(&submission.id) || self.chance(10))?;
+        let (number, submission) = chosen
+            .filter(|(_, submission)| !world.is_committed(&submission.id) || self.chance(10))?;
         let chain = &world.network.chain;
-        let transaction = Transaction::parse((&submission.transaction).into(), &chain.network).ok()?;
+        let transaction =
+            Transaction::parse((&submission.transaction).into(), &chain.network).ok()?;
         let missing = transaction.missing_signers(&chain.registry).into_iter();
         let people = missing.filter(|(_, role)| !matches!(role, SignerRole::Node(_)));
         Some(File {
             number: *number,
             signers: transaction.signed_by().filter_map(Member::of).collect(),
-            missing: people.filter_map(|(organisation, _)| Org::of(organisation.as_str())).collect(),
+            missing: people
+                .filter_map(|(organisation, _)| Org::of(organisation.as_str()))
+                .collect(),
         })
     }
 }

@@ -22,7 +22,10 @@ impl Generator {
         if has_states && record_type.step("open", "done").is_none() {
             return None;
         }
-        let common = self.timely_content(name, model)?.with("note", format!("ring {}", self.number())).with("fee", 0);
+        let common = self
+            .timely_content(name, model)?
+            .with("note", format!("ring {}", self.number()))
+            .with("fee", 0);
         let mut members = Vec::from_iter(model.hosts.keys().copied());
         self.random.shuffle(&mut members);
         members.truncate(self.one_of([2, 3, 3]));
@@ -32,13 +35,24 @@ impl Generator {
         for (&payer, receiver) in members.iter().zip(members.iter().cycle().skip(1)) {
             let discount = if self.chance(15) { self.one_of([1, 5, 80]) } else { 0 };
             let owed = amount_fields(usual - discount, record_type);
-            let first = if has_states { owed.clone().with("status", "open") } else { amount_fields(0, record_type) };
+            let first = if has_states {
+                owed.clone().with("status", "open")
+            } else {
+                amount_fields(0, record_type)
+            };
             let last = if has_states { Fields::default().with("status", "done") } else { owed };
-            let record = model.name_of(name, &Fields::default().with("id", format!("N{}", self.number())), payer)?;
-            let fields = common.merged(&first.0).with("from", payer.as_str()).with("to", receiver.as_str());
+            let record = model.name_of(
+                name,
+                &Fields::default().with("id", format!("N{}", self.number())),
+                payer,
+            )?;
+            let fields =
+                common.merged(&first.0).with("from", payer.as_str()).with("to", receiver.as_str());
             let creation = Row { record: record.clone(), change: RowChange::Create(fields) };
-            creations.push(Action::Submit(Transaction::new(payer.member(Role::Admin), creation.into())));
-            self.debts.push(Debt { payer, settlement: Row { record, change: RowChange::Set(last) } });
+            creations
+                .push(Action::Submit(Transaction::new(payer.member(Role::Admin), creation.into())));
+            self.debts
+                .push(Debt { payer, settlement: Row { record, change: RowChange::Set(last) } });
         }
         self.plan(creations)
     }
@@ -49,14 +63,17 @@ impl Generator {
             return None;
         }
         let debts = std::mem::take(&mut self.debts);
-        let records = Option::<Vec<_>>::from_iter(debts.iter().map(|debt| model.record(&debt.settlement.record)))?;
+        let records = Option::<Vec<_>>::from_iter(
+            debts.iter().map(|debt| model.record(&debt.settlement.record)),
+        )?;
         let record_type = records[0].name.record_type.clone();
         let content = &records[0].current().content;
         let keeper = model.definitions.keeper_of(&record_type);
         let author = keeper.unwrap_or(debts[0].payer).member(Role::Admin);
         let step = records[0].type_in(&model.definitions).step("open", "done");
-        let may_run =
-            step.and_then(|step| step.policy.as_ref()).is_some_and(|policy| policy.is_met(&[author], content));
+        let may_run = step
+            .and_then(|step| step.policy.as_ref())
+            .is_some_and(|policy| policy.is_met(&[author], content));
         if may_run && self.chance(50) {
             let only = [("note".into(), content.text("/note")?.into())].into();
             let killed_after = self.kill();
@@ -77,7 +94,10 @@ impl Generator {
         let last = self.chance(60).then_some(debts.len() - 1);
         self.plan(debts.into_iter().enumerate().map(|(position, Debt { payer, settlement })| {
             let timing = if Some(position) == last { Timing::Now } else { Timing::NextBlock };
-            Action::Submit(Transaction { timing, ..Transaction::new(payer.member(Role::Admin), settlement.into()) })
+            Action::Submit(Transaction {
+                timing,
+                ..Transaction::new(payer.member(Role::Admin), settlement.into())
+            })
         }))
     }
 }

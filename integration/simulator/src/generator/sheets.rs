@@ -28,12 +28,16 @@ impl Generator {
         Some(match self.commands[position].clone() {
             // The other party's equal rows sign what the first has proposed.
             Action::Load(load) if !load.approved && self.chance(50) => {
-                let named = ["/from", "/to"].into_iter().filter_map(|field| load.rows.first()?.party(field));
+                let named = ["/from", "/to"]
+                    .into_iter()
+                    .filter_map(|field| load.rows.first()?.party(field));
                 let other = self.pick(named.filter(|party| *party != load.author.organisation))?;
                 Action::Load(self.sheet(other, &load.record_type, load.rows))
             }
             // A correction, often by a colleague.
-            Action::Load(load) if !load.approved && self.chance(50) => Action::Load(self.correction(&load)),
+            Action::Load(load) if !load.approved && self.chance(50) => {
+                Action::Load(self.correction(&load))
+            }
             Action::Load(load) if self.chance(40) => {
                 Action::Load(self.sheet(load.author.organisation, &load.record_type, load.rows))
             }
@@ -42,7 +46,11 @@ impl Generator {
     }
 
     fn correction(&mut self, load: &Load) -> Load {
-        let rows = load.rows.iter().map(|row| row.clone().with("amount", self.random.u32(1..10))).collect();
+        let rows = load
+            .rows
+            .iter()
+            .map(|row| row.clone().with("amount", self.random.u32(1..10)))
+            .collect();
         Load { approved: false, ..self.sheet(load.author.organisation, &load.record_type, rows) }
     }
 
@@ -67,7 +75,9 @@ impl Generator {
         let (author, first) = self.new_row(name, model)?;
         let mut rows = vec![first];
         for _ in 0..self.random.u32(..6) {
-            rows.extend(self.new_row(name, model).filter(|(other, _)| *other == author).map(|(_, row)| row));
+            rows.extend(
+                self.new_row(name, model).filter(|(other, _)| *other == author).map(|(_, row)| row),
+            );
         }
         if self.chance(30) {
             rows.extend(self.way_back(&rows[0]));
@@ -76,13 +86,18 @@ impl Generator {
                 rows = rows.into_iter().map(|row| row.with("amount", 90)).collect();
             }
         }
-        let known = self.record(model, |record| record.name.record_type == name && record.owner == author);
-        rows.extend(known.filter(|_| self.chance(40)).map(|record| self.current_row(record, author, model)));
+        let known =
+            self.record(model, |record| record.name.record_type == name && record.owner == author);
+        rows.extend(
+            known.filter(|_| self.chance(40)).map(|record| self.current_row(record, author, model)),
+        );
         Some(self.sheet(author, name, rows))
     }
 
     fn new_row(&mut self, record_type: &str, model: &Model) -> Option<(Org, Fields)> {
-        let (author, Row { record, change: RowChange::Create(fields) }) = self.creation(record_type, model)? else {
+        let (author, Row { record, change: RowChange::Create(fields) }) =
+            self.creation(record_type, model)?
+        else {
             return None;
         };
         Some((author, fields.with("id", record.key)))
@@ -91,7 +106,12 @@ impl Generator {
     /// A row in which the receiver pays the same to the payer.
     fn way_back(&mut self, row: &Fields) -> Option<Fields> {
         let key = format!("R{}", self.number());
-        Some(row.clone().with("id", key).with("from", row.text("/to")?).with("to", row.text("/from")?))
+        Some(
+            row.clone()
+                .with("id", key)
+                .with("from", row.text("/to")?)
+                .with("to", row.text("/from")?),
+        )
     }
 
     /// A party's report of the records that wait for a match. A changed row is a break.
@@ -101,11 +121,18 @@ impl Generator {
             steps.any(|step| step.is_match && step.from == record.current().content.state())
         };
         let first = self.record(model, waits)?;
-        let author = self.pick(parties(first).filter(|party| *party != first.owner)).filter(|_| self.chance(85));
+        let author = self
+            .pick(parties(first).filter(|party| *party != first.owner))
+            .filter(|_| self.chance(85));
         let author = author.unwrap_or(first.owner);
         let name = &first.name.record_type;
-        let records = model.records.iter().rev().filter(|record| record.name.record_type == *name && record.is_open());
-        let records = records.filter(|record| waits(record) && parties(record).any(|party| party == author));
+        let records = model
+            .records
+            .iter()
+            .rev()
+            .filter(|record| record.name.record_type == *name && record.is_open());
+        let records =
+            records.filter(|record| waits(record) && parties(record).any(|party| party == author));
         let rows = records.take(2).map(|record| self.current_row(record, author, model)).collect();
         let load = self.sheet(author, name, rows);
         Some(self.remember(load))
@@ -113,11 +140,17 @@ impl Generator {
 
     /// A record as it was at some time. The more has happened to it, the likelier it is chosen.
     fn old_sheet(&mut self, model: &Model) -> Option<Load> {
-        let revisions =
-            model.records.iter().flat_map(|record| (1..=record.revisions.len()).map(move |number| (record, number)));
-        let is_wanted =
-            self.one_of::<fn(&Record, usize) -> bool, 3>([|_, _| true, |record, _| !record.is_open(), was_amended]);
-        let (record, number) = self.pick(revisions.filter(|(record, number)| is_wanted(record, *number)))?;
+        let revisions = model
+            .records
+            .iter()
+            .flat_map(|record| (1..=record.revisions.len()).map(move |number| (record, number)));
+        let is_wanted = self.one_of::<fn(&Record, usize) -> bool, 3>([
+            |_, _| true,
+            |record, _| !record.is_open(),
+            was_amended,
+        ]);
+        let (record, number) =
+            self.pick(revisions.filter(|(record, number)| is_wanted(record, *number)))?;
         let author = self.pick(parties(record)).filter(|_| self.chance(25)).unwrap_or(record.owner);
         let mut row = owned(record.revisions[number - 1].content.clone(), record, author);
         match self.random.u32(..10) {
@@ -133,20 +166,28 @@ impl Generator {
 
     /// A record as it is, or with one change.
     fn current_row(&mut self, record: &Record, author: Org, model: &Model) -> Fields {
-        let change = self.chance(35).then(|| self.amendment(record.type_in(&model.definitions), model));
+        let change =
+            self.chance(35).then(|| self.amendment(record.type_in(&model.definitions), model));
         owned(record.current().content.merged(&change.unwrap_or_default().0), record, author)
     }
 
     pub(super) fn run(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let record = self.record(model, |record| !record.type_in(&model.definitions).steps().is_empty())?;
+        let record =
+            self.record(model, |record| !record.type_in(&model.definitions).steps().is_empty())?;
         let content = &record.current().content;
         let steps = record.type_in(&model.definitions).steps().iter();
         let step = self.pick(steps.filter(|step| step.from == content.state()))?;
-        let named: Option<Member> = self.pick(step.policy.iter().flat_map(|policy| policy.members(content)));
+        let named: Option<Member> =
+            self.pick(step.policy.iter().flat_map(|policy| policy.members(content)));
         let organisation = named.map_or(record.owner, |member| member.organisation);
         // A payer's own run must not agree to what the other party wrote.
-        let organisation = content.party("/from").filter(|_| self.chance(30)).unwrap_or(organisation);
-        let author = if self.chance(70) { organisation.member(Role::Admin) } else { self.person(organisation) };
+        let organisation =
+            content.party("/from").filter(|_| self.chance(30)).unwrap_or(organisation);
+        let author = if self.chance(70) {
+            organisation.member(Role::Admin)
+        } else {
+            self.person(organisation)
+        };
         let texts = ["/id", "/from", "/to"]
             .into_iter()
             .filter_map(|field| Some((field[1..].into(), content.text(field)?.into())));

@@ -1,4 +1,5 @@
-//! What tests the terms that were signed: other moves, upgrades, false versions, and the end of a target or a member.
+//! What tests the terms that were signed: other moves, upgrades, false versions, and the end of a
+//! target or a member.
 
 use super::{
     Generator,
@@ -15,22 +16,30 @@ use crate::{
 /// Whether it lives under a version that has been replaced.
 pub(super) fn is_outdated(record: &Record, model: &Model) -> bool {
     let name = &record.name.record_type;
-    let has_vetoes =
-        model.rules >= 5 && model.definitions.keeper_of(name).is_some() && record.is_legacy(record.revisions.len());
+    let has_vetoes = model.rules >= 5
+        && model.definitions.keeper_of(name).is_some()
+        && record.is_legacy(record.revisions.len());
     has_vetoes || record.type_in(&model.definitions).version < model.definitions.types[name].version
 }
 
 impl Generator {
     /// Makes the same contents move other amounts, or move them in other states.
     pub(super) fn change_moves(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let name = self.record(model, |_| model.definitions.keeps_versions())?.name.record_type.clone();
+        let name =
+            self.record(model, |_| model.definitions.keeps_versions())?.name.record_type.clone();
         let rules = &model.definitions.types[&name].keyed;
         let main = rules.moves.first()?.clone();
         let change = match self.random.u32(..10) {
-            0 | 1 if rules.states.is_some() => TypeChange::Pending(self.some_of(strings(["open", "held"]), 50)),
-            2 if rules.states.is_some() => TypeChange::Posted(strings(["done", self.one_of(["open", "void"])])),
+            0 | 1 if rules.states.is_some() => {
+                TypeChange::Pending(self.some_of(strings(["open", "held"]), 50))
+            }
+            2 if rules.states.is_some() => {
+                TypeChange::Posted(strings(["done", self.one_of(["open", "void"])]))
+            }
             3 => TypeChange::Moves(vec![main.clone(), main]),
-            4 => TypeChange::Moves(vec![Move { to: Some(self.founder(model)?.to_string()), ..main }]),
+            4 => {
+                TypeChange::Moves(vec![Move { to: Some(self.founder(model)?.to_string()), ..main }])
+            }
             _ => {
                 let moves = self.moves(main, Some(&payment("cash", "EUR")));
                 TypeChange::Moves(self.with_move_options(moves, &model.definitions))
@@ -41,8 +50,11 @@ impl Generator {
 
     pub(super) fn upgrade(&mut self, _: &World, model: &Model) -> Option<Action> {
         let first = self.upgraded_row(model)?;
-        let is_fit = |row: &Row| row.record != first.record && holders(row, model) == holders(&first, model);
-        let second = self.upgraded_row(model).filter(|row| is_fit(row) && self.sometimes(Feature::Batches, 50));
+        let is_fit =
+            |row: &Row| row.record != first.record && holders(row, model) == holders(&first, model);
+        let second = self
+            .upgraded_row(model)
+            .filter(|row| is_fit(row) && self.sometimes(Feature::Batches, 50));
         let author = self.editor(&first, model);
         Some(self.submit(author, Request::Upgrade([first].into_iter().chain(second).collect())))
     }
@@ -65,7 +77,8 @@ impl Generator {
     }
 
     pub(super) fn create_under_old_version(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let (name, current) = self.pick(model.definitions.types.iter().filter(|(_, current)| current.version > 0))?;
+        let (name, current) =
+            self.pick(model.definitions.types.iter().filter(|(_, current)| current.version > 0))?;
         let version = self.random.u64(..current.version);
         let (author, row) = self.creation(name, model)?;
         let author = self.person(author);
@@ -75,19 +88,26 @@ impl Generator {
 
     pub(super) fn forge_version(&mut self, _: &World, model: &Model) -> Option<Action> {
         let (author, row) = self.row(model)?;
-        let current = Some(model.definitions.types[&row.record.record_type].version).filter(|version| *version > 0)?;
+        let current = Some(model.definitions.types[&row.record.record_type].version)
+            .filter(|version| *version > 0)?;
         let any = self.random.u64(..=current + 1);
-        let mut forgeries = vec![self.one_of([Forgery::Version(current), Forgery::Version(any), Forgery::NoVersion])];
+        let mut forgeries = vec![self.one_of([
+            Forgery::Version(current),
+            Forgery::Version(any),
+            Forgery::NoVersion,
+        ])];
         forgeries.extend(self.chance(30).then_some(Forgery::EarlierTerms));
         forgeries.extend(self.chance(20).then(|| Forgery::Content(self.false_fields(&row, model))));
         let author = self.person(author);
         Some(self.submit(author, Request::Edit { rows: vec![row], forgeries }))
     }
 
-    /// Takes a step that waits for another record, whatever has become of that. It may also choose that record.
+    /// Takes a step that waits for another record, whatever has become of that. It may also choose
+    /// that record.
     pub(super) fn use_target(&mut self, _: &World, model: &Model) -> Option<Action> {
         let reads_link = |step: &&Step| step.checks.iter().any(|check| check.reads_link());
-        let record = self.record(model, |record| next_steps(record, model).iter().any(reads_link))?;
+        let record =
+            self.record(model, |record| next_steps(record, model).iter().any(reads_link))?;
         let step = self.pick(next_steps(record, model).into_iter().filter(reads_link))?;
         let target_type = record.type_in(&model.definitions).read_type()?;
         let link = record.current().content.text("/link");
@@ -97,15 +117,19 @@ impl Generator {
                 && target.current().content.state() == "done"
                 && (may_choose || link == Some(&target.name.reference()))
         }))?;
-        let fields = Fields::default().with("status", step.to.as_str()).with("link", target.name.reference());
+        let fields = Fields::default()
+            .with("status", step.to.as_str())
+            .with("link", target.name.reference());
         let row = Row { record: record.name.clone(), change: RowChange::Set(fields) };
         let author = self.editor(&row, model);
         Some(self.submit(author, row.into()))
     }
 
-    /// Cancels, voids or purges a record that the checks of another one read. After a purge, it tries to cancel that one.
+    /// Cancels, voids or purges a record that the checks of another one read. After a purge, it
+    /// tries to cancel that one.
     pub(super) fn end_target(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let reader = self.record(model, |record| record.type_in(&model.definitions).read_type().is_some())?;
+        let reader =
+            self.record(model, |record| record.type_in(&model.definitions).read_type().is_some())?;
         let (target, _) = reader.last_transition().targets("link", model).pop()?;
         if reader.last_transition().terms.checks.contains(&Check::LinkIsNotVoid { always: true }) {
             if target.is_purged && self.chance(60) {
@@ -134,11 +158,13 @@ impl Generator {
     /// Cancels a record that has lost a party, or its owner.
     pub(super) fn cancel_stranded(&mut self, _: &World, model: &Model) -> Option<Action> {
         let removed = Org::FOUNDERS.into_iter().find(|founder| !model.is_member(*founder))?;
-        let is_affected =
-            |record: &Record| record.owner == removed || record.parties(record.current()).contains(&removed);
+        let is_affected = |record: &Record| {
+            record.owner == removed || record.parties(record.current()).contains(&removed)
+        };
         let may_lack_consent = self.chance(15);
         let is_due = |record: &Record| may_lack_consent || !record.current().consent.is_empty();
-        let record = self.record(model, |record| is_affected(record) && is_due(record))?.name.clone();
+        let record =
+            self.record(model, |record| is_affected(record) && is_due(record))?.name.clone();
         if self.chance(50) {
             return Some(Action::Probe { record, state: None });
         }
@@ -149,7 +175,8 @@ impl Generator {
 
     /// Somebody who can read the record.
     fn editor(&mut self, row: &Row, model: &Model) -> Member {
-        let organisation = self.pick(holders(row, model)).unwrap_or_else(|| self.organisation(model));
+        let organisation =
+            self.pick(holders(row, model)).unwrap_or_else(|| self.organisation(model));
         self.person(organisation)
     }
 }

@@ -23,7 +23,8 @@ pub struct Load {
     /// Whether all who are asked then sign what it has proposed.
     #[serde(default)]
     pub approved: bool,
-    /// The client is killed when it has sent so many transactions, before the last one is committed.
+    /// The client is killed when it has sent so many transactions, before the last one is
+    /// committed.
     pub killed_after: Option<usize>,
 }
 
@@ -45,15 +46,26 @@ pub struct Run {
 impl fmt::Display for Load {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} loads the {} sheet {}", self.author, self.record_type, json!(self.rows))?;
-        let options = [(self.amend, " --amend"), (self.propose, " --propose"), (self.approved, ", which others sign")];
-        options.iter().filter(|(is_set, _)| *is_set).try_for_each(|(_, words)| f.write_str(words))?;
+        let options = [
+            (self.amend, " --amend"),
+            (self.propose, " --propose"),
+            (self.approved, ", which others sign"),
+        ];
+        options
+            .iter()
+            .filter(|(is_set, _)| *is_set)
+            .try_for_each(|(_, words)| f.write_str(words))?;
         write_kill(f, self.killed_after)
     }
 }
 
 impl fmt::Display for Run {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} takes the step to {} for each {}", self.author, self.state, self.record_type)?;
+        write!(
+            f,
+            "{} takes the step to {} for each {}",
+            self.author, self.state, self.record_type
+        )?;
         self.only.iter().try_for_each(|(field, value)| write!(f, " with {field}: {value}"))?;
         if self.consent {
             f.write_str(" --consent")?;

@@ -1,4 +1,5 @@
-//! Operations that are written in the ledger's own JSON, so that a new one needs only a few lines in the generator.
+//! Operations that are written in the ledger's own JSON, so that a new one needs only a few lines
+//! in the generator.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -45,7 +46,13 @@ pub enum Delivery {
 
 impl Command {
     pub fn new(author: impl ToString, operation: Value) -> Self {
-        Self { author: author.to_string(), operation, refusing: BTreeSet::new(), volunteers: vec![], first_keys: false }
+        Self {
+            author: author.to_string(),
+            operation,
+            refusing: BTreeSet::new(),
+            volunteers: vec![],
+            first_keys: false,
+        }
     }
 }
 

@@ -13,7 +13,8 @@ use super::{
 };
 use crate::model::{Item, ItemKind, Member, Model, Org, Policy, RecordName};
 
-/// Names a content without its id, which changes when a history is shortened. Revisions count from 1.
+/// Names a content without its id, which changes when a history is shortened. Revisions count
+/// from 1.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ItemName {
     /// Without a number, the current one.
@@ -70,7 +71,8 @@ pub enum CustodyAction {
     },
     /// Its node asks all others for every content.
     AskForAll(Org),
-    /// A node is sent false bytes for what it lacks, and recent contents for which it has not asked.
+    /// A node is sent false bytes for what it lacks, and recent contents for which it has not
+    /// asked.
     Flood(Org),
     /// Each holder is shown invalid variants of this private edit. It changes nothing.
     ForgeEdit {
@@ -97,11 +99,15 @@ impl ItemName {
             Self::Extract { record, party: wanted } => {
                 let id = &model.record(record)?.current().origin.id;
                 items.find(|item| match &item.kind {
-                    ItemKind::Extract { party, transactions, .. } => party == wanted && transactions.contains(id),
+                    ItemKind::Extract { party, transactions, .. } => {
+                        party == wanted && transactions.contains(id)
+                    }
                     _ => false,
                 })
             }
-            Self::Memo(number) => items.find(|item| item.kind == ItemKind::Memo { number: Some((*number).into()) }),
+            Self::Memo(number) => {
+                items.find(|item| item.kind == ItemKind::Memo { number: Some((*number).into()) })
+            }
         }
     }
 }
@@ -110,7 +116,9 @@ impl Display for ItemName {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
             Self::Revision { record, number: None } => record.fmt(f),
-            Self::Revision { record, number: Some(number) } => write!(f, "revision {number} of {record}"),
+            Self::Revision { record, number: Some(number) } => {
+                write!(f, "revision {number} of {record}")
+            }
             Self::Secret(record) => write!(f, "the secret of {record}"),
             Self::Extract { record, party } => write!(f, "{party}'s extract of {record}"),
             Self::Memo(number) => write!(f, "memo {number}"),
@@ -126,10 +134,16 @@ impl Display for CustodyRequest {
                 hours.iter().try_for_each(|hours| write!(f, ", to be kept for {hours} hours"))
             }
             Self::Share { item, with } => write!(f, "shares {item} with {with}"),
-            Self::Purge { item, holders } => write!(f, "purges {item} in the name of {}", listed(holders)),
+            Self::Purge { item, holders } => {
+                write!(f, "purges {item} in the name of {}", listed(holders))
+            }
             Self::SetPurgePolicy(policy) => write!(f, "sets private.purge to {}", plain(policy)),
             Self::AcceptPurgePolicy { organisation, accepts } => {
-                write!(f, "{} private.purge for {organisation}", if *accepts { "accepts" } else { "rejects" })
+                write!(
+                    f,
+                    "{} private.purge for {organisation}",
+                    if *accepts { "accepts" } else { "rejects" }
+                )
             }
         }
     }
@@ -138,13 +152,21 @@ impl Display for CustodyRequest {
 impl Display for CustodyAction {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
-            Self::Lose { items, nodes } => write!(f, "The nodes of {} lose {}", listed(nodes), listed(items)),
+            Self::Lose { items, nodes } => {
+                write!(f, "The nodes of {} lose {}", listed(nodes), listed(items))
+            }
             Self::WriteOff(organisation) => write!(f, "{organisation} writes off what it lacks"),
-            Self::Withhold { node, withholds: true } => write!(f, "{node} begins to withhold contents"),
+            Self::Withhold { node, withholds: true } => {
+                write!(f, "{node} begins to withhold contents")
+            }
             Self::Withhold { node, withholds: false } => write!(f, "{node} sends contents again"),
             Self::AskForAll(node) => write!(f, "{node} asks the others for all contents"),
-            Self::ForgeEdit { author, row } => write!(f, "Nodes must refuse forged variants of this: {author} {row}"),
-            Self::ForgeChanges(item) => write!(f, "Nodes must refuse forged shares and purges of {item}"),
+            Self::ForgeEdit { author, row } => {
+                write!(f, "Nodes must refuse forged variants of this: {author} {row}")
+            }
+            Self::ForgeChanges(item) => {
+                write!(f, "Nodes must refuse forged shares and purges of {item}")
+            }
             Self::Flood(node) => write!(f, "{node} is sent false and unwanted contents"),
         }
     }

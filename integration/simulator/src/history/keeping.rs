@@ -15,7 +15,8 @@ pub enum Lie {
     /// Also overdrafts, repeated assets and invalid moves.
     AcceptAll,
     RefuseAll,
-    /// Adds this amount to the organisation's first movement. Its root of balances agrees with that.
+    /// Adds this amount to the organisation's first movement. Its root of balances agrees with
+    /// that.
     Amount(Org, i64),
     /// Gives that movement an early value date.
     Backdate(Org),
@@ -100,10 +101,14 @@ pub enum Mistake {
 impl Lie {
     /// Otherwise any proposer can tell it.
     pub fn needs_keeper(self) -> bool {
-        use BlockFlaw::{DecisionLast, MissingTransaction, NoDecision, OtherAuthor, ReversedTransactions};
+        use BlockFlaw::{
+            DecisionLast, MissingTransaction, NoDecision, OtherAuthor, ReversedTransactions,
+        };
         !matches!(
             self,
-            Self::Block(OtherAuthor | NoDecision | DecisionLast | ReversedTransactions | MissingTransaction)
+            Self::Block(
+                OtherAuthor | NoDecision | DecisionLast | ReversedTransactions | MissingTransaction
+            )
         )
     }
 
@@ -121,8 +126,12 @@ impl Display for Lie {
             Self::Backdate(owner) => write!(f, "backdates a movement of {owner}"),
             Self::Forced(owner) => write!(f, "misstates whether a movement of {owner} is forced"),
             Self::NoMovements(owner) => write!(f, "leaves out the movements of {owner}"),
-            Self::ForeignMovements(owner) => write!(f, "puts all movements into the extract of {owner}"),
-            Self::UnknownRecord(owner) => write!(f, "attributes the movements of {owner} to an unknown record"),
+            Self::ForeignMovements(owner) => {
+                write!(f, "puts all movements into the extract of {owner}")
+            }
+            Self::UnknownRecord(owner) => {
+                write!(f, "attributes the movements of {owner} to an unknown record")
+            }
             Self::Assets => f.write_str("misstates the new assets"),
             Self::Root(owner) => write!(f, "invents the root of {owner}"),
             Self::Mark(owner) => write!(f, "repeats the last root of {owner}"),

@@ -1,5 +1,5 @@
-//! A history as plain data. It names records by their keys, and states only what changes, so it still makes sense when
-//! parts are left out, or when it runs on real nodes.
+//! A history as plain data. It names records by their keys, and states only what changes, so it
+//! still makes sense when parts are left out, or when it runs on real nodes.
 
 mod clients;
 mod commands;
@@ -47,9 +47,11 @@ pub enum Action {
     Submit(Transaction),
     Recover(Recovery),
     Commands(Commands),
-    /// An empty block certifies the state. Then nodes prove the record, its history and its balances.
+    /// An empty block certifies the state. Then nodes prove the record, its history and its
+    /// balances.
     Prove(RecordName),
-    /// In a copy of the world, a new node fetches the chain, and all nodes rebuild their private books.
+    /// In a copy of the world, a new node fetches the chain, and all nodes rebuild their private
+    /// books.
     Rebuild,
     /// Sends the transaction that was [proposed](Timing::Proposal) under this number.
     Send(u32),
@@ -70,7 +72,8 @@ pub enum Action {
     Restore(Org),
     Custody(CustodyAction),
 
-    /// These transactions join those that wait for a keeper, and a dishonest node makes a block of them.
+    /// These transactions join those that wait for a keeper, and a dishonest node makes a block of
+    /// them.
     Lie {
         liar: Org,
         transactions: Vec<Transaction>,
@@ -79,7 +82,8 @@ pub enum Action {
     LoseBooks(BookLoss),
 
     Garble(Garbling),
-    /// In a copy of the world, those whom the signed terms name take a step, or cancel if there is no state.
+    /// In a copy of the world, those whom the signed terms name take a step, or cancel if there is
+    /// no state.
     Probe {
         record: RecordName,
         state: Option<String>,

@@ -61,7 +61,11 @@ impl fmt::Display for ProposalAction {
 
 impl fmt::Display for Withdrawal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} withdraws the signature of {} from proposal {}", self.author, self.user, self.proposal)?;
+        write!(
+            f,
+            "{} withdraws the signature of {} from proposal {}",
+            self.author, self.user, self.proposal
+        )?;
         f.write_str(if self.replaced { ", to replace it" } else { "" })
     }
 }

@@ -18,7 +18,10 @@ pub fn plain(value: &impl Serialize) -> String {
         Value::String(text) => text,
         Value::Array(items) => format!("[{}]", listed(items.iter().map(plain))),
         Value::Object(members) => {
-            format!("{{{}}}", listed(members.iter().map(|(name, value)| format!("{name}: {}", plain(value)))))
+            format!(
+                "{{{}}}",
+                listed(members.iter().map(|(name, value)| format!("{name}: {}", plain(value))))
+            )
         }
         other => other.to_string(),
     }
@@ -41,7 +44,9 @@ impl Display for Setup {
                     options.extend(nested);
                 }
             }
-            options.iter().try_for_each(|(option, value)| writeln!(f, "    {option}: {}", plain(value)))?;
+            options
+                .iter()
+                .try_for_each(|(option, value)| writeln!(f, "    {option}: {}", plain(value)))?;
         }
         Ok(())
     }
@@ -65,23 +70,40 @@ impl Display for Action {
             Self::Start(organisation) => write!(f, "{organisation} starts its node"),
             Self::Wipe(organisation) => write!(f, "{organisation} loses its disk"),
             Self::Archive(organisation) => write!(f, "{organisation} updates its archive"),
-            Self::Restore(organisation) => write!(f, "{organisation} loses its disk, and restores its archive"),
+            Self::Restore(organisation) => {
+                write!(f, "{organisation} loses its disk, and restores its archive")
+            }
             Self::Custody(action) => action.fmt(f),
 
             Self::Lie { liar, transactions, lies } => {
                 transactions.iter().try_for_each(|transaction| write!(f, "{transaction}. "))?;
-                write!(f, "{liar} {}", if lies.is_empty() { "makes a block".into() } else { listed(lies) })
+                write!(
+                    f,
+                    "{liar} {}",
+                    if lies.is_empty() { "makes a block".into() } else { listed(lies) }
+                )
             }
             Self::LoseBooks(loss) => loss.fmt(f),
 
             Self::Garble(garbling) => {
-                write!(f, "Validators must refuse garbled copies of this: {} {}", garbling.author, garbling.request)
+                write!(
+                    f,
+                    "Validators must refuse garbled copies of this: {} {}",
+                    garbling.author, garbling.request
+                )
             }
             Self::Probe { record, state: Some(state) } => {
-                write!(f, "As a trial, those who may take {record} to {state} do so, while the others are offline")
+                write!(
+                    f,
+                    "As a trial, those who may take {record} to {state} do so, while the others \
+                     are offline"
+                )
             }
             Self::Probe { record, state: None } => {
-                write!(f, "As a trial, those who may cancel {record} do so, while the others are offline")
+                write!(
+                    f,
+                    "As a trial, those who may cancel {record} do so, while the others are offline"
+                )
             }
         }
     }
@@ -114,18 +136,26 @@ impl Display for Request {
             Self::Upgrade(rows) => write!(f, "{}, as an upgrade", listed(rows)),
             Self::CreateUnder { version, row } => write!(f, "{row}, under version {version}"),
 
-            Self::AddBook { name, book } => write!(f, "adds the book {name} {}", plain(&compact(book))),
-            Self::AddType { name, definition } => write!(f, "adds the type {name} {}", plain(&compact(definition))),
+            Self::AddBook { name, book } => {
+                write!(f, "adds the book {name} {}", plain(&compact(book)))
+            }
+            Self::AddType { name, definition } => {
+                write!(f, "adds the type {name} {}", plain(&compact(definition)))
+            }
             Self::ChangeType { name, changes } => {
                 write!(f, "gives the type {name} {}", listed(changes.iter().map(plain)))
             }
             Self::AcceptType { name } => write!(f, "accepts the new holders and readers of {name}"),
-            Self::SetIssuer { book, issue } => write!(f, "gives the book {book} the issuer {}", plain(issue)),
+            Self::SetIssuer { book, issue } => {
+                write!(f, "gives the book {book} the issuer {}", plain(issue))
+            }
             Self::SetAuthority { book, authority } => {
                 write!(f, "gives the book {book} the authority {}", plain(authority))
             }
             Self::Together(parts) => write!(f, "at once {}", listed(parts)),
-            Self::CloseBook { book, through } => write!(f, "closes the book {book} through {through}"),
+            Self::CloseBook { book, through } => {
+                write!(f, "closes the book {book} through {through}")
+            }
 
             Self::Restate(restatement) => restatement.fmt(f),
 
@@ -155,7 +185,9 @@ impl Display for Forgery {
             Self::Content(fields) => write!(f, "slips in {}", plain(fields)),
             Self::Before(fields) => write!(f, "claims that it had {}", plain(fields)),
             Self::Consent(parties) => write!(f, "states the consent of {}", plain(parties)),
-            Self::EarlierConsent(parties) => write!(f, "claims the earlier consent of {}", plain(parties)),
+            Self::EarlierConsent(parties) => {
+                write!(f, "claims the earlier consent of {}", plain(parties))
+            }
             Self::EarlierTerms => f.write_str("claims earlier consent to today's terms"),
             Self::Version(version) => write!(f, "names version {version}"),
             Self::NoVersion => f.write_str("names no version"),
@@ -163,7 +195,9 @@ impl Display for Forgery {
             Self::Replaces(revision) => write!(f, "replaces revision {revision}"),
             Self::Repetition => f.write_str("has that row twice"),
             Self::NoNeeds => f.write_str("claims that nobody else must sign"),
-            Self::Endorsers(nodes) => write!(f, "claims that it needs only the nodes of {}", plain(nodes)),
+            Self::Endorsers(nodes) => {
+                write!(f, "claims that it needs only the nodes of {}", plain(nodes))
+            }
             Self::Tag => f.write_str("invents its tag"),
             Self::Readers(readers) => write!(f, "names the readers {}", plain(readers)),
             Self::Without(holder) => write!(f, "leaves out the holder {holder}"),

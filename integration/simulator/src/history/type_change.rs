@@ -50,7 +50,9 @@ impl TypeChange {
                 states.steps.retain(|step| step.from != new.from || step.to != new.to);
                 states.steps.push(new);
             }
-            (Self::NoStep { from, to }, Some(states)) => states.steps.retain(|step| step.from != from || step.to != to),
+            (Self::NoStep { from, to }, Some(states)) => {
+                states.steps.retain(|step| step.from != from || step.to != to)
+            }
             (Self::Posted(posted), Some(states)) => states.posted = posted,
             (Self::Pending(pending), Some(states)) => states.pending = pending,
             (Self::Step(_) | Self::Pending(_) | Self::NoStep { .. } | Self::Posted(_), None) => {}

@@ -1,4 +1,5 @@
-//! What each organisation has accepted: later additions to private types, and the policy for purges.
+//! What each organisation has accepted: later additions to private types, and the policy for
+//! purges.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,11 +31,15 @@ pub struct Agreements {
 }
 
 impl Agreements {
-    /// Those for the holders that a version names. One that a later version drops and adds again is no addition here.
+    /// Those for the holders that a version names. One that a later version drops and adds again is
+    /// no addition here.
     pub fn under(&self, record_type: &str, version: &RecordType) -> Self {
         let mut agreements = self.clone();
-        let versions = self.earlier_additions.get(record_type).filter(|_| version.keyed.private.is_some());
-        if let Some((_, earlier)) = versions.and_then(|versions| versions.range(version.version..).next()) {
+        let versions =
+            self.earlier_additions.get(record_type).filter(|_| version.keyed.private.is_some());
+        if let Some((_, earlier)) =
+            versions.and_then(|versions| versions.range(version.version..).next())
+        {
             let additions = agreements.additions.entry(record_type.into()).or_default();
             additions.retain(|entry, _| earlier.contains_key(entry));
             additions.iter_mut().for_each(|(entry, accepted)| accepted.extend(&earlier[entry]));
@@ -46,18 +51,26 @@ impl Agreements {
         self.additions.get(record_type).is_some_and(|added| added.contains_key(entry))
     }
 
-    /// Whether an entry of a type gives a record with these holders to the organisation that it names.
+    /// Whether an entry of a type gives a record with these holders to the organisation that it
+    /// names.
     pub fn applies(&self, record_type: &str, entry: &str, named: Org, holders: &[Org]) -> bool {
-        let Some(accepted) = self.additions.get(record_type).and_then(|added| added.get(entry)) else { return true };
-        holders.iter().all(|holder| *holder == named || accepted.contains(holder) || !self.hosts.contains_key(holder))
+        let Some(accepted) = self.additions.get(record_type).and_then(|added| added.get(entry))
+        else {
+            return true;
+        };
+        holders.iter().all(|holder| {
+            *holder == named || accepted.contains(holder) || !self.hosts.contains_key(holder)
+        })
     }
 
     /// Whether these signatures are an organisation's consent to a purge.
     pub fn consents_to_purge(&self, organisation: Org, signers: &[Member]) -> bool {
         let admin = organisation.member(Role::Admin);
         let role = format!("accepts-purge-{}", self.purge_revision);
-        let has_accepted = self.roles.get(&admin.to_string()).is_some_and(|roles| roles.contains(&role));
-        let people = Vec::from_iter(signers.iter().copied().filter(|signer| signer.role != Role::Peer));
+        let has_accepted =
+            self.roles.get(&admin.to_string()).is_some_and(|roles| roles.contains(&role));
+        let people =
+            Vec::from_iter(signers.iter().copied().filter(|signer| signer.role != Role::Peer));
         signers.contains(&admin) || (has_accepted && self.meets_purge_policy(&people) == Some(true))
     }
 
@@ -82,13 +95,21 @@ impl Agreements {
                 let before = definitions.types.get(name)?;
                 if definitions.is_versioned(name) {
                     let additions = self.additions.get(name).cloned().unwrap_or_default();
-                    self.earlier_additions.entry(name.into()).or_default().insert(before.version, additions);
+                    self.earlier_additions
+                        .entry(name.into())
+                        .or_default()
+                        .insert(before.version, additions);
                 }
                 self.note_additions(name, before.keyed.private.as_ref(), &after);
             }
             "accept_record_type" => {
-                let organisation = Org::of(change["organisation"].as_str()?).filter(is_signed_by)?;
-                for entry in ["holders", "readers"].iter().filter_map(|list| change[list].as_array()).flatten() {
+                let organisation =
+                    Org::of(change["organisation"].as_str()?).filter(is_signed_by)?;
+                for entry in ["holders", "readers"]
+                    .iter()
+                    .filter_map(|list| change[list].as_array())
+                    .flatten()
+                {
                     if let Some(accepted) = self.additions.get_mut(name)?.get_mut(entry.as_str()?) {
                         accepted.insert(organisation);
                     }
@@ -96,7 +117,8 @@ impl Agreements {
             }
             "set_policy" if name == "private.purge" => {
                 self.purge_policy = Policy::deserialize(&change["policy"]).ok();
-                self.purge_revision = change["revision"].as_u64().map_or(0, |replaced| replaced + 1);
+                self.purge_revision =
+                    change["revision"].as_u64().map_or(0, |replaced| replaced + 1);
             }
             "change_user" => {
                 let user = &change["user"];
@@ -113,7 +135,9 @@ impl Agreements {
 
     fn note_additions(&mut self, record_type: &str, before: Option<&Privacy>, after: &Privacy) {
         // The fields with which a type first becomes private need no acceptance.
-        let was_holder = |entry: &&String| before.map_or(entry.starts_with('/'), |old| old.holders.contains(entry));
+        let was_holder = |entry: &&String| {
+            before.map_or(entry.starts_with('/'), |old| old.holders.contains(entry))
+        };
         let was_reader = |reader: &&Org| before.is_some_and(|old| old.readers.contains(reader));
         let holders = after.holders.iter().filter(|entry| !was_holder(entry)).cloned();
         let readers = after.readers.iter().filter(|reader| !was_reader(reader)).map(Org::to_string);

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    balances::Balance, definitions::Definitions, fields::Fields, members::Member, policy::Policy, terms::Transition,
+    balances::Balance, definitions::Definitions, fields::Fields, members::Member, policy::Policy,
+    terms::Transition,
 };
 
 impl Definitions {
@@ -19,25 +20,34 @@ impl Definitions {
 impl Transition<'_> {
     /// The books whose authorities must sign it.
     pub fn controlled_books(&self) -> BTreeSet<String> {
-        let mut versions = self.before.into_iter().chain([self.after]).map(|revision| self.record.type_of(revision));
+        let mut versions = self
+            .before
+            .into_iter()
+            .chain([self.after])
+            .map(|revision| self.record.type_of(revision));
         if !versions.any(|version| version.needs_authority()) {
             return BTreeSet::new();
         }
         let amended = self.before.filter(|_| !self.is_agreed_step());
-        let flows = amended.into_iter().flat_map(|before| self.record.flows(before)).chain(self.change());
-        let acts = flows.filter(|(route, flow)| route.needs_authority() && *flow != Balance::default());
+        let flows =
+            amended.into_iter().flat_map(|before| self.record.flows(before)).chain(self.change());
+        let acts =
+            flows.filter(|(route, flow)| route.needs_authority() && *flow != Balance::default());
         acts.map(|(route, _)| route.book).collect()
     }
 
-    /// Whether an authority among these signers can make this cancellation in place of the parties. The author is first.
+    /// Whether an authority among these signers can make this cancellation in place of the parties.
+    /// The author is first.
     pub fn is_authority_cancellation(&self, signers: &[Member], definitions: &Definitions) -> bool {
         // An upgrade is also judged as a cancellation, but the authority cannot impose one.
         if !self.after.is_cancelled || !self.record.current().is_cancelled {
             return false;
         }
         let is_author = |book: &str| {
-            let mut people =
-                definitions.authority(book).into_iter().flat_map(|policy| policy.members(&Fields::default()));
+            let mut people = definitions
+                .authority(book)
+                .into_iter()
+                .flat_map(|policy| policy.members(&Fields::default()));
             definitions.is_authorised(book, signers)
                 && people.any(|person| person.organisation == signers[0].organisation)
         };

@@ -9,7 +9,8 @@ use super::{
     record::{Record, Revision},
 };
 
-/// The memo assets, whose balances are freezes and limits. That of a limit continues with the limited asset.
+/// The memo assets, whose balances are freezes and limits. That of a limit continues with the
+/// limited asset.
 pub(super) const FREEZE: &str = " freeze";
 pub const LIMIT: &str = " limit ";
 
@@ -47,18 +48,36 @@ pub struct Balances(pub BTreeMap<Account, Balance>);
 impl Route {
     /// Whose accounts a change on it moves. The amount outstanding is the keeper's.
     pub fn owners(&self, change: Balance, keeper: Org) -> Vec<Org> {
-        let sides = [(change != Balance::default()).then_some(&self.from), (change.posted != 0).then_some(&self.to)];
-        sides.into_iter().flatten().map(|account| account.as_deref().and_then(Org::of).unwrap_or(keeper)).collect()
+        let sides = [
+            (change != Balance::default()).then_some(&self.from),
+            (change.posted != 0).then_some(&self.to),
+        ];
+        sides
+            .into_iter()
+            .flatten()
+            .map(|account| account.as_deref().and_then(Org::of).unwrap_or(keeper))
+            .collect()
     }
 
     /// What a change on it does to the payer, and then to the receiver.
-    pub fn sides(&self, Balance { posted, reserved }: Balance) -> impl Iterator<Item = (Account, Balance)> {
-        let sides = [(&self.from, Balance { posted: -posted, reserved }), (&self.to, Balance { posted, reserved: 0 })];
-        sides.into_iter().filter(|(_, change)| *change != Balance::default()).map(|(name, change)| {
-            let posted = if name.is_some() { change.posted } else { -change.posted };
-            let name = name.clone().unwrap_or_default();
-            (Account { book: self.book.clone(), name, asset: self.asset.clone() }, Balance { posted, ..change })
-        })
+    pub fn sides(
+        &self,
+        Balance { posted, reserved }: Balance,
+    ) -> impl Iterator<Item = (Account, Balance)> {
+        let sides = [
+            (&self.from, Balance { posted: -posted, reserved }),
+            (&self.to, Balance { posted, reserved: 0 }),
+        ];
+        sides.into_iter().filter(|(_, change)| *change != Balance::default()).map(
+            |(name, change)| {
+                let posted = if name.is_some() { change.posted } else { -change.posted };
+                let name = name.clone().unwrap_or_default();
+                (
+                    Account { book: self.book.clone(), name, asset: self.asset.clone() },
+                    Balance { posted, ..change },
+                )
+            },
+        )
     }
 
     pub fn is_limit(&self) -> bool {
@@ -118,18 +137,28 @@ impl Balances {
     }
 }
 
-/// Whether some records of one transaction, with these changes, each spend an asset that is another of them.
-pub fn is_circular<'a>(changes: impl IntoIterator<Item = &'a Flows>, definitions: &Definitions) -> bool {
+/// Whether some records of one transaction, with these changes, each spend an asset that is another
+/// of them.
+pub fn is_circular<'a>(
+    changes: impl IntoIterator<Item = &'a Flows>,
+    definitions: &Definitions,
+) -> bool {
     let is_record = |route: &Route| definitions.books[&route.book].assets.is_some();
     let assets = |flows: &'a Flows, is_issue: bool| {
-        let moved = flows.iter().filter(move |(route, change)| route.from.is_none() == is_issue && change.posted > 0);
-        moved.filter(move |(route, _)| is_record(route)).map(|(route, _)| (&route.book, &route.asset))
+        let moved = flows
+            .iter()
+            .filter(move |(route, change)| route.from.is_none() == is_issue && change.posted > 0);
+        moved
+            .filter(move |(route, _)| is_record(route))
+            .map(|(route, _)| (&route.book, &route.asset))
     };
-    let feeds = |source, user| assets(source, true).any(|issued| assets(user, false).any(|spent| spent == issued));
+    let feeds = |source, user| {
+        assets(source, true).any(|issued| assets(user, false).any(|spent| spent == issued))
+    };
     let mut left = Vec::from_iter(changes.into_iter().enumerate());
-    while let Some(sound) =
-        left.iter().position(|&(own, user)| left.iter().all(|&(other, source)| other == own || !feeds(source, user)))
-    {
+    while let Some(sound) = left.iter().position(|&(own, user)| {
+        left.iter().all(|&(other, source)| other == own || !feeds(source, user))
+    }) {
         left.swap_remove(sound);
     }
     !left.is_empty()
@@ -167,7 +196,8 @@ impl Record {
         totals
     }
 
-    /// Those that its current revision may change. An upgrade also takes back the moves of an earlier version.
+    /// Those that its current revision may change. An upgrade also takes back the moves of an
+    /// earlier version.
     pub fn books(&self) -> BTreeSet<&String> {
         let current = self.current();
         let versions = current.origin.definitions.versions(&self.name.record_type);
@@ -177,7 +207,8 @@ impl Record {
 
     /// The organisations whose accounts a revision names.
     pub fn parties(&self, revision: &Revision) -> BTreeSet<Org> {
-        let accounts = self.moves(revision).into_iter().flat_map(|(route, _)| [route.from, route.to]);
+        let accounts =
+            self.moves(revision).into_iter().flat_map(|(route, _)| [route.from, route.to]);
         accounts.filter_map(|account| Org::of(&account?)).collect()
     }
 
@@ -200,7 +231,9 @@ impl Record {
             is_forced: rule.forced,
         };
         Some(match content.amount(&rule.amount)? {
-            amount @ ..0 if rule.signed => (Route { from: route.to, to: route.from, ..route }, -amount),
+            amount @ ..0 if rule.signed => {
+                (Route { from: route.to, to: route.from, ..route }, -amount)
+            }
             amount => (route, amount),
         })
     }
@@ -222,7 +255,8 @@ impl Record {
         flows
     }
 
-    /// Whether it has something that only its own edit, or a release, can end: a reservation or a control.
+    /// Whether it has something that only its own edit, or a release, can end: a reservation or a
+    /// control.
     pub fn is_binding(&self) -> bool {
         self.flows(self.current())
             .iter()
@@ -237,7 +271,10 @@ impl Record {
     pub(super) fn change(&self, before: Option<&Revision>, after: &Revision) -> Flows {
         let mut flows = self.flows(after);
         for (route, old) in before.map(|before| self.flows(before)).unwrap_or_default() {
-            flows.entry(route).or_default().add(Balance { posted: -old.posted, reserved: -old.reserved });
+            flows
+                .entry(route)
+                .or_default()
+                .add(Balance { posted: -old.posted, reserved: -old.reserved });
         }
         flows.retain(|_, change| *change != Balance::default());
         flows

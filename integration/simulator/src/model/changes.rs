@@ -9,8 +9,14 @@ pub const DEFINITION_LISTS: [(&str, &str); 3] =
 /// Each part with its kind. Most changes have one.
 pub fn parts(change: &Value) -> Vec<(&str, &Value)> {
     let Some(set) = change.get("set_definitions") else {
-        return change.as_object().into_iter().flatten().map(|(kind, part)| (kind.as_str(), part)).collect();
+        return change
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(kind, part)| (kind.as_str(), part))
+            .collect();
     };
-    let items = |(list, kind)| set[list].as_array().into_iter().flatten().map(move |part| (kind, part));
+    let items =
+        |(list, kind)| set[list].as_array().into_iter().flatten().map(move |part| (kind, part));
     DEFINITION_LISTS.into_iter().flat_map(items).collect()
 }

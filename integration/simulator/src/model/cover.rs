@@ -33,7 +33,13 @@ impl Movement {
                         ..0 => &mut debits,
                         _ => &mut credits,
                     };
-                    turn.push(Self { account, change, edit, is_forced: route.is_forced, is_to_itself });
+                    turn.push(Self {
+                        account,
+                        change,
+                        edit,
+                        is_forced: route.is_forced,
+                        is_to_itself,
+                    });
                 }
             }
         }
@@ -56,7 +62,9 @@ fn is_loss(change: Balance) -> bool {
 
 fn total(movements: &[Movement], account: &Account, counts: impl Fn(&Movement) -> bool) -> Balance {
     let mut sum = Balance::default();
-    for movement in movements.iter().filter(|movement| movement.account == *account && counts(movement)) {
+    for movement in
+        movements.iter().filter(|movement| movement.account == *account && counts(movement))
+    {
         sum.add(movement.change);
     }
     sum
@@ -70,7 +78,13 @@ impl Balances {
 
     pub fn is_frozen(&self, account: &Account) -> bool {
         let has_freeze = |name: &str| {
-            self.of(&Account { book: account.book.clone(), name: name.into(), asset: FREEZE.into() }).posted > 0
+            self.of(&Account {
+                book: account.book.clone(),
+                name: name.into(),
+                asset: FREEZE.into(),
+            })
+            .posted
+                > 0
         };
         let owner = account.name.split_once('/').map(|(owner, _)| owner);
         !account.is_control() && (has_freeze(&account.name) || owner.is_some_and(has_freeze))
@@ -83,17 +97,26 @@ impl Balances {
     }
 
     /// An account that has paid more than it may.
-    pub fn overdraft<'a>(&self, movements: &'a [Movement], definitions: &Definitions) -> Option<&'a Account> {
+    pub fn overdraft<'a>(
+        &self,
+        movements: &'a [Movement],
+        definitions: &Definitions,
+    ) -> Option<&'a Account> {
         let mut debits = movements.iter().enumerate().filter(|(_, movement)| movement.takes());
         debits.find_map(|(position, Movement { account, is_to_itself, .. })| {
             let closing = self.of(account).available();
             let before = |later: &[Movement]| closing - total(later, account, |_| true).available();
-            let lowest = if *is_to_itself { closing.min(before(&movements[position + 1..])) } else { closing };
+            let lowest = if *is_to_itself {
+                closing.min(before(&movements[position + 1..]))
+            } else {
+                closing
+            };
             let floor = match definitions.authority(&account.book) {
                 Some(_) => before(movements).min(-self.limit(account)),
                 None => 0,
             };
-            let loses_by_force = total(movements, account, |movement| movement.is_forced).available() < 0;
+            let loses_by_force =
+                total(movements, account, |movement| movement.is_forced).available() < 0;
             (lowest < floor || (loses_by_force && closing < 0)).then_some(account)
         })
     }
@@ -106,9 +129,12 @@ impl Balances {
 
     /// A frozen account that has lost by an edit, apart from forced moves.
     pub fn frozen_payer<'a>(&self, movements: &'a [Movement]) -> Option<&'a Account> {
-        let mut debits = movements.iter().filter(|movement| movement.takes() && self.is_frozen(&movement.account));
+        let mut debits = movements
+            .iter()
+            .filter(|movement| movement.takes() && self.is_frozen(&movement.account));
         debits.find_map(|Movement { account, edit, .. }| {
-            is_loss(total(movements, account, |other| other.edit == *edit && !other.is_forced)).then_some(account)
+            is_loss(total(movements, account, |other| other.edit == *edit && !other.is_forced))
+                .then_some(account)
         })
     }
 }

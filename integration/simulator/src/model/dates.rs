@@ -28,9 +28,13 @@ impl Turnover {
     }
 
     pub(super) fn apply(&mut self, flows: &Flows, origin: &Origin) {
-        for (route, flow) in flows.iter().filter(|(route, _)| origin.definitions.is_dated(&route.book)) {
+        for (route, flow) in
+            flows.iter().filter(|(route, _)| origin.definitions.is_dated(&route.book))
+        {
             let day = origin.value_date(route).unwrap_or_else(|| origin.day.clone());
-            route.sides(*flow).for_each(|(account, change)| self.add(&account, &day, change.posted));
+            route
+                .sides(*flow)
+                .for_each(|(account, change)| self.add(&account, &day, change.posted));
         }
     }
 

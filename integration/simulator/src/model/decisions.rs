@@ -51,12 +51,18 @@ impl Decisions {
     }
 
     pub fn entry(&self, id: &str) -> Option<&Arc<Entry>> {
-        self.extracts.iter().rev().flat_map(|extract| &extract.entries).find(|entry| entry.content.id == id)
+        self.extracts
+            .iter()
+            .rev()
+            .flat_map(|extract| &extract.entries)
+            .find(|entry| entry.content.id == id)
     }
 
     /// How often the record at this position was released in these accounts.
     pub fn releases(&self, book: &str, organisation: Org, record: usize) -> usize {
-        let releases = self.of(book).filter(|extract| extract.is_release && extract.organisation == organisation);
+        let releases = self
+            .of(book)
+            .filter(|extract| extract.is_release && extract.organisation == organisation);
         releases.filter(|release| release.entries[0].record == record).count()
     }
 
@@ -72,7 +78,11 @@ impl Decisions {
         let is_restatement = transactions.is_empty();
         let keeper = origin.signers[0].organisation;
         let number = *self.counts.entry(keeper).and_modify(|count| *count += 1).or_insert(1);
-        let released = decision["follows"].as_str().filter(|_| is_restatement).and_then(|id| self.entry(id)).cloned();
+        let released = decision["follows"]
+            .as_str()
+            .filter(|_| is_restatement)
+            .and_then(|id| self.entry(id))
+            .cloned();
         self.latest = self.extracts.len();
         for listed in extracts {
             let statement = Statement {
@@ -82,7 +92,8 @@ impl Decisions {
                 effect: Effect::read(&listed.book, &listed.content),
                 receipts: Receipts::read(&listed.content, keeper),
             };
-            let root = self.note_root(listed, if is_restatement { &origin.id } else { &listed.balances });
+            let root =
+                self.note_root(listed, if is_restatement { &origin.id } else { &listed.balances });
             if is_restatement && released.is_none() {
                 self.replace(&listed.balances, statement);
                 continue;
@@ -118,21 +129,29 @@ impl Decisions {
     }
 
     fn replace(&mut self, id: &str, replacement: Statement) {
-        if let Some(extract) = self.extracts.iter_mut().find(|extract| extract.original.content.id == id) {
+        if let Some(extract) =
+            self.extracts.iter_mut().find(|extract| extract.original.content.id == id)
+        {
             Arc::make_mut(extract).replacement = Some(replacement);
         }
     }
 
-    /// A release ends the reservations and controls that are posted for its record, so a replacement can change it.
+    /// A release ends the reservations and controls that are posted for its record, so a
+    /// replacement can change it.
     fn recount_releases(&mut self) {
         for position in 0..self.extracts.len() {
             let release = &self.extracts[position];
-            let Some(released) = release.entries.first().filter(|_| release.is_release) else { continue };
+            let Some(released) = release.entries.first().filter(|_| release.is_release) else {
+                continue;
+            };
             let mut truth = Effect::default();
             for extract in self.extracts.iter().filter(|extract| !extract.is_release) {
-                let entries = extract.entries.iter().filter(|entry| entry.record == released.record);
+                let entries =
+                    extract.entries.iter().filter(|entry| entry.record == released.record);
                 let changes = entries.flat_map(|entry| extract.posted().of(entry));
-                for (Slot { account, .. }, change) in changes.filter(|(slot, _)| release.has(&slot.account)) {
+                for (Slot { account, .. }, change) in
+                    changes.filter(|(slot, _)| release.has(&slot.account))
+                {
                     for (account, change) in release.undo(account, *change) {
                         truth.add(&released.content.id, account.into(), change);
                     }
@@ -143,12 +162,21 @@ impl Decisions {
     }
 
     fn adjust(&mut self, balances: &mut Balances) {
-        let opposite = |change: &Balance| Balance { posted: -change.posted, reserved: -change.reserved };
-        let undone = Vec::from_iter(self.adjustments.drain(..).map(|(account, change)| (account, opposite(&change))));
-        for extract in self.extracts.iter().filter(|extract| extract.is_release || extract.replacement.is_some()) {
+        let opposite =
+            |change: &Balance| Balance { posted: -change.posted, reserved: -change.reserved };
+        let undone = Vec::from_iter(
+            self.adjustments.drain(..).map(|(account, change)| (account, opposite(&change))),
+        );
+        for extract in self
+            .extracts
+            .iter()
+            .filter(|extract| extract.is_release || extract.replacement.is_some())
+        {
             let counted = extract.truth.all().filter(|_| !extract.is_release);
-            self.adjustments.extend(counted.map(|(account, change)| (account.clone(), opposite(change))));
-            self.adjustments.extend(extract.posted().all().map(|(account, change)| (account.clone(), *change)));
+            self.adjustments
+                .extend(counted.map(|(account, change)| (account.clone(), opposite(change))));
+            self.adjustments
+                .extend(extract.posted().all().map(|(account, change)| (account.clone(), *change)));
         }
         for (account, change) in undone.iter().chain(&self.adjustments) {
             balances.0.entry(account.clone()).or_default().add(*change);
@@ -156,7 +184,8 @@ impl Decisions {
         balances.0.retain(|_, balance| *balance != Balance::default());
     }
 
-    /// Adds the current revision of the record at this position to the last decision, if it moves private books.
+    /// Adds the current revision of the record at this position to the last decision, if it moves
+    /// private books.
     pub(super) fn accept(&mut self, position: usize, record: &Record) -> Option<()> {
         let revision = record.current();
         let holders = &revision.private.as_ref()?.holders;
@@ -172,7 +201,11 @@ impl Decisions {
             for (route, flow) in &entry.flows {
                 for (account, change) in route.sides(*flow) {
                     if extract.has(&account) {
-                        let slot = Slot { account, date: entry.origin.value_date(route), is_forced: route.is_forced };
+                        let slot = Slot {
+                            account,
+                            date: entry.origin.value_date(route),
+                            is_forced: route.is_forced,
+                        };
                         extract.truth.add(&entry.content.id, slot, change);
                     }
                 }
@@ -185,7 +218,8 @@ impl Decisions {
 }
 
 impl Extract {
-    /// What a release does about a movement of its record. Only the keeper's extract has the total of a control.
+    /// What a release does about a movement of its record. Only the keeper's extract has the total
+    /// of a control.
     fn undo(&self, account: &Account, change: Balance) -> Vec<(Account, Balance)> {
         if !account.is_control() {
             return vec![(account.clone(), Balance { posted: 0, reserved: -change.reserved })];
@@ -206,7 +240,10 @@ impl Entry {
     /// For the current revision of a private record.
     pub fn of(position: usize, record: &Record) -> Option<Self> {
         let name = |revision: &Revision| {
-            revision.private.as_ref().map(|custody| ContentName { id: custody.id.clone(), root: custody.root.clone() })
+            revision
+                .private
+                .as_ref()
+                .map(|custody| ContentName { id: custody.id.clone(), root: custody.root.clone() })
         };
         let (revision, earlier) = record.revisions.split_last()?;
         let custody = revision.private.as_ref()?;
@@ -228,15 +265,25 @@ impl Entry {
             asset: book.map(|(book, _)| (book.clone(), record.name.reference())),
             is_invalid: has_invalid_move(record, revision),
             is_undefined: earlier.iter().any(|revision| has_invalid_move(record, revision))
-                || record.revisions.iter().any(|revision| revision.content.text("/id") != Some(&record.name.key)),
+                || record
+                    .revisions
+                    .iter()
+                    .any(|revision| revision.content.text("/id") != Some(&record.name.key)),
         })
     }
 }
 
 fn has_invalid_move(record: &Record, revision: &Revision) -> bool {
-    let Some(custody) = revision.private.as_ref().filter(|_| !revision.is_cancelled) else { return false };
-    let is_held = |account: &String| {
-        Org::of(account).is_some_and(|owner| custody.holders.contains(&owner) && !custody.leaving.contains(&owner))
+    let Some(custody) = revision.private.as_ref().filter(|_| !revision.is_cancelled) else {
+        return false;
     };
-    record.moves(revision).iter().any(|(route, amount)| *amount < 0 || !route.from.iter().chain(&route.to).all(is_held))
+    let is_held = |account: &String| {
+        Org::of(account).is_some_and(|owner| {
+            custody.holders.contains(&owner) && !custody.leaving.contains(&owner)
+        })
+    };
+    record
+        .moves(revision)
+        .iter()
+        .any(|(route, amount)| *amount < 0 || !route.from.iter().chain(&route.to).all(is_held))
 }

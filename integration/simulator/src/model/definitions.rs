@@ -179,7 +179,10 @@ impl Check {
     pub fn field(self) -> &'static str {
         match self {
             Self::SmallAmount | Self::NoReduction => "amount",
-            Self::AfterDeadline | Self::BeforeDeadline | Self::WithinYear | Self::Unexpired { .. } => "until",
+            Self::AfterDeadline
+            | Self::BeforeDeadline
+            | Self::WithinYear
+            | Self::Unexpired { .. } => "until",
             Self::LinkIsDone | Self::LinkIsNotVoid { .. } => "link",
         }
     }
@@ -229,18 +232,27 @@ impl Move {
 
     /// The fields of a record that it may read.
     pub fn fields(&self) -> impl Iterator<Item = &str> {
-        let pointed = self.sources().chain(&self.each).filter_map(|source| source.strip_prefix('/'));
+        let pointed =
+            self.sources().chain(&self.each).filter_map(|source| source.strip_prefix('/'));
         pointed.chain(self.when.filter(|_| self.each.is_none()).map(Condition::field))
     }
 
     /// The record, or with `each` its lines.
-    pub fn subjects<'a>(&self, content: &'a Fields) -> impl Iterator<Item = &'a Map<String, Value>> + use<'a> {
+    pub fn subjects<'a>(
+        &self,
+        content: &'a Fields,
+    ) -> impl Iterator<Item = &'a Map<String, Value>> + use<'a> {
         let lines = self.each.as_ref().and_then(|list| content.0.get(&list[1..])?.as_array());
-        lines.into_iter().flatten().filter_map(Value::as_object).chain(self.each.is_none().then_some(&content.0))
+        lines
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_object)
+            .chain(self.each.is_none().then_some(&content.0))
     }
 
     pub fn applies_to(&self, subject: &Map<String, Value>) -> bool {
-        self.when.is_none_or(|when| subject.get(when.field()).is_some_and(|value| when.accepts(value)))
+        self.when
+            .is_none_or(|when| subject.get(when.field()).is_some_and(|value| when.accepts(value)))
     }
 }
 
@@ -289,7 +301,10 @@ impl RecordType {
         whole["schema"]["properties"] = json!({
             "id": text, "status": text, "from": text, "to": text, "agent": text, "note": note,
             "asset": text, "lot": text, "link": text, "amount": number, "fee": number,
-            "until": {"type": "string", "format": "date"}, "day": {"type": "string", "format": "date"}, "kind": text,
+            "until": {
+                "type": "string",
+                "format": "date",
+            }, "day": {"type": "string", "format": "date"}, "kind": text,
             "lines": {"type": "array", "items": {"properties": {"to": text, "amount": number}}},
         });
         // A title stands for all texts that only people read.

@@ -3,13 +3,18 @@
 use super::{Model, Org, Record, Revision};
 
 impl Record {
-    /// Whether its first `count` revisions leave it as rules 4 made it: with a veto for each holder's node.
+    /// Whether its first `count` revisions leave it as rules 4 made it: with a veto for each
+    /// holder's node.
     pub fn is_legacy(&self, count: usize) -> bool {
         let upgrades = |before: &Revision, after: &Revision| {
             let former = after.origin.definitions.version(&self.name.record_type, before.version);
-            let names_peers = after.private.as_ref().is_some_and(|custody| custody.needs.to_string().contains("peer"));
+            let names_peers = after
+                .private
+                .as_ref()
+                .is_some_and(|custody| custody.needs.to_string().contains("peer"));
             after.origin.definitions.rules >= 5
-                && (after.version != former.version || (names_peers && after.content == before.content))
+                && (after.version != former.version
+                    || (names_peers && after.content == before.content))
         };
         self.revisions[0].origin.definitions.rules < 5
             && !self.revisions[..count].windows(2).any(|pair| upgrades(&pair[0], &pair[1]))
@@ -17,7 +22,8 @@ impl Record {
 }
 
 impl Model {
-    /// Whether the current revision of a private record may lack the endorsement of this holder's node.
+    /// Whether the current revision of a private record may lack the endorsement of this holder's
+    /// node.
     pub fn may_be_absent(&self, holder: Org, record: &Record) -> bool {
         let after = record.current();
         let keeper = self.definitions.keeper_of(&record.name.record_type);
@@ -27,14 +33,20 @@ impl Model {
         }
         let is_by_keeper = after.origin.signers[0].organisation == keeper;
         let is_act = is_by_keeper && self.passes_for_act_of_authority(record);
-        let had_consented = record.previous().is_some_and(|before| before.consent.contains(&holder));
+        let had_consented =
+            record.previous().is_some_and(|before| before.consent.contains(&holder));
         let consents = after.consent.contains(&holder) && !after.is_cancelled;
-        let Some(before) = record.previous().filter(|before| before.version == after.version) else {
+        let Some(before) = record.previous().filter(|before| before.version == after.version)
+        else {
             return is_act && !had_consented && !consents;
         };
 
-        let has_authority =
-            record.type_of(after).keyed.moves.iter().any(|rule| self.definitions.authority(&rule.book).is_some());
+        let has_authority = record
+            .type_of(after)
+            .keyed
+            .moves
+            .iter()
+            .any(|rule| self.definitions.authority(&rule.book).is_some());
         let may_end_consent = after.is_cancelled && is_by_keeper && has_authority;
         let is_step = after.is_cancelled || before.content.state() != after.content.state();
         (had_consented == consents || may_end_consent)
@@ -43,11 +55,14 @@ impl Model {
                 || custody.holders.iter().all(|holder| !self.has_honest_node(*holder)))
     }
 
-    /// Validators see only its type. An honest keeper also sees that it has nothing but controls and forced moves.
+    /// Validators see only its type. An honest keeper also sees that it has nothing but controls
+    /// and forced moves.
     fn passes_for_act_of_authority(&self, record: &Record) -> bool {
-        let mut moves = record.revisions.iter().rev().take(2).flat_map(|revision| record.moves(revision));
+        let mut moves =
+            record.revisions.iter().rev().take(2).flat_map(|revision| record.moves(revision));
         record.type_of(record.current()).needs_authority()
             && record.books().into_iter().all(|book| self.definitions.authority(book).is_some())
-            && (self.has_dishonest_keeper(record) || moves.all(|(route, _)| route.needs_authority()))
+            && (self.has_dishonest_keeper(record)
+                || moves.all(|(route, _)| route.needs_authority()))
     }
 }

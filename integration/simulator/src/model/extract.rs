@@ -1,4 +1,5 @@
-//! What one decision does to one organisation's accounts in a private book, and what was stated about that.
+//! What one decision does to one organisation's accounts in a private book, and what was stated
+//! about that.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +23,8 @@ pub struct Extract {
     pub readers: Vec<Org>,
     /// Of its decision, among those of the keeper.
     pub number: u64,
-    /// The accepted revisions that the organisation holds. A release has the last one of its record.
+    /// The accepted revisions that the organisation holds. A release has the last one of its
+    /// record.
     pub entries: Vec<Arc<Entry>>,
     pub is_release: bool,
     pub root: Root,
@@ -108,7 +110,8 @@ impl From<Account> for Slot {
 }
 
 impl Entry {
-    /// Whether its movements show a breach even without the record: they lack the authority, or have a future date.
+    /// Whether its movements show a breach even without the record: they lack the authority, or
+    /// have a future date.
     pub fn has_evident_breach(&self) -> bool {
         let Origin { definitions, signers, .. } = &*self.origin;
         self.flows.iter().any(|(route, change)| {
@@ -121,7 +124,8 @@ impl Entry {
 impl Extract {
     /// The amounts outstanding are the keeper's.
     pub fn has(&self, account: &Account) -> bool {
-        account.book == self.book && Org::of(&account.name).unwrap_or(self.keeper) == self.organisation
+        account.book == self.book
+            && Org::of(&account.name).unwrap_or(self.keeper) == self.organisation
     }
 
     /// Before rules 5, a repeated root says nothing about its extract.
@@ -133,9 +137,11 @@ impl Extract {
     pub fn misstates_counterparties(&self) -> bool {
         let mut truth = Receipts::default();
         let flows = self.entries.iter().flat_map(|entry| &entry.flows);
-        for (route, change) in flows.filter(|(route, _)| route.book == self.book && !self.is_release) {
-            let [payer, receiver] =
-                [&route.from, &route.to].map(|account| account.as_deref().and_then(Org::of).unwrap_or(self.keeper));
+        for (route, change) in
+            flows.filter(|(route, _)| route.book == self.book && !self.is_release)
+        {
+            let [payer, receiver] = [&route.from, &route.to]
+                .map(|account| account.as_deref().and_then(Org::of).unwrap_or(self.keeper));
             if payer == self.organisation {
                 truth.add(receiver, &route.asset, -change.posted);
             }
@@ -151,24 +157,31 @@ impl Extract {
         self.replacement.as_ref().filter(|_| self.root != Root::Mark)
     }
 
-    /// What a node with all contents posts. That is even a false replacement, but never a false release.
+    /// What a node with all contents posts. That is even a false replacement, but never a false
+    /// release.
     pub fn posted(&self) -> &Effect {
-        self.restated().filter(|_| !self.is_release).map_or(&self.truth, |replacement| &replacement.effect)
+        self.restated()
+            .filter(|_| !self.is_release)
+            .map_or(&self.truth, |replacement| &replacement.effect)
     }
 
     /// The restatement in force, if it is false.
     pub fn misstatement(&self) -> Option<&Statement> {
-        self.restated().or(self.is_release.then_some(&self.original)).filter(|stated| stated.effect != self.truth)
+        self.restated()
+            .or(self.is_release.then_some(&self.original))
+            .filter(|stated| stated.effect != self.truth)
     }
 
-    /// Whether its keeper has stated other movements than the records have, or has marked accounts that move.
+    /// Whether its keeper has stated other movements than the records have, or has marked accounts
+    /// that move.
     pub fn is_false(&self) -> bool {
         let hides_moves = self.root == Root::Mark && self.truth != Effect::default();
         !self.is_release && (self.original.effect != self.truth || hides_moves)
     }
 
     pub fn is_for(&self, organisation: Org) -> bool {
-        [self.keeper, self.organisation].contains(&organisation) || self.readers.contains(&organisation)
+        [self.keeper, self.organisation].contains(&organisation)
+            || self.readers.contains(&organisation)
     }
 }
 
@@ -178,8 +191,15 @@ impl Effect {
         let mut effect = Self { assets: items("assets").map(text).collect(), ..Self::default() };
         for line in items("lines") {
             let movement = &line["movement"];
-            let account = Account { book: book.into(), name: text(&line["account"]), asset: text(&line["asset"]) };
-            let change = Balance { posted: amount(&movement["amount"]), reserved: amount(&movement["reserved"]) };
+            let account = Account {
+                book: book.into(),
+                name: text(&line["account"]),
+                asset: text(&line["asset"]),
+            };
+            let change = Balance {
+                posted: amount(&movement["amount"]),
+                reserved: amount(&movement["reserved"]),
+            };
             let slot = Slot {
                 account,
                 date: movement["date"].as_str().map(String::from),

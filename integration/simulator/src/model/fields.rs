@@ -29,7 +29,9 @@ impl Fields {
     }
 
     pub fn amount(&self, source: &str) -> Option<Amount> {
-        let number = source.strip_prefix('/').map_or_else(|| source.parse().ok(), |field| self.0.get(field)?.as_f64());
+        let number = source
+            .strip_prefix('/')
+            .map_or_else(|| source.parse().ok(), |field| self.0.get(field)?.as_f64());
         Some((number? * 100.0).round() as Amount)
     }
 

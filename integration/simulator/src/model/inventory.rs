@@ -1,4 +1,5 @@
-//! The private contents, and who is entitled to each, as `node/docs/use/private-records.md` says it.
+//! The private contents, and who is entitled to each, as `node/docs/use/private-records.md` says
+//! it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +22,8 @@ pub struct Inventory {
     pub before: Agreements,
     /// Each hosted member with each host that it ever had.
     pub hostings: BTreeSet<(Org, Org)>,
-    /// The id and the recipient of each share that no node of its author has signed, with the rules at its commit.
+    /// The id and the recipient of each share that no node of its author has signed, with the rules
+    /// at its commit.
     pub bare_shares: BTreeMap<(String, Org), u32>,
     /// By the first item of their record.
     pub purges: BTreeMap<usize, Purges>,
@@ -113,7 +115,9 @@ impl Inventory {
 
     /// The items that a purge of this one is about.
     pub fn subject(&self, position: usize, records: &[Record]) -> Vec<usize> {
-        self.items[position].record().map_or(vec![position], |record| self.revisions(&records[record]))
+        self.items[position]
+            .record()
+            .map_or(vec![position], |record| self.revisions(&records[record]))
     }
 
     /// The item that a share or a purge names.
@@ -130,21 +134,34 @@ impl Inventory {
     ) {
         let id = text(&private["id"]);
         let revision = revised.iter().find_map(|&record| {
-            let mut custodies = records[record].revisions.iter().filter_map(|revision| revision.private.as_ref());
-            Some(ItemKind::Revision { record, revision: custodies.position(|custody| custody.id == id)? })
+            let mut custodies =
+                records[record].revisions.iter().filter_map(|revision| revision.private.as_ref());
+            Some(ItemKind::Revision {
+                record,
+                revision: custodies.position(|custody| custody.id == id)?,
+            })
         });
         let kind = match revision {
             Some(revision) => revision,
-            None if private["keyed"] == "secret" => ItemKind::Secret { record_type: text(&private["type"]) },
+            None if private["keyed"] == "secret" => {
+                ItemKind::Secret { record_type: text(&private["type"]) }
+            }
             None => ItemKind::Memo { number: private["content"]["memo"].as_u64() },
         };
         let holders = organisations(&private["holders"]);
-        let served = holders.iter().filter_map(|holder| Some((*holder, *self.before.hosts.get(holder)?)));
-        let endorsers = served.filter(|(_, host)| host.member(Role::Peer).is_among(signers)).collect();
+        let served =
+            holders.iter().filter_map(|holder| Some((*holder, *self.before.hosts.get(holder)?)));
+        let endorsers =
+            served.filter(|(_, host)| host.member(Role::Peer).is_among(signers)).collect();
         self.add(Item { endorsers, ..Item::new(id, kind, holders, private) });
     }
 
-    pub(super) fn observe_decision(&mut self, decision: &Value, id: &str, keeper: Org) -> Option<()> {
+    pub(super) fn observe_decision(
+        &mut self,
+        decision: &Value,
+        id: &str,
+        keeper: Org,
+    ) -> Option<()> {
         for (extract, number) in decision["extracts"].as_array()?.iter().zip(1_u16..) {
             let party = Org::of(extract["organisation"].as_str()?)?;
             let transactions = decision["transactions"].as_array()?.iter().map(text).collect();
@@ -162,7 +179,12 @@ impl Inventory {
         Some(())
     }
 
-    pub(super) fn observe_purge(&mut self, purge: &Value, rules: u32, records: &[Record]) -> Option<()> {
+    pub(super) fn observe_purge(
+        &mut self,
+        purge: &Value,
+        rules: u32,
+        records: &[Record],
+    ) -> Option<()> {
         let subject = self.subject(self.named_by(purge)?, records);
         let is_member = |organisation: &Org| self.before.hosts.contains_key(organisation);
         let purges = self.purges.entry(subject[0]).or_default();
@@ -171,9 +193,15 @@ impl Inventory {
         purges.signers.extend(organisations(&purge["holders"]).into_iter().filter(is_member));
         for position in subject {
             let item = &mut self.items[position];
-            let is_kept = item.holders.iter().any(|holder| is_member(holder) && !purges.signers.contains(holder));
-            item.erased =
-                if is_kept && !purges.binds_all { Vec::from_iter(purges.signers.clone()) } else { Org::ALL.into() };
+            let is_kept = item
+                .holders
+                .iter()
+                .any(|holder| is_member(holder) && !purges.signers.contains(holder));
+            item.erased = if is_kept && !purges.binds_all {
+                Vec::from_iter(purges.signers.clone())
+            } else {
+                Org::ALL.into()
+            };
         }
         Some(())
     }

@@ -30,12 +30,15 @@ impl Transition<'_> {
         targets.any(|(target, count)| target.revisions[count - 1].is_cancelled)
     }
 
-    /// The reference to which it gives the name of a cancelled record, if the keeper can read that record.
+    /// The reference to which it gives the name of a cancelled record, if the keeper can read that
+    /// record.
     pub fn reference_to_cancelled_target(&self, model: &Model) -> Option<&str> {
         let author = self.after.origin.signers[0].organisation;
         self.written_references().find(|field| {
-            let is_cancelled = |(target, count): &(&Record, usize)| target.revisions[count - 1].is_cancelled;
-            self.kept_target(field, author, model).is_some() && self.targets(field, model).iter().all(is_cancelled)
+            let is_cancelled =
+                |(target, count): &(&Record, usize)| target.revisions[count - 1].is_cancelled;
+            self.kept_target(field, author, model).is_some()
+                && self.targets(field, model).iter().all(is_cancelled)
         })
     }
 
@@ -46,7 +49,8 @@ impl Transition<'_> {
     /// Whether another keeper has decided a revision of a target for the same block.
     pub fn is_concurrent(&self, target: &Record, revision: &Revision) -> bool {
         let origin = &self.after.origin;
-        let keepers = [self.record, target].map(|record| origin.definitions.keeper_of(&record.name.record_type));
+        let keepers = [self.record, target]
+            .map(|record| origin.definitions.keeper_of(&record.name.record_type));
         matches!(keepers, [Some(own), Some(other)] if own != other)
             && origin.sequence != usize::MAX
             && revision.origin.committed_millis == origin.committed_millis
@@ -67,22 +71,37 @@ impl Transition<'_> {
     /// Whether the keeper must read its link, and cannot.
     pub fn has_unreadable_link(&self, author: Org, model: &Model) -> bool {
         let is_needed = self.reads_link() || (self.writes("link") && self.has_link_check());
-        is_needed && self.after.content.0.contains_key("link") && self.kept_target("link", author, model).is_none()
+        is_needed
+            && self.after.content.0.contains_key("link")
+            && self.kept_target("link", author, model).is_none()
     }
 
-    /// The target of a field, if the keeper has it, and whoever wrote its name had it in that block. `author` is the
-    /// organisation that makes this revision.
-    pub fn kept_target<'m>(&self, field: &str, author: Org, model: &'m Model) -> Option<&'m Record> {
+    /// The target of a field, if the keeper has it, and whoever wrote its name had it in that
+    /// block. `author` is the organisation that makes this revision.
+    pub fn kept_target<'m>(
+        &self,
+        field: &str,
+        author: Org,
+        model: &'m Model,
+    ) -> Option<&'m Record> {
         let keeper = model.definitions.keeper_of(&self.record.name.record_type)?;
         let [(target, count)] = self.targets(field, model)[..] else { return None };
-        let earlier =
-            self.record.revisions.iter().filter(|revision| revision.origin.sequence < self.after.origin.sequence);
+        let earlier = self
+            .record
+            .revisions
+            .iter()
+            .filter(|revision| revision.origin.sequence < self.after.origin.sequence);
         let name = self.after.content.0.get(field);
-        let written = earlier.rev().take_while(|revision| revision.content.0.get(field) == name).last();
+        let written =
+            earlier.rev().take_while(|revision| revision.content.0.get(field) == name).last();
         let writer = written.map_or(author, |written| written.origin.signers[0].organisation);
         let time = written.map_or(u64::MAX, |written| written.origin.committed_millis);
-        let seen = target.revisions[..count].iter().rfind(|revision| revision.origin.committed_millis <= time)?;
-        (!target.is_purged && seen.is_open_to(writer) && target.revisions[count - 1].is_open_to(keeper))
-            .then_some(target)
+        let seen = target.revisions[..count]
+            .iter()
+            .rfind(|revision| revision.origin.committed_millis <= time)?;
+        (!target.is_purged
+            && seen.is_open_to(writer)
+            && target.revisions[count - 1].is_open_to(keeper))
+        .then_some(target)
     }
 }

@@ -39,7 +39,9 @@ impl Org {
 
     /// From its name, or that of one of its accounts.
     pub fn of(account: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|organisation| account.split('/').next() == Some(organisation.as_str()))
+        Self::ALL
+            .into_iter()
+            .find(|organisation| account.split('/').next() == Some(organisation.as_str()))
     }
 
     pub fn member(self, role: Role) -> Member {
@@ -59,7 +61,8 @@ impl Member {
     /// Whether somebody with this role is among them.
     pub fn is_among(self, signers: &[Member]) -> bool {
         signers.contains(&self)
-            || (self.role == Role::Submitter && self.organisation.member(Role::Admin).is_among(signers))
+            || (self.role == Role::Submitter
+                && self.organisation.member(Role::Admin).is_among(signers))
     }
 }
 

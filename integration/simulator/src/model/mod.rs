@@ -1,5 +1,6 @@
-//! What has happened, as an observer sees it who can read every committed transaction and every private content. It
-//! predicts nothing, and shares no code with the ledger: it reads JSON, and knows the rules from the manual.
+//! What has happened, as an observer sees it who can read every committed transaction and every
+//! private content. It predicts nothing, and shares no code with the ledger: it reads JSON, and
+//! knows the rules from the manual.
 
 mod agreements;
 mod authority;
@@ -33,8 +34,8 @@ pub use self::{
     dates::Turnover,
     decisions::{Decisions, ListedExtract},
     definitions::{
-        Book, Check, Condition, Control, Definitions, KeyRules, Move, Privacy, RecordType, Schema, States, Step,
-        compact,
+        Book, Check, Condition, Control, Definitions, KeyRules, Move, Privacy, RecordType, Schema,
+        States, Step, compact,
     },
     extract::{ContentName, Effect, Entry, Extract, Root, Slot, Statement},
     fields::{Amount, Fields},
@@ -78,7 +79,11 @@ impl Model {
         }
         Self {
             rules,
-            issuers: definitions.books.iter().map(|(name, book)| (name.clone(), vec![book.issue.clone()])).collect(),
+            issuers: definitions
+                .books
+                .iter()
+                .map(|(name, book)| (name.clone(), vec![book.issue.clone()]))
+                .collect(),
             definitions: Definitions { rules, ..definitions }.into(),
             hosts: Org::FOUNDERS.map(|founder| (founder, founder)).into(),
             dishonest,
@@ -87,9 +92,16 @@ impl Model {
     }
 
     /// The issuers that a book has had since a transaction was signed.
-    pub fn issuers_since(&self, book: &str, origin: &Origin) -> impl Iterator<Item = &Option<Policy>> {
+    pub fn issuers_since(
+        &self,
+        book: &str,
+        origin: &Origin,
+    ) -> impl Iterator<Item = &Option<Policy>> {
         let changes = self.issuer_changes.get(book).into_iter().flatten();
-        self.issuers[book].iter().rev().take(1 + changes.filter(|time| **time >= origin.signed_millis).count())
+        self.issuers[book]
+            .iter()
+            .rev()
+            .take(1 + changes.filter(|time| **time >= origin.signed_millis).count())
     }
 
     /// The replaced definitions under which holders may have endorsed a transaction.
@@ -105,12 +117,13 @@ impl Model {
 
     /// The oldest rules under which a revision may have been checked.
     pub fn rules_of(&self, revision: &Revision) -> u32 {
-        let endorsed = self.definitions_since(&revision.origin).next().filter(|_| revision.private.is_some());
+        let endorsed =
+            self.definitions_since(&revision.origin).next().filter(|_| revision.private.is_some());
         endorsed.unwrap_or(&revision.origin.definitions).rules
     }
 
-    /// The definitions on which the signers of a transaction can rely today. What a majority has changed between their
-    /// signature and the adoption of rules 5 stays changed.
+    /// The definitions on which the signers of a transaction can rely today. What a majority has
+    /// changed between their signature and the adoption of rules 5 stays changed.
     pub fn binding<'a>(&'a self, origin: &'a Origin) -> &'a Definitions {
         let later = self.replaced.iter().map(|(definitions, _)| definitions);
         let mut all = [&origin.definitions].into_iter().chain(later);
@@ -127,12 +140,17 @@ impl Model {
     }
 
     pub fn has_honest_node(&self, organisation: Org) -> bool {
-        self.hosts.get(&organisation).is_some_and(|host| self.is_member(*host) && !self.dishonest.contains(host))
+        self.hosts
+            .get(&organisation)
+            .is_some_and(|host| self.is_member(*host) && !self.dishonest.contains(host))
     }
 
-    /// Whether it moves books whose keeper is dishonest. Of promises 1 to 4, only the last then holds.
+    /// Whether it moves books whose keeper is dishonest. Of promises 1 to 4, only the last then
+    /// holds.
     pub fn has_dishonest_keeper(&self, record: &Record) -> bool {
-        self.definitions.keeper_of(&record.name.record_type).is_some_and(|keeper| self.dishonest.contains(&keeper))
+        self.definitions
+            .keeper_of(&record.name.record_type)
+            .is_some_and(|keeper| self.dishonest.contains(&keeper))
     }
 
     /// `None` unless exactly one record has this name.

@@ -54,32 +54,49 @@ impl Model {
     pub fn observe(&mut self, commit: &Commit) -> Vec<usize> {
         self.commits += 1;
         let Commit { origin, operation, private, extracts } = commit;
-        self.decisions.observe(&operation["decide"], extracts, origin, self.rules, &mut self.balances);
+        self.decisions.observe(
+            &operation["decide"],
+            extracts,
+            origin,
+            self.rules,
+            &mut self.balances,
+        );
         self.observe_change(&operation["change"], origin);
         if let Some(id) = operation["custody"]["purge"]["record"].as_str() {
-            let is_named = |revision: &Arc<Revision>| revision.private.as_ref().is_some_and(|custody| custody.id == id);
-            self.records.iter_mut().for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));
+            let is_named = |revision: &Arc<Revision>| {
+                revision.private.as_ref().is_some_and(|custody| custody.id == id)
+            };
+            self.records
+                .iter_mut()
+                .for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));
         }
         let edits = operation["revise"].as_array().or(operation["batch"]["edits"].as_array());
-        let mut revised =
-            Vec::from_iter(edits.into_iter().flatten().filter_map(|edit| self.observe_edit(edit, origin)));
+        let mut revised = Vec::from_iter(
+            edits.into_iter().flatten().filter_map(|edit| self.observe_edit(edit, origin)),
+        );
         revised.extend(private.iter().filter_map(|record| self.observe_private(record, origin)));
         self.observe_custody(commit, &revised);
         revised
     }
 
-    fn observe_custody(&mut self, Commit { origin, operation, private, .. }: &Commit, revised: &[usize]) {
-        private
-            .iter()
-            .for_each(|record| self.inventory.observe_record(record, &origin.signers, revised, &self.records));
+    fn observe_custody(
+        &mut self,
+        Commit { origin, operation, private, .. }: &Commit,
+        revised: &[usize],
+    ) {
+        private.iter().for_each(|record| {
+            self.inventory.observe_record(record, &origin.signers, revised, &self.records)
+        });
         if let Some(author) = origin.signers.first() {
             self.inventory.observe_decision(&operation["decide"], &origin.id, author.organisation);
         }
         let share = &operation["custody"]["share"];
         self.inventory.observe_share(share);
-        let gateway = origin.signers.first().and_then(|author| self.hosts.get(&author.organisation));
+        let gateway =
+            origin.signers.first().and_then(|author| self.hosts.get(&author.organisation));
         if let Some(shared) = read(&share["record"]).zip(read(&share["with"])) {
-            if gateway.is_some_and(|gateway| !gateway.member(Role::Peer).is_among(&origin.signers)) {
+            if gateway.is_some_and(|gateway| !gateway.member(Role::Peer).is_among(&origin.signers))
+            {
                 self.inventory.bare_shares.insert(shared, self.rules);
             } else {
                 self.inventory.bare_shares.remove(&shared);
@@ -99,7 +116,13 @@ impl Model {
         self.replaced.truncate(replaced + 1);
     }
 
-    fn observe_part(&mut self, kind: &str, change: &Value, time: u64, before: &Definitions) -> Option<()> {
+    fn observe_part(
+        &mut self,
+        kind: &str,
+        change: &Value,
+        time: u64,
+        before: &Definitions,
+    ) -> Option<()> {
         match kind {
             "set_record_type" => {
                 change.get("keyed")?;
@@ -113,7 +136,9 @@ impl Model {
                 self.redefine(time).books.insert(name, book);
             }
             "close_book" => {
-                self.redefine(time).closed.insert(read(&change["name"])?, read(&change["through"])?);
+                self.redefine(time)
+                    .closed
+                    .insert(read(&change["name"])?, read(&change["through"])?);
             }
             "join" => {
                 let member = read(&change["request"]["organisation"])?;
@@ -142,8 +167,18 @@ impl Model {
         };
         let owner = read(&edit["owner"]).unwrap_or(origin.signers.first()?.organisation);
         let before: Option<Fields> = read(&edit["before"]);
-        let name = self.name_of(edit["type"].as_str()?, before.as_ref().unwrap_or(&revision.content), owner)?;
-        Some(self.add(Record { name, owner, tag: None, revisions: vec![revision.into()], is_purged: false }))
+        let name = self.name_of(
+            edit["type"].as_str()?,
+            before.as_ref().unwrap_or(&revision.content),
+            owner,
+        )?;
+        Some(self.add(Record {
+            name,
+            owner,
+            tag: None,
+            revisions: vec![revision.into()],
+            is_purged: false,
+        }))
     }
 
     fn observe_private(&mut self, private: &Value, origin: &Arc<Origin>) -> Option<usize> {
@@ -151,8 +186,13 @@ impl Model {
         let first_holders = private.get("first_holders").unwrap_or(&private["holders"]);
         let tag = Some(format!("{} {first_holders} {}", private["type"].as_str()?, keyed["tag"]));
         // There is only one file, and a join repeats it.
-        let mut earlier = self.records.iter().filter(|record| record.tag == tag).flat_map(|record| &record.revisions);
-        let repeats_file = private["joining"].is_array() && earlier.any(|revision| revision.has_documents);
+        let mut earlier = self
+            .records
+            .iter()
+            .filter(|record| record.tag == tag)
+            .flat_map(|record| &record.revisions);
+        let repeats_file =
+            private["joining"].is_array() && earlier.any(|revision| revision.has_documents);
         let revision = Revision {
             content: read(&private["content"])?,
             is_cancelled: kind == "cancel",
@@ -165,18 +205,29 @@ impl Model {
         };
         let owner = origin.signers.first()?.organisation;
         let name = self.name_of(private["type"].as_str()?, &revision.content, owner)?;
-        Some(self.add(Record { name, owner, tag, revisions: vec![revision.into()], is_purged: false }))
+        Some(self.add(Record {
+            name,
+            owner,
+            tag,
+            revisions: vec![revision.into()],
+            is_purged: false,
+        }))
     }
 
     pub fn name_of(&self, record_type: &str, content: &Fields, owner: Org) -> Option<RecordName> {
         let is_common = self.definitions.types.get(record_type)?.keyed.common;
         let key = content.text("/id").unwrap_or_default().into();
-        Some(RecordName { record_type: record_type.into(), key, owner: (!is_common).then_some(owner) })
+        Some(RecordName {
+            record_type: record_type.into(),
+            key,
+            owner: (!is_common).then_some(owner),
+        })
     }
 
     /// Adds a record, or its revision to the one that exists.
     fn add(&mut self, new: Record) -> usize {
-        let is_same = |known: &Record| known.tag == new.tag && (new.tag.is_some() || known.name == new.name);
+        let is_same =
+            |known: &Record| known.tag == new.tag && (new.tag.is_some() || known.name == new.name);
         let position = self.records.iter().position(is_same).unwrap_or(self.records.len());
         match self.records.get_mut(position) {
             Some(known) => known.revisions.extend(new.revisions),

@@ -1,4 +1,5 @@
-//! What a type allows, as the manual describes it. These conditions are necessary; the ledger may ask for more.
+//! What a type allows, as the manual describes it. These conditions are necessary; the ledger may
+//! ask for more.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -38,7 +39,9 @@ impl fmt::Display for Breach {
             Self::Signature => f.write_str("a signature is missing"),
             Self::FutureDate => f.write_str("its value date is after tomorrow"),
             Self::ClosedDate => f.write_str("its value date is closed"),
-            Self::Check(check) => write!(f, "it fails the check {}", serde_json::json!(check)["rule"]),
+            Self::Check(check) => {
+                write!(f, "it fails the check {}", serde_json::json!(check)["rule"])
+            }
         }
     }
 }
@@ -56,11 +59,16 @@ pub struct Transition<'a> {
 
 impl Record {
     /// `index` counts from 0.
-    pub fn transition_in<'a>(&'a self, index: usize, definitions: &'a Definitions) -> Transition<'a> {
+    pub fn transition_in<'a>(
+        &'a self,
+        index: usize,
+        definitions: &'a Definitions,
+    ) -> Transition<'a> {
         let before = index.checked_sub(1).map(|previous| &*self.revisions[previous]);
         let after = &*self.revisions[index];
         let terms = definitions.version(&self.name.record_type, after.version);
-        let former_terms = definitions.version(&self.name.record_type, before.unwrap_or(after).version);
+        let former_terms =
+            definitions.version(&self.name.record_type, before.unwrap_or(after).version);
         Transition { record: self, before, after, terms, former_terms, definitions }
     }
 
@@ -80,10 +88,16 @@ impl<'a> Transition<'a> {
         let Some(before) = self.before else { return true };
         let moves_more = || {
             let old = self.record.totals(before);
-            self.record.totals(self.after).iter().any(|(route, amount)| amount > old.get(route).unwrap_or(&0))
+            self.record
+                .totals(self.after)
+                .iter()
+                .any(|(route, amount)| amount > old.get(route).unwrap_or(&0))
         };
-        let may_move_more = || moves_more() || (self.changes_moves() && self.record.has_incomplete_move(self.after));
-        self.is_upgrade() || (self.definitions.keeps_versions() && !self.is_pure_step() && may_move_more())
+        let may_move_more = || {
+            moves_more() || (self.changes_moves() && self.record.has_incomplete_move(self.after))
+        };
+        self.is_upgrade()
+            || (self.definitions.keeps_versions() && !self.is_pure_step() && may_move_more())
     }
 
     /// Whether it changes a field that a move reads.
@@ -93,7 +107,9 @@ impl<'a> Transition<'a> {
     }
 
     fn changes(&self) -> BTreeSet<&'a str> {
-        self.before.map(|before| before.content.differences(&self.after.content)).unwrap_or_default()
+        self.before
+            .map(|before| before.content.differences(&self.after.content))
+            .unwrap_or_default()
     }
 
     pub fn change(&self) -> Flows {
@@ -106,11 +122,15 @@ impl<'a> Transition<'a> {
 
     /// Whether it takes a step, and changes only the fields of that.
     pub fn is_pure_step(&self) -> bool {
-        let is_of = |step: &Step, field: &str| field == "status" || step.fields.iter().any(|own| own == field);
-        !self.is_upgrade() && self.step().is_some_and(|step| self.changes().iter().all(|field| is_of(step, field)))
+        let is_of = |step: &Step, field: &str| {
+            field == "status" || step.fields.iter().any(|own| own == field)
+        };
+        !self.is_upgrade()
+            && self.step().is_some_and(|step| self.changes().iter().all(|field| is_of(step, field)))
     }
 
-    /// Whether it takes a step that allows no document, and adds one. It is an amendment, too, then.
+    /// Whether it takes a step that allows no document, and adds one. It is an amendment, too,
+    /// then.
     pub fn adds_document_beyond_step(&self) -> bool {
         self.after.has_documents && self.step().is_some_and(|step| !step.documents)
     }
@@ -122,14 +142,19 @@ impl<'a> Transition<'a> {
 
     /// Whether consent lasts through it.
     pub fn keeps_terms(&self) -> bool {
-        self.is_agreed_step() && self.before.is_some_and(|before| before.version == self.after.version)
+        self.is_agreed_step()
+            && self.before.is_some_and(|before| before.version == self.after.version)
     }
 
-    /// The books in which the replaced revision has issued an amount, if their issuers must agree to this one.
+    /// The books in which the replaced revision has issued an amount, if their issuers must agree
+    /// to this one.
     pub fn amended_issues(&self, model: &Model) -> BTreeSet<String> {
-        let amended = self.before.filter(|_| self.definitions.keeps_versions() && !self.is_agreed_step());
+        let amended =
+            self.before.filter(|_| self.definitions.keeps_versions() && !self.is_agreed_step());
         let flows = amended.into_iter().flat_map(|before| self.record.flows(before));
-        let books = flows.filter(|(route, flow)| route.is_issue() && flow.posted > 0).map(|(route, _)| route.book);
+        let books = flows
+            .filter(|(route, flow)| route.is_issue() && flow.posted > 0)
+            .map(|(route, _)| route.book);
         let can_sign = |issuer: Policy| issuer.is_met(&model.everybody(), &self.after.content);
         books.filter(|book| model.definitions.issuer(book).is_some_and(can_sign)).collect()
     }
@@ -138,22 +163,33 @@ impl<'a> Transition<'a> {
     pub fn policy(&self, model: &Model) -> Policy {
         let policy = self.stated_policy();
         if self.is_upgrade() {
-            let former = self.former_terms.keyed.amend.clone().unwrap_or(self.default_policy(self.former_terms));
+            let former = self
+                .former_terms
+                .keyed
+                .amend
+                .clone()
+                .unwrap_or(self.default_policy(self.former_terms));
             Policy::All { all: vec![former, policy] }
         } else if self.is_stranded(model) {
-            let remaining = self.record.parties(self.after).into_iter().filter(|party| model.is_member(*party));
-            let all = remaining.map(|party| Policy::Member(party.member(Role::Submitter))).collect();
-            let removed = Vec::from_iter(Org::ALL.into_iter().filter(|organisation| !model.is_member(*organisation)));
+            let remaining =
+                self.record.parties(self.after).into_iter().filter(|party| model.is_member(*party));
+            let all =
+                remaining.map(|party| Policy::Member(party.member(Role::Submitter))).collect();
+            let removed = Vec::from_iter(
+                Org::ALL.into_iter().filter(|organisation| !model.is_member(*organisation)),
+            );
             policy.replacing(&removed, &Policy::All { all }, &self.after.content)
         } else {
             policy
         }
     }
 
-    /// Whether it cancels an unposted record whose own policy for that needs a removed organisation.
+    /// Whether it cancels an unposted record whose own policy for that needs a removed
+    /// organisation.
     pub fn is_stranded(&self, model: &Model) -> bool {
         let Some(before) = self.before.filter(|_| self.after.is_cancelled) else { return false };
-        let is_unposted = |states: &States| states.posted.iter().all(|posted| posted != before.content.state());
+        let is_unposted =
+            |states: &States| states.posted.iter().all(|posted| posted != before.content.state());
         self.definitions.keeps_versions()
             && self.terms.keyed.states.as_ref().is_some_and(is_unposted)
             && self.record.parties(before).iter().any(|party| model.is_member(*party))
@@ -176,16 +212,18 @@ impl<'a> Transition<'a> {
                 Policy::All { all: rules.cancel.iter().chain([amend]).cloned().collect() }
             }
             _ if self.after.is_cancelled => rules.cancel.as_ref().unwrap_or(amend).clone(),
-            Some(step) if step.policy.is_some() || step.is_match => {
-                Policy::All { all: step.policy.iter().chain((!is_enough).then_some(amend)).cloned().collect() }
-            }
+            Some(step) if step.policy.is_some() || step.is_match => Policy::All {
+                all: step.policy.iter().chain((!is_enough).then_some(amend)).cloned().collect(),
+            },
             _ => amend.clone(),
         }
     }
 
     /// The checks that it must pass.
     pub fn checks(&self) -> Vec<Check> {
-        let runs = |check: &&Check| check.is_always() || self.counts_as_new() || self.changes().contains(check.field());
+        let runs = |check: &&Check| {
+            check.is_always() || self.counts_as_new() || self.changes().contains(check.field())
+        };
         let of_step = self.step().into_iter().flat_map(|step| &step.checks);
         self.terms.checks.iter().filter(runs).chain(of_step).copied().collect()
     }
@@ -195,16 +233,19 @@ impl<'a> Transition<'a> {
         self.checks().into_iter().chain(of_ending).any(Check::reads_link)
     }
 
-    /// The records that a field may name, each with the number of revisions that it had after this transaction.
+    /// The records that a field may name, each with the number of revisions that it had after this
+    /// transaction.
     pub fn targets<'m>(&self, field: &str, model: &'m Model) -> Vec<(&'m Record, usize)> {
         let record_type = self.terms.keyed.references.get(field);
         let name = self.after.content.0.get(field).and_then(|name| name.as_str());
         let is_named = |target: &&Record| {
-            Some(&target.name.record_type) == record_type && Some(target.name.reference().as_str()) == name
+            Some(&target.name.record_type) == record_type
+                && Some(target.name.reference().as_str()) == name
         };
         let count = |target: &Record| {
             target.revisions.partition_point(|revision| {
-                revision.origin.sequence <= self.after.origin.sequence && !self.is_concurrent(target, revision)
+                revision.origin.sequence <= self.after.origin.sequence
+                    && !self.is_concurrent(target, revision)
             })
         };
         let targets = model.records.iter().filter(is_named).map(|target| (target, count(target)));
@@ -217,23 +258,34 @@ impl<'a> Transition<'a> {
         let today = self.after.origin.day.as_str();
         match check {
             Check::SmallAmount => amount.is_some_and(|amount| amount <= 9_000),
-            Check::NoReduction => self.before.is_none_or(|before| amount >= before.content.amount("/amount")),
+            Check::NoReduction => {
+                self.before.is_none_or(|before| amount >= before.content.amount("/amount"))
+            }
             Check::AfterDeadline => deadline.is_some_and(|deadline| today > deadline),
-            Check::BeforeDeadline | Check::Unexpired { .. } => deadline.is_some_and(|deadline| today <= deadline),
-            Check::WithinYear => deadline.and_then(year_later).is_some_and(|end| today <= end.as_str()),
+            Check::BeforeDeadline | Check::Unexpired { .. } => {
+                deadline.is_some_and(|deadline| today <= deadline)
+            }
+            Check::WithinYear => {
+                deadline.and_then(year_later).is_some_and(|end| today <= end.as_str())
+            }
             _ if self.is_freed_of_link(model) => true,
             Check::LinkIsDone => self.linked_states(model).contains(&"done"),
-            Check::LinkIsNotVoid { .. } => self.linked_states(model).iter().any(|state| *state != "void"),
+            Check::LinkIsNotVoid { .. } => {
+                self.linked_states(model).iter().any(|state| *state != "void")
+            }
         }
     }
 
     /// Whether it cancels an unposted record whose target no check may read any more.
     pub fn is_freed_of_link(&self, model: &Model) -> bool {
-        let is_posted = |states: &States| states.posted.iter().any(|posted| posted == self.after.content.state());
+        let is_posted = |states: &States| {
+            states.posted.iter().any(|posted| posted == self.after.content.state())
+        };
         self.after.is_cancelled
             && !self.terms.keyed.moves.is_empty()
             && !self.terms.keyed.states.as_ref().is_none_or(is_posted)
-            && (self.linked_states(model).len() < self.targets("link", model).len() || self.has_purged_link(model))
+            && (self.linked_states(model).len() < self.targets("link", model).len()
+                || self.has_purged_link(model))
     }
 
     /// Those of the targets that a check may read.
@@ -244,11 +296,15 @@ impl<'a> Transition<'a> {
     }
 
     fn may_read(&self, target: &Record, linked: &Revision) -> bool {
-        let Some(pinned) = self.definitions.pinned_by(self.terms).filter(|_| self.definitions.keeps_versions()) else {
+        let Some(pinned) =
+            self.definitions.pinned_by(self.terms).filter(|_| self.definitions.keeps_versions())
+        else {
             return true;
         };
         let first = self.definitions.version(&target.name.record_type, target.revisions[0].version);
-        !linked.is_cancelled && linked.version <= pinned && (!self.terms.links_later() || first.version == pinned)
+        !linked.is_cancelled
+            && linked.version <= pinned
+            && (!self.terms.links_later() || first.version == pinned)
     }
 
     fn has_allowed_state(&self) -> bool {
@@ -262,19 +318,28 @@ impl<'a> Transition<'a> {
     /// Such a line would pay the amount of the whole record.
     fn adds_empty_line(&self) -> bool {
         let has_empty_line = |rule: &Move| {
-            rule.subjects(&self.after.content).any(|line| rule.applies_to(line) && !line.contains_key("amount"))
+            rule.subjects(&self.after.content)
+                .any(|line| rule.applies_to(line) && !line.contains_key("amount"))
         };
-        let mut of_lines = self.terms.keyed.moves.iter().filter(|rule| rule.each.is_some() && rule.amount == "/amount");
+        let mut of_lines = self
+            .terms
+            .keyed
+            .moves
+            .iter()
+            .filter(|rule| rule.each.is_some() && rule.amount == "/amount");
         self.definitions.keeps_versions() && of_lines.any(has_empty_line) && self.counts_as_new()
     }
 
     /// Whether the type is open for it today.
     pub fn check_admission(&self) -> Result<(), Breach> {
         let name = &self.record.name.record_type;
-        let is_awaited = self.before.is_none() && self.definitions.is_awaited(name, self.terms.version);
+        let is_awaited =
+            self.before.is_none() && self.definitions.is_awaited(name, self.terms.version);
         let is_replaced = self.terms.version != self.definitions.types[name].version;
         let is_unknown = self.after.version > self.terms.version;
-        if self.terms.is_suspended() && (self.counts_as_new() || !self.definitions.is_versioned(name)) {
+        if self.terms.is_suspended()
+            && (self.counts_as_new() || !self.definitions.is_versioned(name))
+        {
             Err(Breach::Suspension)
         } else if is_unknown
             || (is_replaced && self.counts_as_new() && !is_awaited)
@@ -300,16 +365,23 @@ impl<'a> Transition<'a> {
         if self.adds_empty_line() {
             return Err(Breach::EmptyLine);
         }
-        let is_fixed =
-            |field: &&str| *field == "id" || self.former_terms.keyed.fixed.iter().any(|fixed| fixed == field);
+        let is_fixed = |field: &&str| {
+            *field == "id" || self.former_terms.keyed.fixed.iter().any(|fixed| fixed == field)
+        };
         if self.changes().iter().any(|field| is_fixed(field) || self.after.is_cancelled) {
             return Err(Breach::FixedField);
         }
         // A pure step needs only its own fields to fit.
-        let must_fit =
-            |field: &&String| !self.is_pure_step() || self.step().is_some_and(|step| step.fields.contains(field));
-        let fits =
-            self.terms.schema.required.iter().filter(must_fit).all(|field| self.after.content.0.contains_key(field));
+        let must_fit = |field: &&String| {
+            !self.is_pure_step() || self.step().is_some_and(|step| step.fields.contains(field))
+        };
+        let fits = self
+            .terms
+            .schema
+            .required
+            .iter()
+            .filter(must_fit)
+            .all(|field| self.after.content.0.contains_key(field));
         if !fits && !self.after.is_cancelled {
             return Err(Breach::Schema);
         }
@@ -326,7 +398,8 @@ impl<'a> Transition<'a> {
             both.all(|revision| policy.is_met(&self.after.origin.signers, &names(revision)))
         };
         // An organisation can have signed before it was removed.
-        let is_signed = is_met(self.policy(model)) || (self.is_stranded(model) && is_met(self.stated_policy()));
+        let is_signed =
+            is_met(self.policy(model)) || (self.is_stranded(model) && is_met(self.stated_policy()));
         if !is_signed && !self.is_cancelled_by_authority() {
             return Err(Breach::Signature);
         }

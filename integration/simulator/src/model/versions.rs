@@ -1,11 +1,13 @@
-//! The versions of types. The model numbers them itself, and a checker compares that with the ledger.
+//! The versions of types. The model numbers them itself, and a checker compares that with the
+//! ledger.
 
 use std::collections::BTreeSet;
 
 use super::definitions::{Definitions, RecordType};
 
 impl Definitions {
-    /// Whether the rules of version 5 apply: each record then lives under the version of its type that was signed.
+    /// Whether the rules of version 5 apply: each record then lives under the version of its type
+    /// that was signed.
     pub fn keeps_versions(&self) -> bool {
         self.rules >= 5
     }
@@ -15,14 +17,20 @@ impl Definitions {
         self.earlier.get(name).into_iter().flatten().chain(self.types.get(name))
     }
 
-    /// A number from before the adoption means the first version, and an unknown one the current version.
+    /// A number from before the adoption means the first version, and an unknown one the current
+    /// version.
     pub fn version(&self, name: &str, number: u64) -> &RecordType {
         self.versions(name).find(|kept| kept.version >= number).unwrap_or(&self.types[name])
     }
 
     pub fn is_versioned(&self, name: &str) -> bool {
-        let is_root = |record_type: &RecordType| record_type.version > 0 || !record_type.keyed.moves.is_empty();
-        let roots = self.types.iter().filter(|(_, record_type)| self.keeps_versions() && is_root(record_type));
+        let is_root = |record_type: &RecordType| {
+            record_type.version > 0 || !record_type.keyed.moves.is_empty()
+        };
+        let roots = self
+            .types
+            .iter()
+            .filter(|(_, record_type)| self.keeps_versions() && is_root(record_type));
         let mut versioned = BTreeSet::from_iter(roots.map(|(root, _)| root.as_str()));
         for _ in &self.types {
             let readers = versioned.clone().into_iter().flat_map(|reader| self.versions(reader));
@@ -36,15 +44,19 @@ impl Definitions {
         reader.pinned.or(Some(self.types.get(reader.read_type()?)?.version))
     }
 
-    /// Whether a step can still link a record to one of this version, which must therefore stay open for creation.
+    /// Whether a step can still link a record to one of this version, which must therefore stay
+    /// open for creation.
     pub fn is_awaited(&self, name: &str, version: u64) -> bool {
         let mut readers = self.types.keys().flat_map(|reader| self.versions(reader));
         readers.any(|reader| {
-            reader.links_later() && reader.read_type() == Some(name) && self.pinned_by(reader) == Some(version)
+            reader.links_later()
+                && reader.read_type() == Some(name)
+                && self.pinned_by(reader) == Some(version)
         })
     }
 
-    /// `before` are the definitions before the whole transaction, which gives no type more than one version.
+    /// `before` are the definitions before the whole transaction, which gives no type more than one
+    /// version.
     pub(super) fn set_type(&mut self, name: &str, mut new: RecordType, before: &Self) {
         if let Some(old) = before.types.get(name) {
             let voids_consent = !self.keeps_versions() && new.voids_consent_to(old);
@@ -53,7 +65,11 @@ impl Definitions {
             }
             new.version = self.types[name].version + u64::from(voids_consent);
         }
-        self.earlier.get_mut(name).into_iter().flatten().for_each(|earlier| earlier.take_settings(&new));
+        self.earlier
+            .get_mut(name)
+            .into_iter()
+            .flatten()
+            .for_each(|earlier| earlier.take_settings(&new));
         self.types.insert(name.into(), new);
     }
 
@@ -70,7 +86,8 @@ impl Definitions {
             kept.take_settings(&current);
             self.earlier.entry(name.into()).or_default().push(kept);
             self.types.insert(name.into(), RecordType { version: old.version + 1, ..current });
-            let readers = before.types.iter().filter(|(_, reader)| reader.read_type() == Some(name));
+            let readers =
+                before.types.iter().filter(|(_, reader)| reader.read_type() == Some(name));
             due.extend(readers.map(|(reader, _)| reader.as_str()));
         }
     }
@@ -102,13 +119,15 @@ impl RecordType {
         self.indexes.clone_from(&current.indexes);
         self.tally = current.tally;
         if let Some(privacy) = &mut self.keyed.private {
-            privacy.readers = current.keyed.private.iter().flat_map(|current| current.readers.clone()).collect();
+            privacy.readers =
+                current.keyed.private.iter().flat_map(|current| current.readers.clone()).collect();
         }
     }
 
     /// Under rules 4.
     fn voids_consent_to(&self, old: &Self) -> bool {
-        let has_other_rules = self.policy != old.policy || self.keyed != old.keyed || self.checks != old.checks;
+        let has_other_rules =
+            self.policy != old.policy || self.keyed != old.keyed || self.checks != old.checks;
         let has_other_values = self.schema != old.schema && self.all_checks().next().is_some();
         !self.keyed.moves.is_empty() && (has_other_rules || has_other_values)
     }

@@ -10,13 +10,15 @@ use openssl::{
     x509::{X509, X509Name, extension::BasicConstraints},
 };
 
-/// One with this common name, in PEM. It has the key of the CA with this label, and is signed by it.
+/// One with this common name, in PEM. It has the key of the CA with this label, and is signed by
+/// it.
 pub(super) fn certificate(authority: &str, common_name: &str) -> Result<String> {
     String::from_utf8(build(authority, common_name).map_err(Error::fault)?).map_err(Error::fault)
 }
 
 fn build(authority: &str, common_name: &str) -> std::result::Result<Vec<u8>, ErrorStack> {
-    let key = PKey::private_key_from_raw_bytes(leaf_hash(authority.as_bytes()).as_bytes(), Id::ED25519)?;
+    let key =
+        PKey::private_key_from_raw_bytes(leaf_hash(authority.as_bytes()).as_bytes(), Id::ED25519)?;
     let name = |text| {
         let mut name = X509Name::builder()?;
         name.append_entry_by_text("CN", text).map(|()| name.build())

@@ -20,8 +20,10 @@ impl World {
     pub(super) fn load(&mut self, load: &Load) -> Result<()> {
         let mut client = Client::new(&mut self.network, load.author.identity());
         client.killed_after = load.killed_after;
-        let sheet = json!({"type": load.record_type, "amend": if load.amend { "all" } else { "none" }});
-        let report = client.run(&json!({"load": {"propose": load.propose}}), sheet, &json!(load.rows));
+        let sheet =
+            json!({"type": load.record_type, "amend": if load.amend { "all" } else { "none" }});
+        let report =
+            client.run(&json!({"load": {"propose": load.propose}}), sheet, &json!(load.rows));
         self.last_client = ClientLog { sent: client.sent, report: report.clone().ok() };
         report?;
         if load.approved {
@@ -33,9 +35,11 @@ impl World {
     pub(super) fn run(&mut self, run: &Run) -> Result<()> {
         let mut client = Client::new(&mut self.network, run.author.identity());
         client.killed_after = run.killed_after;
-        let conditions = Vec::from_iter(run.only.iter().map(|(field, text)| format!("{field}:eq:{text}")));
+        let conditions =
+            Vec::from_iter(run.only.iter().map(|(field, text)| format!("{field}:eq:{text}")));
         let task = json!({"step": {"state": run.state, "where": conditions}});
-        let report = client.run(&task, json!({"type": run.record_type, "consent": run.consent}), &json!([]));
+        let report =
+            client.run(&task, json!({"type": run.record_type, "consent": run.consent}), &json!([]));
         self.last_client = ClientLog { sent: client.sent, report: report.clone().ok() };
         report.map(drop)
     }

@@ -15,10 +15,17 @@ use crate::{
 
 impl World {
     /// The result is that of the last one.
-    pub(super) fn send_commands(&mut self, Commands { commands, delivery }: &Commands) -> Result<()> {
-        let submissions = commands.iter().map(|command| self.sign_command(command)).collect::<Result<Vec<_>>>()?;
+    pub(super) fn send_commands(
+        &mut self,
+        Commands { commands, delivery }: &Commands,
+    ) -> Result<()> {
+        let submissions = commands
+            .iter()
+            .map(|command| self.sign_command(command))
+            .collect::<Result<Vec<_>>>()?;
         let last = submissions.last().ok_or_else(|| absent("command"))?.id;
-        let mut submit_all = || submissions.iter().try_for_each(|submission| self.network.submit(submission));
+        let mut submit_all =
+            || submissions.iter().try_for_each(|submission| self.network.submit(submission));
         let sent = match delivery {
             Delivery::NextBlock => return submit_all(),
             Delivery::Gateway => submit_all(),
@@ -32,10 +39,14 @@ impl World {
     }
 
     fn commit_directly(&mut self, submissions: &[Submission], per_block: usize) -> Result<()> {
-        let verified =
-            submissions.iter().map(|submission| self.network.verify(submission)).collect::<Result<Vec<_>>>()?;
+        let verified = submissions
+            .iter()
+            .map(|submission| self.network.verify(submission))
+            .collect::<Result<Vec<_>>>()?;
         let rules = self.network.chain.registry.rules;
-        verified.chunks(per_block).try_for_each(|block| self.network.commit_block(block.to_vec(), rules))
+        verified
+            .chunks(per_block)
+            .try_for_each(|block| self.network.commit_block(block.to_vec(), rules))
     }
 
     fn sign_command(&mut self, command: &Command) -> Result<Submission> {
@@ -48,10 +59,12 @@ impl World {
             let signature = self.network.keyring.get(&key)?.sign(&statement);
             submission.transaction.endorsements.push(Endorsement { endorser, signature });
         }
-        let refuses =
-            |user: &Identity| Org::of(user.organisation.as_str()).is_some_and(|own| command.refusing.contains(&own));
-        let mut willing =
-            Vec::from_iter(self.network.chain.registry.users.keys().filter(|user| !refuses(user)).cloned());
+        let refuses = |user: &Identity| {
+            Org::of(user.organisation.as_str()).is_some_and(|own| command.refusing.contains(&own))
+        };
+        let mut willing = Vec::from_iter(
+            self.network.chain.registry.users.keys().filter(|user| !refuses(user)).cloned(),
+        );
         willing.sort_by_key(|user| user.name.as_str() == "admin");
         self.network.endorse(&mut submission, &willing)?;
         Ok(submission)

@@ -29,16 +29,29 @@ fn find<'a>(item: &ItemName, model: &'a Model) -> Result<&'a Item> {
 }
 
 impl World {
-    pub(super) fn draft_custody(&mut self, author: Member, request: &CustodyRequest, model: &Model) -> Result<Draft> {
+    pub(super) fn draft_custody(
+        &mut self,
+        author: Member,
+        request: &CustodyRequest,
+        model: &Model,
+    ) -> Result<Draft> {
         let registry = self.network.chain.registry.clone();
         let purge_policy = registry.policies.get(&convert::<Name>(PURGE_POLICY)?);
         let operation = match request {
             CustodyRequest::Memo { number, holders, hours } => {
                 let fields = convert(json!({"memo": number, "note": format!("text {number}")}))?;
-                let content = PrivateContent::new(author.identity(), *self.network.next_seed().as_bytes(), fields);
-                let mut record = PrivateRecord::new(content.root().map_err(Error::fault)?, convert(holders)?);
+                let content = PrivateContent::new(
+                    author.identity(),
+                    *self.network.next_seed().as_bytes(),
+                    fields,
+                );
+                let mut record =
+                    PrivateRecord::new(content.root().map_err(Error::fault)?, convert(holders)?);
                 record.until = hours.map(|hours| self.network.now.plus_millis(hours * 3_600_000));
-                return Ok(Draft { contents: vec![content], ..Operation::revising(vec![], vec![record]).into() });
+                return Ok(Draft {
+                    contents: vec![content],
+                    ..Operation::revising(vec![], vec![record]).into()
+                });
             }
             CustodyRequest::Share { item, with } => {
                 let item = find(item, model)?;
@@ -49,7 +62,15 @@ impl World {
             }
             CustodyRequest::SetPurgePolicy(policy) => {
                 let revision = purge_policy.map(|entry| entry.revision);
-                json!({"change": {"set_policy": {"name": PURGE_POLICY, "revision": revision, "policy": policy}}})
+                json!({
+                    "change": {
+                        "set_policy": {
+                            "name": PURGE_POLICY,
+                            "revision": revision,
+                            "policy": policy,
+                        },
+                    },
+                })
             }
             CustodyRequest::AcceptPurgePolicy { organisation, accepts } => {
                 let admin = organisation.member(Role::Admin).identity();
@@ -59,7 +80,11 @@ impl World {
                 if let Some(entry) = purge_policy.filter(|_| *accepts) {
                     roles.insert(convert(format!("accepts-purge-{}", entry.revision))?);
                 }
-                json!({"change": {"change_user": {"user": admin, "revision": user.revision, "roles": roles}}})
+                json!({
+                    "change": {
+                        "change_user": {"user": admin, "revision": user.revision, "roles": roles},
+                    },
+                })
             }
         };
         Ok(convert::<Operation>(operation)?.into())
@@ -71,21 +96,33 @@ impl World {
                 for item in items.iter().filter_map(|item| item.find(model)) {
                     let id = item.content_id()?;
                     for organisation in nodes {
-                        self.network.nodes.entry(organisation.name()).and_modify(|node| node.lose(&id));
+                        self.network
+                            .nodes
+                            .entry(organisation.name())
+                            .and_modify(|node| node.lose(&id));
                     }
                 }
                 self.network.catch_up()
             }
             CustodyAction::WriteOff(member) => {
                 let lacking = self.network.node_of(&member.name())?.vault.lacking();
-                self.maintain(*model.hosts.get(member).ok_or_else(|| absent("member"))?, |node, chain| {
-                    let accepted = lacking.iter().filter(|id| node.write_off(id, &member.name(), chain).is_ok());
-                    if accepted.count() > 0 { Ok(()) } else { Err(absent("loss")) }
-                })
+                self.maintain(
+                    *model.hosts.get(member).ok_or_else(|| absent("member"))?,
+                    |node, chain| {
+                        let accepted = lacking
+                            .iter()
+                            .filter(|id| node.write_off(id, &member.name(), chain).is_ok());
+                        if accepted.count() > 0 { Ok(()) } else { Err(absent("loss")) }
+                    },
+                )
             }
-            CustodyAction::Withhold { node, withholds } => self.operate(*node, |node| node.sends_contents = !withholds),
+            CustodyAction::Withhold { node, withholds } => {
+                self.operate(*node, |node| node.sends_contents = !withholds)
+            }
             // Its checker does that.
-            CustodyAction::AskForAll(_) | CustodyAction::ForgeEdit { .. } | CustodyAction::ForgeChanges(_) => Ok(()),
+            CustodyAction::AskForAll(_)
+            | CustodyAction::ForgeEdit { .. }
+            | CustodyAction::ForgeChanges(_) => Ok(()),
             CustodyAction::Flood(node) => self.flood(*node, model),
         }
     }
@@ -118,7 +155,10 @@ impl World {
         organisation: Org,
         work: impl FnOnce(&mut Node, &Chain) -> Result<()>,
     ) -> Result<()> {
-        work(self.network.nodes.get_mut(&organisation.name()).ok_or_else(|| absent("node"))?, &self.network.chain)?;
+        work(
+            self.network.nodes.get_mut(&organisation.name()).ok_or_else(|| absent("node"))?,
+            &self.network.chain,
+        )?;
         self.network.catch_up()?;
         self.network.settle()
     }

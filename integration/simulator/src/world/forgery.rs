@@ -39,13 +39,17 @@ fn forge_public(edit: &mut Edit, forgery: &Forgery) -> Option<()> {
         Forgery::Content(fields) => overwrite(edit.content.as_mut()?, fields)?,
         Forgery::Before(fields) => overwrite(edit.before.as_mut()?, fields)?,
         Forgery::Consent(parties) => edit.consent.as_mut()?.after.parties = names(parties),
-        Forgery::EarlierConsent(parties) => edit.consent.as_mut()?.before.as_mut()?.parties = names(parties),
+        Forgery::EarlierConsent(parties) => {
+            edit.consent.as_mut()?.before.as_mut()?.parties = names(parties)
+        }
         Forgery::EarlierTerms => {
             let EditConsent { before, after } = edit.consent.as_deref_mut()?;
             before.as_mut()?.terms = after.terms;
         }
         Forgery::Version(version) => {
-            let consent = edit.consent.get_or_insert_with(|| EditConsent { before: None, after: no_consent() }.into());
+            let consent = edit
+                .consent
+                .get_or_insert_with(|| EditConsent { before: None, after: no_consent() }.into());
             consent.after.terms = *version;
         }
         Forgery::NoVersion => edit.consent = None,
@@ -56,14 +60,23 @@ fn forge_public(edit: &mut Edit, forgery: &Forgery) -> Option<()> {
     Some(())
 }
 
-fn forge_private(record: &mut PrivateRecord, content: &mut PrivateContent, forgery: &Forgery) -> Option<()> {
+fn forge_private(
+    record: &mut PrivateRecord,
+    content: &mut PrivateContent,
+    forgery: &Forgery,
+) -> Option<()> {
     match (forgery, record.keyed.as_mut()?) {
         (Forgery::Content(fields), _) => overwrite(&mut content.record, fields)?,
         (Forgery::Consent(parties), _) => record.consent.as_mut()?.parties = names(parties),
-        (Forgery::Replaces(revision), PrivateEdit::Amend { replaces, .. } | PrivateEdit::Cancel { replaces, .. }) => {
+        (
+            Forgery::Replaces(revision),
+            PrivateEdit::Amend { replaces, .. } | PrivateEdit::Cancel { replaces, .. },
+        ) => {
             *replaces = *revision;
         }
-        (Forgery::Version(version), _) => record.consent.get_or_insert_with(no_consent).terms = *version,
+        (Forgery::Version(version), _) => {
+            record.consent.get_or_insert_with(no_consent).terms = *version
+        }
         (Forgery::NoVersion, _) => record.consent = None,
         (Forgery::NoNeeds, _) => record.needs = None,
         (Forgery::Endorsers(nodes), _) => {

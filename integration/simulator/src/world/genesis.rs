@@ -20,14 +20,16 @@ use crate::{
 /// 2030-01-01, 08:00 UTC.
 const BEGINNING: Timestamp = Timestamp::from_millis(1_893_484_800_000);
 
-const ADMIN_ROLES: [&str; 6] = ["admin", "userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "submitter"];
+const ADMIN_ROLES: [&str; 6] =
+    ["admin", "userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "submitter"];
 
 /// The certificates of the founders' CAs, which are slow to make.
 static AUTHORITIES: LazyLock<[Result<String>; 4]> =
     LazyLock::new(|| Org::FOUNDERS.map(|founder| certificate(founder.as_str(), founder.as_str())));
 
 pub fn found(setup: &Setup) -> Result<Network> {
-    let types = setup.definitions.types.iter().map(|(name, record_type)| (name, record_type.to_json()));
+    let types =
+        setup.definitions.types.iter().map(|(name, record_type)| (name, record_type.to_json()));
     let mut genesis = Genesis {
         network: convert("simulation")?,
         created: BEGINNING,
@@ -55,11 +57,18 @@ pub fn found(setup: &Setup) -> Result<Network> {
 }
 
 fn enrol(founder: Org, genesis: &mut Genesis, keyring: &mut Keyring) -> Result<()> {
-    genesis.organisations.push(Organisation::new(founder.name(), AUTHORITIES[founder as usize].clone()?));
+    genesis
+        .organisations
+        .push(Organisation::new(founder.name(), AUTHORITIES[founder as usize].clone()?));
     let node = founder.member(Role::Peer).identity();
     let key = keyring.generate(&node.to_string())?;
     let address = format!("{}.invalid:3402", founder.as_str().to_lowercase());
-    genesis.nodes.push(Node::new(node.clone(), key, [NodeRole::Peer, NodeRole::Orderer].into(), address));
+    genesis.nodes.push(Node::new(
+        node.clone(),
+        key,
+        [NodeRole::Peer, NodeRole::Orderer].into(),
+        address,
+    ));
     for (role, roles) in [(Role::Submitter, &["submitter"][..]), (Role::Admin, &ADMIN_ROLES)] {
         let user = founder.member(role).identity();
         let key = keyring.generate(&user.to_string())?;

@@ -58,7 +58,9 @@ impl World {
             Action::Submit(transaction) => self.submit(transaction, model),
             Action::Recover(recovery) => self.recover(recovery),
             Action::Commands(commands) => self.send_commands(commands),
-            Action::Prove(_) => self.network.commit_block(vec![], self.network.chain.registry.rules),
+            Action::Prove(_) => {
+                self.network.commit_block(vec![], self.network.chain.registry.rules)
+            }
             Action::Send(number) => self.commit(&self.proposal(*number)?.clone()),
             Action::Proposal(action) => self.handle_proposal(action),
             Action::Load(load) => self.load(load),
@@ -69,8 +71,12 @@ impl World {
                 self.network.settle()
             }
 
-            Action::Stop(organisation) => self.operate(*organisation, |node| node.is_running = false),
-            Action::Start(organisation) => self.operate(*organisation, |node| node.is_running = true),
+            Action::Stop(organisation) => {
+                self.operate(*organisation, |node| node.is_running = false)
+            }
+            Action::Start(organisation) => {
+                self.operate(*organisation, |node| node.is_running = true)
+            }
             Action::Wipe(organisation) => self.operate(*organisation, Node::wipe),
             Action::Archive(organisation) => {
                 // Otherwise the action would commit contents after it has written the archive.

@@ -20,11 +20,15 @@ impl Org {
 
 impl Member {
     pub fn identity(self) -> Identity {
-        Identity::new(self.role.member_name().parse().expect("it has only letters"), self.organisation.name())
+        Identity::new(
+            self.role.member_name().parse().expect("it has only letters"),
+            self.organisation.name(),
+        )
     }
 
     pub fn of(identity: &Identity) -> Option<Self> {
-        let role = Role::ALL.into_iter().find(|role| role.member_name() == identity.name.as_str())?;
+        let role =
+            Role::ALL.into_iter().find(|role| role.member_name() == identity.name.as_str())?;
         Some(Org::of(identity.organisation.as_str())?.member(role))
     }
 }

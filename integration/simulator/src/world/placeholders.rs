@@ -9,7 +9,8 @@
 //! | `$file NUMBER` | the id of the transaction that was proposed under this number |
 //! | `$network`, `$height`, `$yesterday`, `$now`, `$tomorrow` | their values |
 //!
-//! In place of an inner `signature`, a history names the key that signs; in place of a `certificate`, the CA.
+//! In place of an inner `signature`, a history names the key that signs; in place of a
+//! `certificate`, the CA.
 
 use minidlt_protocol::{
     contract::ModuleBytes,
@@ -44,11 +45,14 @@ impl World {
         match value {
             Value::String(text) => *value = self.expand(text)?,
             Value::Array(items) => items.iter_mut().try_for_each(|item| self.fill(item))?,
-            Value::Object(members) => members.values_mut().try_for_each(|member| self.fill(member))?,
+            Value::Object(members) => {
+                members.values_mut().try_for_each(|member| self.fill(member))?
+            }
             _ => {}
         }
         if let Some(key) = value.get("signature") {
-            value["signature"] = json!(self.network.keyring.get(&convert(key)?)?.sign(&self.statement_in(value)?));
+            value["signature"] =
+                json!(self.network.keyring.get(&convert(key)?)?.sign(&self.statement_in(value)?));
         }
         if let Some(authority) = value["certificate"].as_str() {
             let request: AdminRequest = convert(&value["request"])?;
@@ -80,7 +84,9 @@ impl World {
                 let contract = chain.registry.contracts.get(&convert::<Name>(subject)?);
                 json!(contract.ok_or_else(|| absent("contract"))?.proposal)
             }
-            "$module" => json!(ModuleBytes::from(wat::parse_str(include_str!("contract.wat")).map_err(Error::fault)?)),
+            "$module" => json!(ModuleBytes::from(
+                wat::parse_str(include_str!("contract.wat")).map_err(Error::fault)?
+            )),
             "$file" => json!(self.proposal(subject.parse().map_err(|_| absent("proposal"))?)?.id),
             "$network" => json!(chain.network),
             "$height" => json!(chain.head.height),

@@ -17,28 +17,35 @@ use crate::{
 impl World {
     pub(super) fn handle_proposal(&mut self, action: &ProposalAction) -> Result<()> {
         match action {
-            ProposalAction::Sign { proposal, person } => self.sign_file(*proposal, person.identity()),
+            ProposalAction::Sign { proposal, person } => {
+                self.sign_file(*proposal, person.identity())
+            }
             ProposalAction::Publish(number) => {
                 self.network.propose(&self.proposal(*number)?.clone())?;
                 self.network.settle()
             }
             ProposalAction::Approve(person) => {
                 self.network.review_inbox()?;
-                self.approve(&Vec::from_iter(self.network.inbox.keys().copied()), &[person.identity()])
+                self.approve(
+                    &Vec::from_iter(self.network.inbox.keys().copied()),
+                    &[person.identity()],
+                )
             }
             ProposalAction::Withdraw(withdrawal) => {
                 let submission = self.sign_withdrawal(withdrawal)?;
                 self.commit(&submission)
             }
             ProposalAction::Block(entries) => {
-                let transactions = entries.iter().map(|entry| self.block_entry(entry)).collect::<Result<_>>()?;
+                let transactions =
+                    entries.iter().map(|entry| self.block_entry(entry)).collect::<Result<_>>()?;
                 self.network.commit_block(transactions, self.network.chain.registry.rules)?;
                 self.network.settle()
             }
         }
     }
 
-    /// Has these people sign those of the proposals that ask them. A refusal of one does not stop the others.
+    /// Has these people sign those of the proposals that ask them. A refusal of one does not stop
+    /// the others.
     pub(super) fn approve(&mut self, proposals: &[Hash], people: &[Identity]) -> Result<()> {
         for id in proposals {
             for person in people {
@@ -55,30 +62,39 @@ impl World {
 
     fn sign_file(&mut self, number: u32, endorser: Identity) -> Result<()> {
         let chain = &self.network.chain;
-        let file = &mut self.proposals.get_mut(&number).ok_or_else(|| absent("proposal"))?.transaction;
+        let file =
+            &mut self.proposals.get_mut(&number).ok_or_else(|| absent("proposal"))?.transaction;
         let transaction = Transaction::parse((&*file).into(), &chain.network)?;
         if transaction.signed_by().any(|signer| *signer == endorser) {
             return Err(Error::refusal("no-change", format!("{endorser} has signed it already")));
         }
-        let signature = self.network.keyring.of(&endorser, &chain.registry)?.sign(&transaction.statement());
+        let signature =
+            self.network.keyring.of(&endorser, &chain.registry)?.sign(&transaction.statement());
         file.endorsements.push(Endorsement { endorser, signature });
         Ok(())
     }
 
-    fn sign_withdrawal(&mut self, Withdrawal { proposal, author, user, replaced }: &Withdrawal) -> Result<Submission> {
+    fn sign_withdrawal(
+        &mut self,
+        Withdrawal { proposal, author, user, replaced }: &Withdrawal,
+    ) -> Result<Submission> {
         let id = self.proposal(*proposal)?.id;
-        let operation = json!({"withdraw": {"proposal": id, "user": user.identity(), "replaced": replaced}});
+        let operation =
+            json!({"withdraw": {"proposal": id, "user": user.identity(), "replaced": replaced}});
         self.network.sign(&author.identity(), convert::<Operation>(operation)?.into())
     }
 
     fn block_entry(&mut self, entry: &BlockEntry) -> Result<SharedTransaction> {
         let (submission, without) = match entry {
-            BlockEntry::Proposal { number, without } => (self.proposal(*number)?.clone(), without.clone()),
+            BlockEntry::Proposal { number, without } => {
+                (self.proposal(*number)?.clone(), without.clone())
+            }
             BlockEntry::Withdrawal(withdrawal) => (self.sign_withdrawal(withdrawal)?, [].into()),
         };
         let registry = self.network.chain.registry.clone();
         // No gateway sees it, so only the rules of blocks stand in its way.
-        let parsed = Transaction::parse((&submission.transaction).into(), &self.network.chain.network)?;
+        let parsed =
+            Transaction::parse((&submission.transaction).into(), &self.network.chain.network)?;
         let signed: SharedTransaction = parsed.verify(&registry)?.into();
         let gateway = self.network.node_of(&signed.author.organisation)?.identity.clone();
         let endorsed = match self.network.collect(&gateway, &signed, &submission.contents) {
@@ -86,8 +102,9 @@ impl World {
             endorsed => endorsed?,
         };
         let mut endorsements = endorsed.endorsements.clone();
-        endorsements
-            .retain(|endorsement| Member::of(&endorsement.endorser).is_none_or(|member| !without.contains(&member)));
+        endorsements.retain(|endorsement| {
+            Member::of(&endorsement.endorser).is_none_or(|member| !without.contains(&member))
+        });
         Ok(Transaction::endorsed(&endorsed, &endorsements, &registry)?.into())
     }
 }

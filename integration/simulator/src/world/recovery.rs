@@ -31,9 +31,11 @@ impl World {
     fn resume_node(&mut self, organisation: Org) -> Result<()> {
         let node = organisation.member(Role::Peer).identity();
         let revision = self.network.chain.registry.nodes[&node].revision;
-        let operation: Operation =
-            convert(json!({"change": {"change_node": {"node": node, "revision": revision, "standing": "active"}}}))?;
-        let mut submission = self.network.sign(&organisation.member(Role::Admin).identity(), operation.into())?;
+        let operation: Operation = convert(json!({
+            "change": {"change_node": {"node": node, "revision": revision, "standing": "active"}},
+        }))?;
+        let mut submission =
+            self.network.sign(&organisation.member(Role::Admin).identity(), operation.into())?;
         self.network.endorse(&mut submission, &people_except(&BTreeSet::new()))?;
         self.commit(&submission)
     }

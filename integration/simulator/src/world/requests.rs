@@ -21,15 +21,20 @@ impl World {
         let operation = match request {
             Request::Edit { rows, forgeries } => {
                 let rows = rows.iter().map(row_edit).collect::<Result<Vec<_>>>()?;
-                return forgeries.iter().try_fold(self.network.prepare(&author.identity(), &rows)?, forge);
+                return forgeries
+                    .iter()
+                    .try_fold(self.network.prepare(&author.identity(), &rows)?, forge);
             }
-            Request::Withdraw { proposal } => {
-                convert(json!({"withdraw": {"proposal": self.proposal(*proposal)?.id, "user": author.identity()}}))?
-            }
+            Request::Withdraw { proposal } => convert(json!({
+                "withdraw": {"proposal": self.proposal(*proposal)?.id, "user": author.identity()},
+            }))?,
 
-            Request::Attach(row) => return attach(self.network.prepare(&author.identity(), &[row_edit(row)?])?),
+            Request::Attach(row) => {
+                return attach(self.network.prepare(&author.identity(), &[row_edit(row)?])?);
+            }
             Request::Upgrade(rows) => {
-                let rows = rows.iter().map(|row| upgrade(row, model)).collect::<Result<Vec<_>>>()?;
+                let rows =
+                    rows.iter().map(|row| upgrade(row, model)).collect::<Result<Vec<_>>>()?;
                 return self.network.prepare(&author.identity(), &rows);
             }
             Request::CreateUnder { version, row } => {
@@ -38,9 +43,12 @@ impl World {
             }
 
             Request::AddBook { name, book } => addition("set_book", name, compact(book))?,
-            Request::AddType { name, definition } => addition("set_record_type", name, definition.to_json())?,
+            Request::AddType { name, definition } => {
+                addition("set_record_type", name, definition.to_json())?
+            }
             Request::ChangeType { name, changes } => {
-                let mut record_type = model.definitions.types.get(name).ok_or_else(|| absent("type"))?.clone();
+                let mut record_type =
+                    model.definitions.types.get(name).ok_or_else(|| absent("type"))?.clone();
                 changes.iter().for_each(|change| change.clone().apply(&mut record_type));
                 let mut set = record_type.to_json();
                 set["name"] = json!(name);
@@ -50,7 +58,8 @@ impl World {
             Request::AcceptType { name } => {
                 let name: Name = convert(name)?;
                 let privacy = registry.privacy(&name).ok_or_else(|| absent("private type"))?;
-                let pending = AcceptRecordType::pending(name.clone(), author.organisation.name(), privacy);
+                let pending =
+                    AcceptRecordType::pending(name.clone(), author.organisation.name(), privacy);
                 change("accept_record_type", json!(pending.ok_or_else(|| absent("addition"))?))?
             }
             Request::SetIssuer { book, issue } => {
@@ -59,45 +68,73 @@ impl World {
             Request::SetAuthority { book, authority } => {
                 self.change_book(book, model, |book| book.authority.clone_from(authority))?
             }
-            Request::CloseBook { book, through } => change("close_book", json!({"name": book, "through": through}))?,
+            Request::CloseBook { book, through } => {
+                change("close_book", json!({"name": book, "through": through}))?
+            }
             Request::Together(parts) => self.together(author, parts, model)?,
 
             Request::Restate(restatement) => return self.restate(author, restatement, model),
 
-            Request::Host(host) => Operation::Change(Change::Join(self.join(*host, model)?.into()).into()),
+            Request::Host(host) => {
+                Operation::Change(Change::Join(self.join(*host, model)?.into()).into())
+            }
             Request::Remove(organisation) => {
-                let entry = registry.organisations.get(&organisation.name()).ok_or_else(|| absent("member"))?;
-                change("remove_organisation", json!({"organisation": organisation, "revision": entry.revision}))?
+                let entry = registry
+                    .organisations
+                    .get(&organisation.name())
+                    .ok_or_else(|| absent("member"))?;
+                change(
+                    "remove_organisation",
+                    json!({"organisation": organisation, "revision": entry.revision}),
+                )?
             }
             Request::AdoptRules(version) => {
-                let (name, policy) = Agreement { version: RulesVersion::new(*version), from: Height::GENESIS }.policy();
+                let (name, policy) =
+                    Agreement { version: RulesVersion::new(*version), from: Height::GENESIS }
+                        .policy();
                 change("set_policy", json!({"name": name, "policy": policy}))?
             }
 
             Request::Custody(request) => return self.draft_custody(author, request, model),
             Request::Purge(name) => {
                 let record = model.record(name).ok_or_else(|| absent("record"))?;
-                let custody = record.current().private.as_ref().ok_or_else(|| absent("private record"))?;
-                convert(json!({"custody": {"purge": {"record": custody.id, "holders": record.holders()}}}))?
+                let custody =
+                    record.current().private.as_ref().ok_or_else(|| absent("private record"))?;
+                convert(json!({
+                    "custody": {"purge": {"record": custody.id, "holders": record.holders()}},
+                }))?
             }
         };
         Ok(operation.into())
     }
 
     fn together(&mut self, author: Member, parts: &[Request], model: &Model) -> Result<Operation> {
-        let singles = parts.iter().map(|part| Ok(json!(self.draft(author, part, model)?.operation)));
+        let singles =
+            parts.iter().map(|part| Ok(json!(self.draft(author, part, model)?.operation)));
         let singles = singles.collect::<Result<Vec<_>>>()?;
-        let of_kind =
-            |kind: &str| Value::from_iter(singles.iter().filter_map(|single| single["change"].get(kind).cloned()));
-        change("set_definitions", DEFINITION_LISTS.into_iter().map(|(list, kind)| (list, of_kind(kind))).collect())
+        let of_kind = |kind: &str| {
+            Value::from_iter(
+                singles.iter().filter_map(|single| single["change"].get(kind).cloned()),
+            )
+        };
+        change(
+            "set_definitions",
+            DEFINITION_LISTS.into_iter().map(|(list, kind)| (list, of_kind(kind))).collect(),
+        )
     }
 
-    fn change_book(&self, name: &str, model: &Model, alter: impl FnOnce(&mut Book)) -> Result<Operation> {
+    fn change_book(
+        &self,
+        name: &str,
+        model: &Model,
+        alter: impl FnOnce(&mut Book),
+    ) -> Result<Operation> {
         let mut book = model.definitions.books.get(name).ok_or_else(|| absent("book"))?.clone();
         alter(&mut book);
         let mut set = compact(&book);
         set["name"] = json!(name);
-        set["revision"] = json!(self.network.chain.registry.books[&convert::<Name>(name)?].revision);
+        set["revision"] =
+            json!(self.network.chain.registry.books[&convert::<Name>(name)?].revision);
         change("set_book", set)
     }
 
@@ -140,7 +177,8 @@ fn row_edit(Row { record, change }: &Row) -> Result<RowEdit> {
 }
 
 fn upgrade(row: &Row, model: &Model) -> Result<RowEdit> {
-    let current = model.definitions.types.get(&row.record.record_type).ok_or_else(|| absent("type"))?;
+    let current =
+        model.definitions.types.get(&row.record.record_type).ok_or_else(|| absent("type"))?;
     Ok(RowEdit { version: Some(current.version), ..row_edit(row)? })
 }
 

@@ -46,8 +46,13 @@ impl World {
 
     fn listed_extracts(&self, transaction: &Transaction) -> Result<Vec<ListedExtract>> {
         let Effect::Decide(decision) = &transaction.effect else { return Ok(vec![]) };
-        let extracts = decision.extracts.iter().zip(decision.records(transaction.id, &transaction.author.organisation));
-        extracts.map(|(roots, (id, _))| convert(self.with_content(roots, id, &roots.root))).collect()
+        let extracts = decision
+            .extracts
+            .iter()
+            .zip(decision.records(transaction.id, &transaction.author.organisation));
+        extracts
+            .map(|(roots, (id, _))| convert(self.with_content(roots, id, &roots.root)))
+            .collect()
     }
 
     fn with_content(&self, public: &impl Serialize, id: Hash, root: &Hash) -> Value {

@@ -1,4 +1,5 @@
-//! What an audit reports in given histories, and what its proofs show. Bank keeps the book, Depot issues, and Mill reads.
+//! What an audit reports in given histories, and what its proofs show. Bank keeps the book, Depot
+//! issues, and Mill reads.
 
 use minidlt_protocol::{
     bookkeeping::{BookView, Finding, FindingError, FindingProof, SkipReason, Unprovable},
@@ -16,7 +17,8 @@ struct Market(Simulation);
 impl Market {
     fn new(rules: u32, dishonest: &[&str]) -> Self {
         let mut history: Value =
-            serde_json::from_str(include_str!("../../histories/issue-without-issuer.json")).unwrap();
+            serde_json::from_str(include_str!("../../histories/issue-without-issuer.json"))
+                .unwrap();
         let setup = &mut history["setup"];
         setup["rules"] = json!(rules);
         setup["dishonest"] = json!(dishonest);
@@ -40,7 +42,9 @@ impl Market {
     #[track_caller]
     fn submit(&mut self, author: &str, request: Value, timing: Value) -> Option<Hash> {
         let author = json!({"organisation": author, "role": "admin"});
-        let action = json!({"Submit": {"author": author, "request": request, "refusing": [], "timing": timing}});
+        let action = json!({
+            "Submit": {"author": author, "request": request, "refusing": [], "timing": timing},
+        });
         self.perform(action);
         self.0.world.last_commit
     }
@@ -65,7 +69,10 @@ impl Market {
         network.node_of(&member.name()).unwrap().bookkeeping(&network.chain, |books| {
             let view: BookView = books.view_for(&member.name(), &book).unwrap();
             let skipped = books.skipped_checks(&book, &view).unwrap();
-            (books.findings_in(&book, &view).unwrap(), skipped.iter().map(|skipped| skipped.reason).collect())
+            (
+                books.findings_in(&book, &view).unwrap(),
+                skipped.iter().map(|skipped| skipped.reason).collect(),
+            )
         })
     }
 
@@ -97,14 +104,21 @@ fn keeper_that_spends_for_its_hosted_member_is_found_and_no_proof_can_be_bent() 
         market.commit("Bank", deposit("D1", "Shop"));
         let fee = json!({"Create": {"from": "Shop", "to": "Bank", "amount": 1}});
         market.commit("Bank", edit("payment", "P1", fee, json!([])));
-        let agreed = market.commit("Bank", edit("payment", "P1", json!({"Set": {"amount": 2}}), json!([])));
-        let theft = market.commit("Bank", edit("payment", "P1", json!({"Set": {"amount": 90}}), json!(["NoNeeds"])));
+        let agreed =
+            market.commit("Bank", edit("payment", "P1", json!({"Set": {"amount": 2}}), json!([])));
+        let theft = market.commit(
+            "Bank",
+            edit("payment", "P1", json!({"Set": {"amount": 90}}), json!(["NoNeeds"])),
+        );
         market.commit("Farm", json!({"Host": "Farm"}));
 
         let (findings, _) = market.audit(Org::Mill);
         let [finding] = &findings[..] else { panic!("{findings:?}") };
         assert_eq!(finding.transaction, theft);
-        assert!(finding.message.starts_with("lacks the signature of submitter of Shop"), "{finding}");
+        assert!(
+            finding.message.starts_with("lacks the signature of submitter of Shop"),
+            "{finding}"
+        );
         assert_eq!(market.audit(Org::Shop).0, findings);
         assert_eq!(market.audit(Org::Farm).0, []);
 
@@ -117,9 +131,13 @@ fn keeper_that_spends_for_its_hosted_member_is_found_and_no_proof_can_be_bent() 
             bent.verify(genesis).unwrap_err().to_string()
         };
         for key in ["book/cash", "record-type/payment", "organisation/Shop", "rules/version"] {
-            assert!(refusal(&|proof| proof.definitions.retain(|entry| entry.key != key)).contains(key));
+            assert!(
+                refusal(&|proof| proof.definitions.retain(|entry| entry.key != key)).contains(key)
+            );
         }
-        assert!(refusal(&|proof| proof.definitions[0].value = None).starts_with("definitions: proof"));
+        assert!(
+            refusal(&|proof| proof.definitions[0].value = None).starts_with("definitions: proof")
+        );
         assert!(refusal(&|proof| proof.contents.reverse()).starts_with("contents:"));
         assert!(refusal(&|proof| proof.earlier.reverse()).starts_with("earlier:"));
 
@@ -136,8 +154,12 @@ fn finding_beyond_the_first_100_can_be_looked_up_and_is_listed_for_a_new_holder(
     // The checkers expect each finding in the list, so these issues go straight to the network.
     let mut forge = |number: usize, to: &str| {
         let change = json!({"Create": {"to": to, "amount": 0}});
-        let request = edit("deposit", &format!("D{number}"), change, json!([{"Content": {"amount": 1}}]));
-        let transaction = Transaction::new(Org::Bank.member(Role::Admin), serde_json::from_value(request).unwrap());
+        let request =
+            edit("deposit", &format!("D{number}"), change, json!([{"Content": {"amount": 1}}]));
+        let transaction = Transaction::new(
+            Org::Bank.member(Role::Admin),
+            serde_json::from_value(request).unwrap(),
+        );
         market.0.world.submit(&transaction, &market.0.model).unwrap();
         market.0.world.last_commit.unwrap()
     };
@@ -150,7 +172,10 @@ fn finding_beyond_the_first_100_can_be_looked_up_and_is_listed_for_a_new_holder(
     network.nodes[&Org::Mill.name()].bookkeeping(&network.chain, |books| {
         let findings = books.findings_in(&book, &BookView::Whole).unwrap();
         assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.transaction)), listed);
-        assert_eq!(books.finding_on(&unlisted, &book, &BookView::Whole).unwrap().unwrap().code, "missing-signature");
+        assert_eq!(
+            books.finding_on(&unlisted, &book, &BookView::Whole).unwrap().unwrap().code,
+            "missing-signature"
+        );
     });
 }
 
@@ -190,8 +215,12 @@ fn issue_that_waits_while_the_issuer_changes_is_listed_under_rules_4_and_found_u
 fn market_with_escrow() -> Market {
     let mut market = Market::new(5, &["Bank"]);
     market.commit("Bank", deposit("D1", "Farm"));
-    market.commit("Bank", edit("order", "O1", json!({"Create": {"to": "Farm", "status": "open"}}), json!([])));
-    let escrow = json!({"from": "Farm", "to": "Bank", "amount": 10, "status": "held", "link": "O1@Bank"});
+    market.commit(
+        "Bank",
+        edit("order", "O1", json!({"Create": {"to": "Farm", "status": "open"}}), json!([])),
+    );
+    let escrow =
+        json!({"from": "Farm", "to": "Bank", "amount": 10, "status": "held", "link": "O1@Bank"});
     market.commit("Bank", edit("escrow", "E1", json!({"Create": escrow}), json!([])));
     market
 }
@@ -200,9 +229,12 @@ fn market_with_escrow() -> Market {
 fn absent_holder_lists_a_withheld_step_and_finds_it_false_when_it_arrives() {
     let mut market = market_with_escrow();
     market.perform(json!({"Stop": "Farm"}));
-    let step =
-        market.commit("Bank", edit("escrow", "E1", json!({"Set": {"amount": 90}}), json!([{"Endorsers": ["Bank"]}])));
-    let withhold = |node, withholds| json!({"Custody": {"Withhold": {"node": node, "withholds": withholds}}});
+    let step = market.commit(
+        "Bank",
+        edit("escrow", "E1", json!({"Set": {"amount": 90}}), json!([{"Endorsers": ["Bank"]}])),
+    );
+    let withhold =
+        |node, withholds| json!({"Custody": {"Withhold": {"node": node, "withholds": withholds}}});
     market.perform(withhold("Bank", true));
     market.perform(json!({"Stop": "Mill"}));
     market.perform(json!({"Start": "Farm"}));
@@ -210,7 +242,10 @@ fn absent_holder_lists_a_withheld_step_and_finds_it_false_when_it_arrives() {
         let network = &market.0.world.network;
         let book = "cash".parse().unwrap();
         network.nodes[&Org::Farm.name()].bookkeeping(&network.chain, |books| {
-            (books.unchecked(&book, &BookView::Whole).unwrap(), books.findings_in(&book, &BookView::Whole).unwrap())
+            (
+                books.unchecked(&book, &BookView::Whole).unwrap(),
+                books.findings_in(&book, &BookView::Whole).unwrap(),
+            )
         })
     };
     assert_eq!(report(&market).0[0].records, [step]);
@@ -232,5 +267,8 @@ fn early_release_is_found_by_whoever_has_the_referenced_record_and_listed_by_oth
     market.perform(json!({"Send": 1}));
     market.commit("Bank", finish);
     assert_eq!(market.audit(Org::Mill), (vec![], vec![SkipReason::References]));
-    assert_eq!(market.audit(Org::Farm).0[0].message, "fails the check `refs.link.status == 'done'`");
+    assert_eq!(
+        market.audit(Org::Farm).0[0].message,
+        "fails the check `refs.link.status == 'done'`"
+    );
 }

@@ -1,4 +1,5 @@
-//! What the audit finds of limits, freezes, forced moves and closings, with the records and without them.
+//! What the audit finds of limits, freezes, forced moves and closings, with the records and without
+//! them.
 
 use minidlt_protocol::{
     bookkeeping::BookView,
@@ -17,11 +18,18 @@ impl StateReader for LenientBooks<'_> {
         let Some(memo) = BalanceId::of_key(key).filter(|id| id.control().is_some()) else {
             return self.0.get(table, key);
         };
-        let of_fjord = state::value(self.0, u64::MAX, &BalanceId { account: "Fjord".into(), ..memo }.key())?;
+        let of_fjord =
+            state::value(self.0, u64::MAX, &BalanceId { account: "Fjord".into(), ..memo }.key())?;
         Ok(of_fjord.map(|value| encode_row(key, 0, Some(&value))))
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> std::result::Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> std::result::Result<Vec<Entry>, StateError> {
         self.0.range(table, from, to, limit)
     }
 }
@@ -47,16 +55,21 @@ impl Example {
     fn finds_breach_in(&mut self, submission: &Submission) {
         assert!(self.difference_at("Regulator").is_some());
         self.lose_everywhere(&[submission.id]);
-        assert_eq!(AUDITORS.map(|auditor| self.difference_at(auditor)), [Some(DifferenceKind::Rules); 3]);
+        assert_eq!(
+            AUDITORS.map(|auditor| self.difference_at(auditor)),
+            [Some(DifferenceKind::Rules); 3]
+        );
     }
 
     /// The code of the reader's finding, as a third party verifies it after a further closing.
     fn proven_breach(&mut self) -> String {
         self.close_through("2020-06-30");
-        let findings = self.books_at("Regulator", |books| books.findings_in(&name("clearing"), &BookView::Whole));
+        let findings = self
+            .books_at("Regulator", |books| books.findings_in(&name("clearing"), &BookView::Whole));
         let finding = findings.expect("books").pop().expect("a finding");
         assert!(!finding.message.contains("-01-"), "{finding}");
-        let proof = self.network.prover().finding_proof(&finding, &self.network.nodes[&name("Regulator")]);
+        let proof =
+            self.network.prover().finding_proof(&finding, &self.network.nodes[&name("Regulator")]);
         proof.expect("a proof").verify(&self.network.chain.genesis).expect("valid").breach.code()
     }
 }
@@ -69,7 +82,8 @@ fn cover_is_judged_at_the_end_of_each_run_between_acts_of_the_authority() {
     let pay = |sum| ("Harbour", charge(sum, "paid"));
     let with_waiting = |edits: &[(&str, String)]| {
         let mut market = start.clone();
-        let mut sent = Vec::from_iter(edits.iter().map(|(author, edit)| market.endorsed(author, edit)));
+        let mut sent =
+            Vec::from_iter(edits.iter().map(|(author, edit)| market.endorsed(author, edit)));
         (market, sent.remove(0))
     };
     let (mut in_time, _) = with_waiting(&[pay(100), act(FREEZE), act(&notice("limit", 1))]);
@@ -138,7 +152,8 @@ fn closing_voids_pending_decisions_and_passed_checks() {
 fn joining_holder_checks_the_dates_of_its_own_accounts() {
     let mut market = clearing();
     market.accepts("Harbour", &charge(5, "held"));
-    let joining = market.endorsed("Harbour Larkspur Depository", "charge {id: C5, to: Larkspur, status: paid}");
+    let joining = market
+        .endorsed("Harbour Larkspur Depository", "charge {id: C5, to: Larkspur, status: paid}");
     market.close_through("2020-01-31");
     assert!(market.clone().is_refused_by_keeper(&joining));
     // Its extract has the first open day, as if this were an agreed step.
@@ -167,8 +182,9 @@ fn honest_keeper_is_judged_by_the_closings_of_its_time() {
         for lost in [vec![], vec![payment.id, step.id, early.id, freeze.id]] {
             market.lose_everywhere(&lost);
             market.agrees_on("-7/0");
-            let (_, movements) =
-                market.books_at("Harbour", |books| harbours_euros().movements(books.books, 2)).expect("read");
+            let (_, movements) = market
+                .books_at("Harbour", |books| harbours_euros().movements(books.books, 2))
+                .expect("read");
             assert_eq!(movements[0].date(), "2020-02-01".parse().ok());
         }
     }

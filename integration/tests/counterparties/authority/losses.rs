@@ -8,19 +8,27 @@ const BOTH: &str = "Depository Harbour";
 
 impl Example {
     fn purge_notice(&mut self, record: Hash) -> Result<()> {
-        let purge = json!({"custody": {"purge": {"record": record, "holders": [KEEPER, "Harbour"]}}});
-        self.commit_draft(BOTH, serde_json::from_value::<Operation>(purge).expect("an operation").into())
+        let purge =
+            json!({"custody": {"purge": {"record": record, "holders": [KEEPER, "Harbour"]}}});
+        self.commit_draft(
+            BOTH,
+            serde_json::from_value::<Operation>(purge).expect("an operation").into(),
+        )
     }
 
-    /// Loses the records of the last decision, and these organisations' extracts. Returns Harbour's worksheet as text.
+    /// Loses the records of the last decision, and these organisations' extracts. Returns Harbour's
+    /// worksheet as text.
     fn lose_last_decision(&mut self, owners: &[&str]) -> String {
         let keeper = name(KEEPER);
         let chain = self.network.chain.clone();
         let number = KeeperEntry::read(&*chain.state, &keeper).expect("an entry").decisions;
-        let committed = self.network.nodes[&keeper].decision(&keeper, number, &chain).expect("a decision");
+        let committed =
+            self.network.nodes[&keeper].decision(&keeper, number, &chain).expect("a decision");
         let decision = committed.decision;
         let mut lost = decision.transactions.clone();
-        for (roots, (id, _)) in decision.extracts.iter().zip(decision.records(committed.entry.transaction, &keeper)) {
+        for (roots, (id, _)) in
+            decision.extracts.iter().zip(decision.records(committed.entry.transaction, &keeper))
+        {
             lost.extend(owners.contains(&roots.organisation.as_str()).then_some(id));
         }
         self.lose_everywhere(&lost);
@@ -41,7 +49,8 @@ impl Example {
         self.purge_notice(record).expect("nobody has it");
         let mut sheet = Worksheet::new(name("clearing"), name("Harbour"));
         let (transaction, _) = self.network.chain.transaction(&record).expect("committed");
-        let added = self.books_at(KEEPER, |books| books.add_release(&mut sheet, transaction, &record));
+        let added =
+            self.books_at(KEEPER, |books| books.add_release(&mut sheet, transaction, &record));
         added.expect("books").expect("a control");
         self.restate_text(&json!(sheet).to_string()).expect("released");
     }
@@ -50,7 +59,9 @@ impl Example {
 #[test]
 fn active_control_cannot_be_purged() {
     let mut market = clearing();
-    for (edit, lifting) in [(FREEZE, "cancel notice {id: F}"), (&notice("limit", 5), &notice("limit", 0))] {
+    for (edit, lifting) in
+        [(FREEZE, "cancel notice {id: F}"), (&notice("limit", 5), &notice("limit", 0))]
+    {
         let active = market.accepts(KEEPER, edit);
         fails(market.purge_notice(active.id), "sets a credit limit or a freeze");
         let lifted = market.accepts(KEEPER, lifting);
@@ -70,12 +81,15 @@ fn active_control_cannot_be_purged() {
 fn lost_freeze_and_limit_are_restated_and_then_lifted() {
     let mut market = clearing();
     market.accepts(KEEPER, &notice("grant", 9));
-    let [freeze, limit, _] =
-        [FREEZE, &notice("limit", 60), &notice("levy", 9)].map(|edit| market.endorsed(KEEPER, edit));
+    let [freeze, limit, _] = [FREEZE, &notice("limit", 60), &notice("levy", 9)]
+        .map(|edit| market.endorsed(KEEPER, edit));
     market.network.settle().expect("blocks");
     let sheet = market.lose_last_decision(&["Harbour"]);
     assert!(sheet.contains(r#""control":"freeze""#) && !sheet.contains("\" "), "{sheet}");
-    for mistake in [sheet.replace(r#""-40""#, r#""40""#), sheet.replace(r#""forced":true"#, r#""forced":false"#)] {
+    for mistake in [
+        sheet.replace(r#""-40""#, r#""40""#),
+        sheet.replace(r#""forced":true"#, r#""forced":false"#),
+    ] {
         fails(market.restate_text(&mistake), "do not match those of Depository");
     }
     market.restate_text(&sheet).expect("restated");

@@ -1,4 +1,5 @@
-//! A private book with an authority and value dates. The depository keeps it, and the regulator reads it.
+//! A private book with an authority and value dates. The depository keeps it, and the regulator
+//! reads it.
 
 mod audit;
 mod losses;
@@ -56,7 +57,8 @@ fn key_rules(record_type: &str) -> Value {
 
 fn empty_book() -> Example {
     Example::changed("securities", |genesis| {
-        let definition = |name| (name, json!({"schema": true, "tally": true, "keyed": key_rules(name)}));
+        let definition =
+            |name| (name, json!({"schema": true, "tally": true, "keyed": key_rules(name)}));
         genesis["books"] = yaml(BOOKS);
         genesis["record_types"] = Value::from_iter(["charge", "notice", "mixed"].map(definition));
     })
@@ -77,7 +79,10 @@ fn notice(kind: &str, sum: u64) -> String {
 
 /// Harbour pays Fjord. Its key is its amount, after a C.
 fn charge(sum: u64, status: &str) -> String {
-    format!("charge {{id: C{sum}, from: Harbour, to: Fjord, sum: {sum}, day: 2020-01-20, status: {status}}}")
+    format!(
+        "charge {{id: C{sum}, from: Harbour, to: Fjord, sum: {sum}, day: 2020-01-20, status: \
+         {status}}}"
+    )
 }
 
 fn refund(sum: u64) -> String {
@@ -104,7 +109,8 @@ impl Example {
     }
 
     fn difference_at(&self, organisation: &str) -> Option<DifferenceKind> {
-        let audit = self.books_at(organisation, |books| books.audit(&name("clearing"))).expect("an audit");
+        let audit =
+            self.books_at(organisation, |books| books.audit(&name("clearing"))).expect("an audit");
         audit.difference.map(|difference| difference.kind)
     }
 
@@ -112,7 +118,9 @@ impl Example {
     #[track_caller]
     fn agrees_on(&self, expected: &str) {
         for auditor in AUDITORS {
-            let read = |books: &Bookkeeping<'_>| BookTable::at(books.books, Moment::LATEST).balance(&harbours_euros());
+            let read = |books: &Bookkeeping<'_>| {
+                BookTable::at(books.books, Moment::LATEST).balance(&harbours_euros())
+            };
             let found = self.books_at(auditor, read).expect("a balance");
             assert_eq!(format!("{}/{}", found.balance, found.reserved), expected, "{auditor}");
             assert_eq!(self.difference_at(auditor), None, "{auditor}");

@@ -7,11 +7,18 @@ use super::*;
 
 impl Example {
     /// Commits an edit with the claim that only the keeper's node need endorse it.
-    fn claim_absence(&mut self, author: &str, valid: &Submission, forge: fn(&mut PrivateRecord)) -> Result<()> {
+    fn claim_absence(
+        &mut self,
+        author: &str,
+        valid: &Submission,
+        forge: fn(&mut PrivateRecord),
+    ) -> Result<()> {
         let mut private = self.private_record(valid);
-        private.needs = serde_json::from_value(json!({"organisation": KEEPER, "role": "peer"})).expect("a policy");
+        private.needs = serde_json::from_value(json!({"organisation": KEEPER, "role": "peer"}))
+            .expect("a policy");
         forge(&mut private);
-        let draft = Draft { contents: valid.contents.clone(), ..Operation::Private(private.into()).into() };
+        let draft =
+            Draft { contents: valid.contents.clone(), ..Operation::Private(private.into()).into() };
         self.commit_draft(author, draft)
     }
 }
@@ -54,8 +61,12 @@ fn new_version_and_unaccepted_reader_give_the_owner_no_veto() {
     let mut keyed = key_rules("notice");
     keyed["fixed"] = json!(["from"]);
     keyed["private"]["readers"] = json!(["Baltic", "Regulator"]);
-    let change = json!({"name": "notice", "revision": 0, "schema": true, "tally": true, "keyed": keyed});
-    market.operate("Depository Baltic Fjord Larkspur Meridian", json!({"change": {"set_record_type": change}}));
+    let change =
+        json!({"name": "notice", "revision": 0, "schema": true, "tally": true, "keyed": keyed});
+    market.operate(
+        "Depository Baltic Fjord Larkspur Meridian",
+        json!({"change": {"set_record_type": change}}),
+    );
     market.refuses(KEEPER, &notice("limit", 200), "upgrade it");
 
     let upgrade = RowEdit {
@@ -80,8 +91,9 @@ fn nothing_but_an_act_of_the_authority_does_without_the_owner() {
     let [freeze, grant, payment, mixed] =
         [FREEZE, &notice("grant", 1), &charge(1, "paid"), "mixed {id: M, from: Harbour}"]
             .map(|edit| market.sign(KEEPER, edit).expect(edit));
-    let [by_other, cancellation] = [&FREEZE.replace('}', ", to: Fjord}"), "cancel charge@Harbour {id: C10}"]
-        .map(|edit| market.sign("Fjord", edit).expect(edit));
+    let [by_other, cancellation] =
+        [&FREEZE.replace('}', ", to: Fjord}"), "cancel charge@Harbour {id: C10}"]
+            .map(|edit| market.sign("Fjord", edit).expect(edit));
     market.set_running("Harbour", false);
     for edit in [&freeze, &grant] {
         fails(market.claim_absence(KEEPER, edit, |_| {}), "its `needs` are not");
@@ -120,12 +132,21 @@ fn reservation_cannot_grow_too_large_to_be_cancelled() {
     let mut keyed = key_rules("charge");
     keyed["moves"][0]["each"] = json!("/lines");
     let change = json!({"name": "bill", "schema": true, "tally": true, "keyed": keyed});
-    market.operate("Depository Baltic Fjord Larkspur Meridian", json!({"change": {"set_record_type": change}}));
+    market.operate(
+        "Depository Baltic Fjord Larkspur Meridian",
+        json!({"change": {"set_record_type": change}}),
+    );
     let account = format!("Harbour/{}", "x".repeat(190));
-    market.accepts(KEEPER, &format!("notice {{id: desk, kind: limit, from: {account}, sum: 1000}}"));
+    market
+        .accepts(KEEPER, &format!("notice {{id: desk, kind: limit, from: {account}, sum: 1000}}"));
     let bill = |count: usize| {
-        let lines = Value::from_iter((0..count).map(|line| json!({"to": format!("Fjord/{line}"), "sum": 1})));
-        format!("bill {{id: B, from: {account}, to: Fjord, day: 2020-01-20, status: held, lines: {lines}}}")
+        let lines = Value::from_iter(
+            (0..count).map(|line| json!({"to": format!("Fjord/{line}"), "sum": 1})),
+        );
+        format!(
+            "bill {{id: B, from: {account}, to: Fjord, day: 2020-01-20, status: held, lines: \
+             {lines}}}"
+        )
     };
     market.accepts("Harbour", &bill(500));
     market.refuses("Harbour", &bill(1_000), "more than one decision");
@@ -144,7 +165,9 @@ fn counterparty_cannot_tell_a_freeze_from_an_exceeded_limit() {
         let mut propose = |author| {
             let user = market.users(author).remove(0);
             let task = json!({"load": {"propose": true}});
-            Client::new(&mut market.network, user).run(&task, json!({"type": "charge"}), &rows).map(drop)
+            Client::new(&mut market.network, user)
+                .run(&task, json!({"type": "charge"}), &rows)
+                .map(drop)
         };
         fails(propose("Harbour"), cause);
         propose("Fjord").expect("its comparison shows nothing");
@@ -154,7 +177,11 @@ fn counterparty_cannot_tell_a_freeze_from_an_exceeded_limit() {
     let vault = &frozen.node_mut("Fjord").vault;
     for id in vault.stored() {
         let text = json!(vault.get(&id).expect("a content").record).to_string();
-        assert!(!text.contains(r#""account":"Harbour""#) && !text.contains(&Control::Freeze.memo_asset("")), "{text}");
+        assert!(
+            !text.contains(r#""account":"Harbour""#)
+                && !text.contains(&Control::Freeze.memo_asset("")),
+            "{text}"
+        );
     }
 }
 
@@ -164,12 +191,19 @@ fn refusal_of_a_date_or_a_condition_quotes_nothing_to_another_node() {
     market.close_through("2019-12-31");
     market.node_mut("Harbour").is_honest = false;
     let valid = market.sign("Harbour", &charge(1, "paid")).expect("signed");
-    let mut forged = Vec::from(["2019-07-07", "2999-07-07", "07-07"].map(|day| market.with_field(&valid, "day", day)));
+    let mut forged = Vec::from(
+        ["2019-07-07", "2999-07-07", "07-07"].map(|day| market.with_field(&valid, "day", day)),
+    );
     let mut keyed = key_rules("charge");
     keyed["moves"][0]["when"] = json!("decimal(self.rate) > 0");
     let change = json!({"name": "fee", "schema": true, "tally": true, "keyed": keyed});
-    market.operate("Depository Baltic Fjord Larkspur Meridian", json!({"change": {"set_record_type": change}}));
-    let valid = market.sign("Harbour", &charge(1, "paid").replace("charge {", "fee {rate: 1, ")).expect("signed");
+    market.operate(
+        "Depository Baltic Fjord Larkspur Meridian",
+        json!({"change": {"set_record_type": change}}),
+    );
+    let valid = market
+        .sign("Harbour", &charge(1, "paid").replace("charge {", "fee {rate: 1, "))
+        .expect("signed");
     forged.push(market.with_field(&valid, "rate", "07-07"));
     for submission in forged {
         let told = market.commit(&submission).expect_err("invalid").to_string();

@@ -1,5 +1,5 @@
-//! The public API of `minidlt-client`, read from the source. It does not see what macros define, generic bounds, auto
-//! traits, or types that appear in signatures without being exported.
+//! The public API of `minidlt-client`, read from the source. It does not see what macros define,
+//! generic bounds, auto traits, or types that appear in signatures without being exported.
 
 mod modules;
 mod snapshot;
@@ -16,7 +16,8 @@ use super::{clients::missing, read, record, releases, without_corrected};
 fn interfaces_have_all_of_the_rust_client_of_each_release() {
     let today = snapshot(&root());
     record("rust", &today);
-    let mut new_types: BTreeSet<_> = today.lines().filter(|line| line.ends_with(EXHAUSTIVE)).collect();
+    let mut new_types: BTreeSet<_> =
+        today.lines().filter(|line| line.ends_with(EXHAUSTIVE)).collect();
     for release in releases().iter().filter(|release| release.join("rust").exists()) {
         let then = read(release, "rust");
         let gone = without_corrected(release, missing(&then, &today));
@@ -25,12 +26,16 @@ fn interfaces_have_all_of_the_rust_client_of_each_release() {
             new_types.remove(line);
         }
     }
-    assert!(new_types.is_empty(), "mark new types #[non_exhaustive], or do not export them: {new_types:#?}");
+    assert!(
+        new_types.is_empty(),
+        "mark new types #[non_exhaustive], or do not export them: {new_types:#?}"
+    );
 }
 
 fn snapshot_of(items: &str) -> String {
     let folder = tempfile::tempdir().expect("a directory");
-    fs::write(folder.path().join("Cargo.toml"), r#"minidlt-client = { path = "." }"#).expect("written");
+    fs::write(folder.path().join("Cargo.toml"), r#"minidlt-client = { path = "." }"#)
+        .expect("written");
     fs::write(folder.path().join("lib.rs"), "mod inner; pub use self::inner::*;").expect("written");
     fs::write(folder.path().join("inner.rs"), items).expect("written");
     snapshot(folder.path())
@@ -51,6 +56,9 @@ fn interfaces_of_the_rust_client_may_grow_only_where_programs_still_compile() {
         ("most", "limit", ""),
     ];
     for (old, new, expected) in cases {
-        assert_eq!(missing(&snapshot_of(items), &snapshot_of(&items.replace(old, new))).concat(), expected);
+        assert_eq!(
+            missing(&snapshot_of(items), &snapshot_of(&items.replace(old, new))).concat(),
+            expected
+        );
     }
 }

@@ -38,12 +38,17 @@ impl Modules {
         let manifest = fs::read_to_string(root.join("Cargo.toml")).expect("the workspace");
         while let Some(name) = due.pop() {
             let start = format!("{} = {{ path = \"", name.replace('_', "-"));
-            let folder = manifest.lines().find_map(|line| line.strip_prefix(&start)?.split('"').next());
+            let folder =
+                manifest.lines().find_map(|line| line.strip_prefix(&start)?.split('"').next());
             let Some(folder) = folder.filter(|_| !modules.0.contains_key(&name)) else { continue };
             let folder = root.join(folder);
             let source = if folder.join("lib.rs").exists() { folder } else { folder.join("src") };
             modules.add(name, parse(&source.join("lib.rs")), &source);
-            let exports = modules.0.values().flat_map(|module| &module.imports).filter(|import| import.is_public);
+            let exports = modules
+                .0
+                .values()
+                .flat_map(|module| &module.imports)
+                .filter(|import| import.is_public);
             due.extend(exports.map(|import| import.path[0].clone()).collect::<BTreeSet<_>>());
         }
         modules
@@ -52,9 +57,13 @@ impl Modules {
     fn add(&mut self, path: String, items: Vec<Item>, folder: &Path) {
         let mut module = Module::default();
         for item in items {
-            module.declared.extend(declaration(&item).map(|(name, is_public)| (name.to_string(), is_public)));
+            module
+                .declared
+                .extend(declaration(&item).map(|(name, is_public)| (name.to_string(), is_public)));
             match item {
-                Item::Use(item) => module.import(&item.tree, Vec::new(), is_public(&item.vis, &item.attrs)),
+                Item::Use(item) => {
+                    module.import(&item.tree, Vec::new(), is_public(&item.vis, &item.attrs))
+                }
                 Item::Mod(child) if !has_attribute(&child.attrs, "cfg", "test") => {
                     let folder = folder.join(child.ident.to_string());
                     let file = folder.with_extension("rs");
@@ -72,7 +81,8 @@ impl Modules {
     pub fn exports(&self, path: &str) -> BTreeSet<(String, String)> {
         let Some(module) = self.0.get(path) else { return BTreeSet::new() };
         let declared = module.declared.iter().filter(|(_, is_public)| *is_public);
-        let mut exports: BTreeSet<_> = declared.map(|(name, _)| (name.clone(), format!("{path}::{name}"))).collect();
+        let mut exports: BTreeSet<_> =
+            declared.map(|(name, _)| (name.clone(), format!("{path}::{name}"))).collect();
         for import in module.imports.iter().filter(|import| import.is_public) {
             // Items that a macro or a foreign crate defines are known only by name.
             let target = self.resolve(path, &import.path).unwrap_or_default();
@@ -111,10 +121,13 @@ impl Modules {
         Some(place)
     }
 
-    /// Named imports come first, because a function may be named like the private module that defines it.
+    /// Named imports come first, because a function may be named like the private module that
+    /// defines it.
     fn look_up(&self, path: &str, name: &str, trail: &mut Trail) -> Option<String> {
         let module = self.0.get(path)?;
-        if let Some(import) = module.imports.iter().find(|import| import.name.as_deref() == Some(name)) {
+        if let Some(import) =
+            module.imports.iter().find(|import| import.name.as_deref() == Some(name))
+        {
             return self.follow(path, &import.path, trail);
         }
         if module.declared.iter().any(|(declared, _)| declared == name) {
@@ -133,7 +146,10 @@ impl Module {
                 return self.import(&step.tree, path, is_public);
             }
             UseTree::Group(group) => {
-                return group.items.iter().for_each(|tree| self.import(tree, path.clone(), is_public));
+                return group
+                    .items
+                    .iter()
+                    .for_each(|tree| self.import(tree, path.clone(), is_public));
             }
             UseTree::Name(last) => {
                 path.extend((last.ident != "self").then(|| last.ident.to_string()));
@@ -150,7 +166,8 @@ impl Module {
 }
 
 fn parse(file: &Path) -> Vec<Item> {
-    let text = fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
+    let text =
+        fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
     syn::parse_file(&text).expect("Rust").items
 }
 
@@ -186,7 +203,9 @@ pub fn arguments(attributes: &[Attribute], name: &str) -> Vec<String> {
     for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident(name)) {
         if let Meta::List(list) = &attribute.meta {
             let text = list.tokens.to_string();
-            found.extend(text.split(',').filter_map(|path| path.split_whitespace().last()).map(String::from));
+            found.extend(
+                text.split(',').filter_map(|path| path.split_whitespace().last()).map(String::from),
+            );
         }
     }
     found

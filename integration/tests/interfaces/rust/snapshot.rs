@@ -23,7 +23,13 @@ pub fn snapshot(root: &Path) -> String {
     while let Some((prefix, module)) = due.pop() {
         for (name, definition) in modules.exports(&module) {
             lines.insert(format!("{prefix}{name} is public\n"));
-            lines.extend(facts.get(&definition).into_iter().flatten().map(|fact| format!("{prefix}{name}{fact}\n")));
+            lines.extend(
+                facts
+                    .get(&definition)
+                    .into_iter()
+                    .flatten()
+                    .map(|fact| format!("{prefix}{name}{fact}\n")),
+            );
             due.push((format!("{prefix}{name}::"), definition));
         }
     }
@@ -36,7 +42,9 @@ fn facts(modules: &Modules) -> BTreeMap<String, Vec<String>> {
     for (path, module) in &modules.0 {
         for item in &module.items {
             let subject = match item {
-                Item::Impl(block) => implemented(block).and_then(|name| modules.resolve(path, &name)),
+                Item::Impl(block) => {
+                    implemented(block).and_then(|name| modules.resolve(path, &name))
+                }
                 _ => declaration(item).map(|(name, _)| format!("{path}::{name}")),
             };
             if let Some(subject) = subject {
@@ -58,7 +66,9 @@ fn of_item(item: &Item) -> Vec<String> {
         Item::Const(item) => vec![format!(" is {}", type_text(&item.ty))],
         Item::Static(item) => vec![format!(" is {}", type_text(&item.ty))],
         Item::Type(item) => vec![format!(" is {}", type_text(&item.ty))],
-        Item::Struct(item) => [derived(&item.attrs), of_fields(&item.fields, &item.attrs, false)].concat(),
+        Item::Struct(item) => {
+            [derived(&item.attrs), of_fields(&item.fields, &item.attrs, false)].concat()
+        }
         Item::Enum(item) => [derived(&item.attrs), of_variants(item)].concat(),
         Item::Trait(item) => of_trait(item),
         Item::Impl(block) if !has_attribute(&block.attrs, "cfg", "test") => of_impl(block),
@@ -83,7 +93,9 @@ fn of_fields(fields: &Fields, attributes: &[Attribute], is_variant: bool) -> Vec
     let mut facts = Vec::new();
     let mut needed = Vec::new();
     let fields = Vec::from_iter(fields.iter().filter(|field| is_stable(&field.attrs)));
-    for (at, field) in fields.iter().enumerate().filter(|(_, field)| is_variant || is_public(&field.vis, &[])) {
+    for (at, field) in
+        fields.iter().enumerate().filter(|(_, field)| is_variant || is_public(&field.vis, &[]))
+    {
         let name = field.ident.as_ref().map_or_else(|| at.to_string(), ToString::to_string);
         facts.push(format!(" has {name}: {}", type_text(&field.ty)));
         needed.push(format!(" needs {name}"));
@@ -113,8 +125,12 @@ fn of_trait(item: &ItemTrait) -> Vec<String> {
     let mut facts = Vec::new();
     for member in &item.items {
         let (name, kind, is_required) = match member {
-            TraitItem::Fn(member) => (&member.sig.ident, signature_text(&member.sig), member.default.is_none()),
-            TraitItem::Const(member) => (&member.ident, type_text(&member.ty), member.default.is_none()),
+            TraitItem::Fn(member) => {
+                (&member.sig.ident, signature_text(&member.sig), member.default.is_none())
+            }
+            TraitItem::Const(member) => {
+                (&member.ident, type_text(&member.ty), member.default.is_none())
+            }
             TraitItem::Type(member) => (&member.ident, "a type".into(), true),
             _ => continue,
         };

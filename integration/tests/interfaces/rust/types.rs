@@ -1,17 +1,24 @@
-//! Types as text, without what may change freely: module paths, lifetimes and the names of parameters.
+//! Types as text, without what may change freely: module paths, lifetimes and the names of
+//! parameters.
 
-use syn::{FnArg, GenericArgument, Path, PathArguments, ReturnType, Signature, Type, TypeParamBound};
+use syn::{
+    FnArg, GenericArgument, Path, PathArguments, ReturnType, Signature, Type, TypeParamBound,
+};
 
 pub fn type_text(kind: &Type) -> String {
     match kind {
         Type::Path(kind) => path_text(&kind.path),
-        Type::Reference(kind) if kind.mutability.is_some() => format!("&mut {}", type_text(&kind.elem)),
+        Type::Reference(kind) if kind.mutability.is_some() => {
+            format!("&mut {}", type_text(&kind.elem))
+        }
         Type::Reference(kind) => format!("&{}", type_text(&kind.elem)),
         Type::Slice(kind) => format!("[{}]", type_text(&kind.elem)),
         Type::Array(kind) => format!("[{}; _]", type_text(&kind.elem)),
         Type::Paren(kind) => type_text(&kind.elem),
         Type::Tuple(kind) => call(&kind.elems, &ReturnType::Default),
-        Type::BareFn(kind) => format!("fn{}", call(kind.inputs.iter().map(|input| &input.ty), &kind.output)),
+        Type::BareFn(kind) => {
+            format!("fn{}", call(kind.inputs.iter().map(|input| &input.ty), &kind.output))
+        }
         Type::ImplTrait(kind) => format!("impl {}", traits(&kind.bounds)),
         Type::TraitObject(kind) => format!("dyn {}", traits(&kind.bounds)),
         _ => "_".into(),
@@ -22,7 +29,9 @@ pub fn path_text(path: &Path) -> String {
     let last = path.segments.last().expect("a name");
     let argument = |argument: &GenericArgument| match argument {
         GenericArgument::Type(kind) => Some(type_text(kind)),
-        GenericArgument::AssocType(bound) => Some(format!("{} = {}", bound.ident, type_text(&bound.ty))),
+        GenericArgument::AssocType(bound) => {
+            Some(format!("{} = {}", bound.ident, type_text(&bound.ty)))
+        }
         _ => None,
     };
     let arguments = match &last.arguments {

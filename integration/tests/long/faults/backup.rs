@@ -1,5 +1,5 @@
-//! Restores a node from a backup that was made while the node ran. The backup lacks later blocks and the vote log. So
-//! the node catches up, and abstains where it may have voted.
+//! Restores a node from a backup that was made while the node ran. The backup lacks later blocks
+//! and the vote log. So the node catches up, and abstains where it may have voted.
 
 use std::{
     fs,
@@ -26,7 +26,10 @@ fn backup_restores_a_node_and_it_catches_up() {
     run.cluster.kill_node(VICTIM);
     restore(&run.cluster, &copy);
     let restored = blocks_verified(&run.cluster);
-    assert!((height..height + 10).contains(&restored), "copied at height {height}, {restored} blocks are in it");
+    assert!(
+        (height..height + 10).contains(&restored),
+        "copied at height {height}, {restored} blocks are in it"
+    );
     run.cluster.start_node(VICTIM);
     run.cluster.wait_ready(VICTIM);
     until("it votes", || run.cluster.get(VICTIM, "/v1/status")["voting"]["state"] == "voting");
@@ -60,6 +63,9 @@ fn restore(cluster: &Cluster, copy: &Path) {
 
 fn blocks_verified(cluster: &Cluster) -> u64 {
     let said = run(program(&[]).arg("verify").arg(cluster.node(VICTIM)));
-    let blocks = said.strip_prefix("ok: ").and_then(|rest| rest.split_once(" blocks")).map(|(blocks, _)| blocks);
+    let blocks = said
+        .strip_prefix("ok: ")
+        .and_then(|rest| rest.split_once(" blocks"))
+        .map(|(blocks, _)| blocks);
     blocks.and_then(|blocks| blocks.parse().ok()).unwrap_or_else(|| panic!("{said}"))
 }

@@ -1,6 +1,6 @@
-//! Clocks that jump by an hour while nodes run. A node with a wrong clock cannot take part, and the others continue.
-//! Once the clock is right, the node takes part again without a restart. If all clocks are wrong by the same amount,
-//! commits continue. Block times never go backwards.
+//! Clocks that jump by an hour while nodes run. A node with a wrong clock cannot take part, and the
+//! others continue. Once the clock is right, the node takes part again without a restart. If all
+//! clocks are wrong by the same amount, commits continue. Block times never go backwards.
 
 use std::{fs, process::Output, thread::sleep, time::Duration};
 
@@ -19,8 +19,8 @@ const HOUR: Duration = Duration::from_secs(3_600);
 /// Status of the answer to a transaction that has expired or is from the future.
 const OF_ANOTHER_TIME: u16 = 422;
 const HALF_AN_HOUR_MILLIS: u64 = 1_800_000;
-/// Time within which a node should take part again after its clock was corrected. It is a little more than the longest
-/// delay before a node reconnects.
+/// Time within which a node should take part again after its clock was corrected. It is a little
+/// more than the longest delay before a node reconnects.
 const REJOINS: Duration = Duration::from_secs(10);
 
 #[test]
@@ -30,7 +30,9 @@ fn wrong_clock_stops_only_its_node_until_corrected() {
     let mut run = Run::start(cluster, Plan { through: OTHERS, ..Plan::default() });
     for jump in ["+3600", "-3600"] {
         // Without a session, its handshakes would be refused, not its messages.
-        until("it is connected", || run.cluster.metric(VICTIM, "minidlt_peers_connected") == OTHERS.len() as f64);
+        until("it is connected", || {
+            run.cluster.metric(VICTIM, "minidlt_peers_connected") == OTHERS.len() as f64
+        });
         let before = refused_for_time(&run.cluster);
         clocks[0].set(jump);
         until("the others refuse its messages", || refused_for_time(&run.cluster) > before);
@@ -46,15 +48,17 @@ fn wrong_clock_stops_only_its_node_until_corrected() {
     run.check(REJOINS);
 }
 
-/// A clock that is ahead by less than the permitted difference is reported. It does not move the ledger's time: its
-/// node goes by the time that the others have.
+/// A clock that is ahead by less than the permitted difference is reported. It does not move the
+/// ledger's time: its node goes by the time that the others have.
 #[test]
 fn clock_slightly_ahead_is_reported_and_moves_no_block() {
     const AHEAD: &str = "ITS CLOCK IS 24 s AHEAD OF THIS NODE'S";
     let Some((cluster, clocks)) = start(&[VICTIM]) else { return };
     clocks[0].set("+24.5");
     let status = || done(&cluster, "trader", &["status"]);
-    until("its clock is told of", || status().lines().any(|line| line.contains("node3@Org04") && line.contains(AHEAD)));
+    until("its clock is told of", || {
+        status().lines().any(|line| line.contains("node3@Org04") && line.contains(AHEAD))
+    });
     let warning = "the clock of node3@Org04 is 24.5 s ahead of this node's";
     until("so is it in the log", || cluster.log(0).contains(warning));
 
@@ -62,7 +66,8 @@ fn clock_slightly_ahead_is_reported_and_moves_no_block() {
     fs::write(&record, "{}").expect("written");
     until("it has proposed some blocks", || {
         // With the time of that clock, this would expire at once.
-        let (code, said) = minidlt(&cluster, "trader", &["submit", "--wait", "--lifetime", "5s", &record]);
+        let (code, said) =
+            minidlt(&cluster, "trader", &["submit", "--wait", "--lifetime", "5s", &record]);
         assert_eq!(code, 0, "{said}");
         // No block is older than the one before, so the last one shows whether any was ahead.
         let last = cluster.get(0, "/v1/blocks/latest");
@@ -90,7 +95,10 @@ fn clock_of_a_user_that_is_ahead_is_reported() {
         let Output { status, stderr, .. } = command.output().expect("it ends by itself");
         let said = String::from_utf8_lossy(&stderr);
         assert_eq!(status.code(), Some(2), "{said}");
-        let hour = ["this machine's clock is 3600 s ahead of the node's", "this machine's clock is 3601 s ahead"];
+        let hour = [
+            "this machine's clock is 3600 s ahead of the node's",
+            "this machine's clock is 3601 s ahead",
+        ];
         assert!(hour.iter().any(|hour| said.contains(hour)), "{said}");
     }
 }
@@ -115,10 +123,13 @@ fn clocks_all_wrong_never_turn_block_time_back() {
     clocks.iter().for_each(|clock| clock.set("+3600"));
     memory.add(commit(&cluster, 1, HOUR));
     let created = cluster.get(0, "/v1/blocks/latest")["created"].as_u64().expect("a time");
-    assert!(created > now().millis() + HALF_AN_HOUR_MILLIS, "blocks have the nodes' time: {created}");
+    assert!(
+        created > now().millis() + HALF_AN_HOUR_MILLIS,
+        "blocks have the nodes' time: {created}"
+    );
 
-    // A new block must not be older than the last one, which is now an hour ahead, nor be from the future. So the nodes
-    // must wait.
+    // A new block must not be older than the last one, which is now an hour ahead, nor be from the
+    // future. So the nodes must wait.
     clocks.iter().for_each(|clock| clock.set("+0"));
     let author = Author::of(&cluster, "trader");
     let waits = author.sign(&author.body(2, &json!(2)));
@@ -128,7 +139,9 @@ fn clocks_all_wrong_never_turn_block_time_back() {
     sleep(Duration::from_secs(1));
     let height = cluster.wait_agreed();
     sleep(Duration::from_secs(3));
-    ALL.iter().for_each(|i| assert_eq!(cluster.height(*i), height, "node {i} waits for the time to come"));
+    ALL.iter().for_each(|i| {
+        assert_eq!(cluster.height(*i), height, "node {i} waits for the time to come")
+    });
 
     clocks.iter().for_each(|clock| clock.set("+3600"));
     memory.add(commit(&cluster, 3, HOUR));
@@ -141,7 +154,8 @@ fn commit(cluster: &Cluster, nonce: u64, ahead: Duration) -> Memory {
     let author = Author::of(cluster, "trader");
     let mut body = author.body(nonce, &json!({ "nonce": nonce }));
     let ahead = ahead.as_millis() as u64;
-    (body.created, body.expires) = (body.created.plus_millis(ahead), body.expires.plus_millis(ahead));
+    (body.created, body.expires) =
+        (body.created.plus_millis(ahead), body.expires.plus_millis(ahead));
     let bytes = author.sign(&body);
     let mut fate = Fate::default();
     until("it is committed", || {
@@ -155,8 +169,8 @@ fn commit(cluster: &Cluster, nonce: u64, ahead: Duration) -> Memory {
     Memory([(author.id(&body), fate)].into())
 }
 
-/// Starts four nodes. Those in `with_clocks` have a clock that the test controls. If that is not possible here, prints
-/// `NOT RUN` and returns none.
+/// Starts four nodes. Those in `with_clocks` have a clock that the test controls. If that is not
+/// possible here, prints `NOT RUN` and returns none.
 fn start(with_clocks: &[usize]) -> Option<(Cluster, Vec<Clock>)> {
     let mut cluster = Cluster::init(ALL.len(), Mode::Bft);
     let mut clocks = Vec::new();

@@ -1,6 +1,6 @@
-//! A node without free file descriptors, since unauthenticated clients hold too many connections. The node either
-//! continues or stops with one line in its log. It loses nothing that it reported as committed, and later takes part
-//! again.
+//! A node without free file descriptors, since unauthenticated clients hold too many connections.
+//! The node either continues or stops with one line in its log. It loses nothing that it reported
+//! as committed, and later takes part again.
 
 use std::{
     collections::VecDeque,
@@ -25,7 +25,8 @@ use socket2::{Domain, Socket, Type};
 
 const VICTIM: usize = 3;
 const OTHERS: &[usize] = &[0, 1, 2];
-/// A little more than RocksDB keeps open. It is less than the node's limits on connections would permit.
+/// A little more than RocksDB keeps open. It is less than the node's limits on connections would
+/// permit.
 const DESCRIPTORS: &str = "320";
 /// The system's message for this error.
 const NONE_LEFT: &str = "Too many open files";
@@ -52,7 +53,8 @@ fn descriptor_exhaustion_loses_nothing_and_the_node_recovers() {
 
     let flood = Flood::start(&run.cluster);
     until("its descriptors are used up", || {
-        descriptors(run.cluster.pid(VICTIM)).to_string() == DESCRIPTORS && run.cluster.log(VICTIM).contains(NONE_LEFT)
+        descriptors(run.cluster.pid(VICTIM)).to_string() == DESCRIPTORS
+            && run.cluster.log(VICTIM).contains(NONE_LEFT)
     });
     let large = commit_much(&run.cluster);
     run.remember(large);
@@ -81,7 +83,8 @@ struct Flood {
 impl Flood {
     fn start(cluster: &Cluster) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let ports = [cluster.api_port(VICTIM), cluster.peers_port(VICTIM), cluster.health_port(VICTIM)];
+        let ports =
+            [cluster.api_port(VICTIM), cluster.peers_port(VICTIM), cluster.health_port(VICTIM)];
         let until = stop.clone();
         let thread = thread::spawn(move || {
             let (mut held, mut made) = (VecDeque::new(), 0);
@@ -90,7 +93,8 @@ impl Flood {
                 made += 1;
                 if connection.is_none() || held.len() == CONNECTIONS {
                     held.pop_front();
-                    // All connections are replaced within about a second, before the node's timeout closes them.
+                    // All connections are replaced within about a second, before the node's timeout
+                    // closes them.
                     sleep(Duration::from_millis(1));
                 }
                 held.extend(connection);
@@ -128,7 +132,10 @@ fn commit_much(cluster: &Cluster) -> Memory {
     let mut memory = Memory::default();
     let contents = vec![Content::from_json(&json!("x".repeat(CONTENT_BYTES))); CONTENTS];
     for nonce in 0..TRANSACTIONS {
-        let body = Body { operation: Operation::records(contents.clone()), ..author.body(nonce, &Value::Null) };
+        let body = Body {
+            operation: Operation::records(contents.clone()),
+            ..author.body(nonce, &Value::Null)
+        };
         let (bytes, mut fate) = (author.sign(&body), Fate::default());
         until("it is committed", || {
             let answer = cluster.post(0, "trader", "?wait=committed&timeout=10s", CBOR, &bytes);

@@ -1,6 +1,6 @@
-//! Partitions: links that are cut in one or both directions, once or repeatedly. Also links that lose, delay, reorder
-//! and duplicate packets. After the links are healed, every node must commit a new transaction. The aim is two seconds,
-//! however long the partition was.
+//! Partitions: links that are cut in one or both directions, once or repeatedly. Also links that
+//! lose, delay, reorder and duplicate packets. After the links are healed, every node must commit a
+//! new transaction. The aim is two seconds, however long the partition was.
 
 use std::{thread::sleep, time::Duration};
 
@@ -88,7 +88,9 @@ fn partition_of_one_link_and_bad_links_do_not_stop_commits() {
 
 #[test]
 fn partition_halts_full_consent_until_healed() {
-    let Some(mut net) = Net::start(Mode::FullConsent, "partitions: by full consent") else { return };
+    let Some(mut net) = Net::start(Mode::FullConsent, "partitions: by full consent") else {
+        return;
+    };
     for _ in 0..times() {
         for lasts in [SHORT, long()] {
             net.halt(&|links| links.between(&[0, 1, 2], &[3], Link::CUT), lasts);
@@ -98,7 +100,11 @@ fn partition_halts_full_consent_until_healed() {
         let mut random = Random::seeded();
         for _ in 0..5 {
             for (from, to) in ALL.iter().flat_map(|from| ALL.iter().map(move |to| (*from, *to))) {
-                net.links().set(&[from], &[to], *random.choose(&[Link::OPEN, Link::CUT, Link::REFUSED]));
+                net.links().set(
+                    &[from],
+                    &[to],
+                    *random.choose(&[Link::OPEN, Link::CUT, Link::REFUSED]),
+                );
             }
             sleep(SHORT);
         }
@@ -148,7 +154,10 @@ impl Net {
 
     fn proposer_of_the_last_block(&self) -> usize {
         let name = self.0.cluster.get(0, "/v1/blocks/latest")["proposer"]["name"].clone();
-        let number = name.as_str().and_then(|name| name.strip_prefix("node")).and_then(|number| number.parse().ok());
+        let number = name
+            .as_str()
+            .and_then(|name| name.strip_prefix("node"))
+            .and_then(|number| number.parse().ok());
         number.unwrap_or_else(|| panic!("nodes are numbered: {name}"))
     }
 

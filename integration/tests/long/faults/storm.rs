@@ -1,5 +1,5 @@
-//! Random faults at the same time: nodes are killed, paused, cut off and given bad links. There is a quorum only some
-//! of the time.
+//! Random faults at the same time: nodes are killed, paused, cut off and given bad links. There is
+//! a quorum only some of the time.
 
 use std::{
     thread::sleep,
@@ -25,9 +25,13 @@ enum State {
 #[test]
 fn random_faults_lose_no_transactions() {
     let Some(cluster) = start_apart(Mode::Bft, "a storm") else { return };
-    let mut storm =
-        Storm { run: Run::start(cluster, Plan::default()), states: [State::Up; 4], random: Random::seeded() };
-    let (since, lasts) = (Instant::now(), Duration::from_secs(figures::knob("TEST_STORM_SECONDS", SECONDS)));
+    let mut storm = Storm {
+        run: Run::start(cluster, Plan::default()),
+        states: [State::Up; 4],
+        random: Random::seeded(),
+    };
+    let (since, lasts) =
+        (Instant::now(), Duration::from_secs(figures::knob("TEST_STORM_SECONDS", SECONDS)));
     while since.elapsed() < lasts {
         storm.event();
         let pause = storm.random.below(BETWEEN_MILLIS) as u64;

@@ -1,5 +1,6 @@
-//! A node that lost everything but its keys and the genesis catches up while the others continue to commit. The
-//! everyday test `failures` shows that such a node abstains where it may have voted before.
+//! A node that lost everything but its keys and the genesis catches up while the others continue to
+//! commit. The everyday test `failures` shows that such a node abstains where it may have voted
+//! before.
 
 use std::{
     fs,
@@ -31,13 +32,17 @@ fn machine() -> MutexGuard<'static, ()> {
     MACHINE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Prepares a command that submits this number of transactions at full speed, and ends once they are committed.
+/// Prepares a command that submits this number of transactions at full speed, and ends once they
+/// are committed.
 fn submission(cluster: &Cluster, transactions: u64) -> Command {
     let file = cluster.directory.path().join("records.jsonl");
     let lines: String = (0..transactions).map(|i| format!("{{\"number\": {i}}}\n")).collect();
     fs::write(&file, lines).expect("the records are written");
     let mut submit = program(&[]);
-    submit.args(["submit", "--wait", "--node", &cluster.api(0), "--as"]).arg(cluster.user("trader")).arg(&file);
+    submit
+        .args(["submit", "--wait", "--node", &cluster.api(0), "--as"])
+        .arg(cluster.user("trader"))
+        .arg(&file);
     submit
 }
 
@@ -71,7 +76,8 @@ fn wiped_node_catches_up_under_load_and_votes_again() {
     let cluster = Cluster::start(ALL.len(), Mode::Bft);
     let lost = figures::knob("TEST_LOST_TRANSACTIONS", LOST);
     let filled_per_second = lost as f64 / fill(&cluster, lost).as_secs_f64();
-    let plan = Plan { through: OTHERS, per_second: MEANWHILE_PER_SECOND, clients: 8, ..Plan::default() };
+    let plan =
+        Plan { through: OTHERS, per_second: MEANWHILE_PER_SECOND, clients: 8, ..Plan::default() };
     let mut run = Run::start(cluster, plan);
     run.cluster.kill_node(VICTIM);
     let since = Instant::now();
@@ -91,7 +97,10 @@ fn wiped_node_catches_up_under_load_and_votes_again() {
     });
     states.dedup();
     println!("{states:?}");
-    assert!(states.iter().any(|voting| voting["state"] == "abstaining"), "it may have voted: {states:?}");
+    assert!(
+        states.iter().any(|voting| voting["state"] == "abstaining"),
+        "it may have voted: {states:?}"
+    );
 
     let speed = (lost + known) as f64 / took;
     figures::count("wiped", 1);
@@ -103,8 +112,8 @@ fn wiped_node_catches_up_under_load_and_votes_again() {
     TIMES_AS_FAST.report("rate of catching up to that of commits", speed / filled_per_second);
 }
 
-/// The node shares the cores with the others, so it is slower than under an ordinary load. But it must be faster than
-/// the others commit, or it would never catch up.
+/// The node shares the cores with the others, so it is slower than under an ordinary load. But it
+/// must be faster than the others commit, or it would never catch up.
 #[test]
 fn wiped_node_catches_up_while_others_commit_at_full_speed() {
     let _alone = machine();
@@ -113,19 +122,26 @@ fn wiped_node_catches_up_while_others_commit_at_full_speed() {
     fill(&cluster, lost);
     cluster.kill_node(VICTIM);
     let before = committed(&cluster, 0);
-    let load = submission(&cluster, 2 * lost).stdout(Stdio::piped()).spawn().expect("submit starts");
+    let load =
+        submission(&cluster, 2 * lost).stdout(Stdio::piped()).spawn().expect("submit starts");
     until("the others commit", || committed(&cluster, 0) > before);
 
     let (since, before) = (Instant::now(), committed(&cluster, 0));
     start_wiped(&mut cluster, VICTIM);
     until("it votes", || voting(&cluster, VICTIM)["state"] == "voting");
     let took = since.elapsed().as_secs_f64();
-    let (caught_up, meanwhile) = (committed(&cluster, VICTIM) / took, (committed(&cluster, 0) - before) / took);
-    println!("{caught_up:.0} transactions/s, while the others committed {meanwhile:.0}, for {took:.1} s");
+    let (caught_up, meanwhile) =
+        (committed(&cluster, VICTIM) / took, (committed(&cluster, 0) - before) / took);
+    println!(
+        "{caught_up:.0} transactions/s, while the others committed {meanwhile:.0}, for {took:.1} s"
+    );
     figures::count("catch_up_beside_full_load_per_s", caught_up as u64);
     figures::count("full_load_meanwhile_per_s", meanwhile as u64);
     // The mempool cannot show this: it may be empty between two batches of `submit`.
-    assert!(meanwhile > 0.0 && committed(&cluster, 0) < (3 * lost) as f64, "the load lasts until the node votes");
+    assert!(
+        meanwhile > 0.0 && committed(&cluster, 0) < (3 * lost) as f64,
+        "the load lasts until the node votes"
+    );
 
     let said = load.wait_with_output().expect("submit ends");
     let said = String::from_utf8_lossy(&said.stdout).into_owned();

@@ -1,5 +1,5 @@
-//! Compares what a real node tells an organisation with the model. What is lost comes from the node in memory, which the
-//! simulator's checkers have compared with the model.
+//! Compares what a real node tells an organisation with the model. What is lost comes from the node
+//! in memory, which the simulator's checkers have compared with the model.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,11 +38,24 @@ struct GivenRevision<'a> {
 }
 
 impl<'a> Comparison<'a> {
-    pub fn new(member: Org, simulation: &'a Simulation, network: &'a RealNetwork, ids: &'a PrivateIds) -> Self {
+    pub fn new(
+        member: Org,
+        simulation: &'a Simulation,
+        network: &'a RealNetwork,
+        ids: &'a PrivateIds,
+    ) -> Self {
         let sandbox = &simulation.world.network;
         let node = sandbox.node_of(&member.name()).unwrap();
         let missing = node.vault.lacking().iter().filter_map(|id| ids.real(id.record)).collect();
-        Self { member, model: &simulation.model, chain: &sandbox.chain, node, network, ids, missing }
+        Self {
+            member,
+            model: &simulation.model,
+            chain: &sandbox.chain,
+            node,
+            network,
+            ids,
+            missing,
+        }
     }
 
     pub fn check_answers(&self) {
@@ -64,9 +77,14 @@ impl<'a> Comparison<'a> {
         if self.member != Org::Shop {
             let verdict = self.network.run_as(admin, "private missing");
             let page = self.get("/v1/private/missing");
-            assert_eq!(verdict.is_ok(), items(&page["items"]).all(|item| item["written_off"] == true), "{verdict:?}");
+            assert_eq!(
+                verdict.is_ok(),
+                items(&page["items"]).all(|item| item["written_off"] == true),
+                "{verdict:?}"
+            );
         }
-        for (name, _) in self.chain.registry.books.iter().filter(|(_, book)| book.keeper.is_some()) {
+        for (name, _) in self.chain.registry.books.iter().filter(|(_, book)| book.keeper.is_some())
+        {
             let verdict = self.network.run_as(admin, &format!("book check {name} --timeout 1ms"));
             assert_eq!(
                 verdict.is_ok(),
@@ -80,38 +98,66 @@ impl<'a> Comparison<'a> {
     /// Asks again after a 503, as clients do. Any other answer counts.
     fn get(&self, path: &str) -> Value {
         self.network.wait("the node answers", || {
-            self.network.get(self.member, path).inspect_err(|error| assert!(error.starts_with("503"), "{error}"))
+            self.network
+                .get(self.member, path)
+                .inspect_err(|error| assert!(error.starts_with("503"), "{error}"))
         })
     }
 
     fn check_list(&self, record_type: &str) {
-        let page = self.get(&format!("/v1/records/{record_type}?private=true&cancelled=true&limit=1000"));
-        let records = self.model.records.iter().filter(|record| record.name.record_type == record_type);
+        let page =
+            self.get(&format!("/v1/records/{record_type}?private=true&cancelled=true&limit=1000"));
+        let records =
+            self.model.records.iter().filter(|record| record.name.record_type == record_type);
         let latest = Vec::from_iter(records.filter_map(|record| self.given(record).pop()));
-        self.check_rows(&format!("the list of {record_type}"), &page["records"], &page["gaps"], &latest);
+        self.check_rows(
+            &format!("the list of {record_type}"),
+            &page["records"],
+            &page["gaps"],
+            &latest,
+        );
     }
 
     fn check_history(&self, record: &Record) {
         let name = &record.name;
-        let path = format!("/v1/records/{}/{}/history?private=true&complete=false", name.record_type, name.reference());
+        let path = format!(
+            "/v1/records/{}/{}/history?private=true&complete=false",
+            name.record_type,
+            name.reference()
+        );
         let given = self.given(record);
         if given.iter().all(|revision| revision.gap.is_some()) {
             let page = self.network.get(self.member, &path).unwrap_or_default();
-            return assert!(items(&page["revisions"]).next().is_none(), "{} cannot have {name}: {page}", self.member);
+            return assert!(
+                items(&page["revisions"]).next().is_none(),
+                "{} cannot have {name}: {page}",
+                self.member
+            );
         }
         let page = self.get(&path);
-        self.check_rows(&format!("the history of {name}"), &page["revisions"], &page["gaps"], &given);
+        self.check_rows(
+            &format!("the history of {name}"),
+            &page["revisions"],
+            &page["gaps"],
+            &given,
+        );
     }
 
     fn check_rows(&self, what: &str, rows: &Value, gaps: &Value, given: &[GivenRevision<'_>]) {
         let member = self.member;
         let mut surplus = Vec::from_iter(items(rows).map(summary));
-        let named = BTreeSet::from_iter(items(&gaps["records"]).map(|gap| text(&gap["private_id"])));
+        let named =
+            BTreeSet::from_iter(items(&gaps["records"]).map(|gap| text(&gap["private_id"])));
         for GivenRevision { summary, gap } in given {
             match (gap, surplus.iter().position(|row| row == summary)) {
-                (Some(id), _) => assert!(named.contains(id), "for {member}, {what} hides the gap {summary}: {gaps}"),
+                (Some(id), _) => assert!(
+                    named.contains(id),
+                    "for {member}, {what} hides the gap {summary}: {gaps}"
+                ),
                 (None, Some(position)) => drop(surplus.remove(position)),
-                (None, None) => panic!("for {member}, {what} lacks {summary}, and has {surplus:#?}"),
+                (None, None) => {
+                    panic!("for {member}, {what} lacks {summary}, and has {surplus:#?}")
+                }
             }
         }
         assert!(surplus.is_empty(), "for {member}, {what} also has {surplus:#?}");
@@ -123,30 +169,48 @@ impl<'a> Comparison<'a> {
             let id = revision.private.as_ref().and_then(|custody| self.ids.real(&custody.id));
             let author = revision.origin.signers[0];
             let row = json!({
-                "name": record.name.reference(), "owner": record.owner, "revision": number, "private_id": id,
+                "name": record.name.reference(),
+                "owner": record.owner,
+                "revision": number,
+                "private_id": id,
                 "author": {"name": user_name(author), "organisation": author.organisation},
-                "cancelled": revision.is_cancelled, "content": revision.content, "consent": {"parties": revision.consent},
+                "cancelled": revision.is_cancelled, "content": revision.content, "consent": {
+                    "parties": revision.consent,
+                },
             });
             GivenRevision { summary: summary(&row), gap: id.filter(|id| self.missing.contains(id)) }
         };
-        let given = record.revisions.iter().zip(1..).filter(|(revision, _)| self.is_given(revision));
+        let given =
+            record.revisions.iter().zip(1..).filter(|(revision, _)| self.is_given(revision));
         given.map(|(revision, number)| describe(revision, number)).collect()
     }
 
     fn is_given(&self, revision: &Revision) -> bool {
         let inventory = &self.model.inventory;
-        let item = revision.private.as_ref().map(|custody| &inventory.items[inventory.positions[&custody.id]]);
+        let item = revision
+            .private
+            .as_ref()
+            .map(|custody| &inventory.items[inventory.positions[&custody.id]]);
         item.is_none_or(|item| item.is_for(self.member, self.chain.head.created.millis()))
     }
 
     fn check_private_book(&self, book: &str) {
         let name = convert(book).unwrap();
-        let view = self.node.bookkeeping(self.chain, |books| books.view_for(&self.member.name(), &name)).unwrap();
-        let blocked = self.node.bookkeeping(self.chain, |books| books.blocked(&name, &view)).unwrap();
+        let view = self
+            .node
+            .bookkeeping(self.chain, |books| books.view_for(&self.member.name(), &name))
+            .unwrap();
+        let blocked =
+            self.node.bookkeeping(self.chain, |books| books.blocked(&name, &view)).unwrap();
         let blocked = BTreeSet::from_iter(blocked.iter().map(|gap| gap.organisation.as_str()));
         let gaps = self.get(&format!("/v1/books/{book}/gaps"));
-        let reported = BTreeSet::from_iter(items(&gaps["blocked"]).map(|gap| text(&gap["organisation"])));
-        assert_eq!(reported, blocked, "the blocked accounts of {book} for {}, real and in memory", self.member);
+        let reported =
+            BTreeSet::from_iter(items(&gaps["blocked"]).map(|gap| text(&gap["organisation"])));
+        assert_eq!(
+            reported, blocked,
+            "the blocked accounts of {book} for {}, real and in memory",
+            self.member
+        );
 
         if view != BookView::Whole && blocked.is_empty() {
             return self.check_balances(book, "", |account| Org::of(account) == Some(self.member));
@@ -157,8 +221,12 @@ impl<'a> Comparison<'a> {
         for owner in self.model.hosts.keys().filter(|owner| view.includes(&owner.name())) {
             let query = format!("?account={owner}");
             if blocked.contains(owner.as_str()) {
-                let answer = self.network.get(self.member, &format!("/v1/books/{book}/balances{query}"));
-                assert!(answer.as_ref().is_err_and(|error| error.starts_with("503")), "it is blocked: {answer:?}");
+                let answer =
+                    self.network.get(self.member, &format!("/v1/books/{book}/balances{query}"));
+                assert!(
+                    answer.as_ref().is_err_and(|error| error.starts_with("503")),
+                    "it is blocked: {answer:?}"
+                );
             } else {
                 self.check_balances(book, &query, |account| Org::of(account) == Some(*owner));
             }
@@ -171,16 +239,31 @@ impl<'a> Comparison<'a> {
     }
 
     fn check_balances(&self, book: &str, query: &str, is_shown: impl Fn(&str) -> bool) {
-        let hundredths = |amount: &Value| (text(amount).parse::<f64>().expect("a number") * 100.0).round() as Amount;
+        let hundredths = |amount: &Value| {
+            (text(amount).parse::<f64>().expect("a number") * 100.0).round() as Amount
+        };
         let page = self.get(&format!("/v1/books/{book}/balances{query}"));
         let found = BTreeMap::from_iter(items(&page["balances"]).map(|row| {
-            let account =
-                Account { book: book.into(), name: text(&row["account"]).into(), asset: text(&row["asset"]).into() };
-            (account, Balance { posted: hundredths(&row["balance"]), reserved: hundredths(&row["reserved"]) })
+            let account = Account {
+                book: book.into(),
+                name: text(&row["account"]).into(),
+                asset: text(&row["asset"]).into(),
+            };
+            (
+                account,
+                Balance {
+                    posted: hundredths(&row["balance"]),
+                    reserved: hundredths(&row["reserved"]),
+                },
+            )
         }));
         let mut expected = self.model.balances.0.clone();
         expected.retain(|account, _| account.book == book && is_shown(&account.name));
-        assert_eq!(found, expected, "the balances of {book}{query} for {}, real and in the model", self.member);
+        assert_eq!(
+            found, expected,
+            "the balances of {book}{query} for {}, real and in the model",
+            self.member
+        );
     }
 }
 

@@ -22,7 +22,10 @@ pub fn command(network: &RealNetwork, author: Member, rows: &[Row]) -> Command {
     match change {
         RowChange::Create(_) => {
             network.write("row.json", &request(row)["create"]);
-            network.command_as(author, &format!("submit row.json --type {} --accept-keys", record.record_type))
+            network.command_as(
+                author,
+                &format!("submit row.json --type {} --accept-keys", record.record_type),
+            )
         }
         RowChange::Set(fields) => {
             let mut command = network.command_as(author, &format!("record set {record}"));
@@ -36,7 +39,8 @@ pub fn command(network: &RealNetwork, author: Member, rows: &[Row]) -> Command {
 /// `signers` are those of its proposal, if it makes one.
 pub fn load(network: &RealNetwork, load: &Load, signers: &[Member]) -> Verdict {
     network.write("sheet.json", json!(load.rows));
-    let mut command = network.command_as(load.author, &format!("submit sheet.json --type {}", load.record_type));
+    let mut command =
+        network.command_as(load.author, &format!("submit sheet.json --type {}", load.record_type));
     command.args(load.amend.then_some("--amend")).args(load.propose.then_some("--propose"));
     let printed = network.run(&mut command)?;
     match signers {
@@ -45,7 +49,10 @@ pub fn load(network: &RealNetwork, load: &Load, signers: &[Member]) -> Verdict {
     }
 }
 
-pub fn run(network: &RealNetwork, Run { author, record_type, state, only, consent, .. }: &Run) -> Verdict {
+pub fn run(
+    network: &RealNetwork,
+    Run { author, record_type, state, only, consent, .. }: &Run,
+) -> Verdict {
     let mut command = network.command_as(*author, &format!("record step {record_type} {state}"));
     command.args(consent.then_some("--consent"));
     network.run(command.args(only.iter().map(|(field, text)| format!("--where={field}:eq:{text}"))))
@@ -59,15 +66,25 @@ pub fn requests(rows: &[Row]) -> Value {
 fn request(Row { record, change }: &Row) -> Value {
     match change {
         RowChange::Create(fields) => {
-            json!({"type": record.record_type, "create": fields.clone().with("id", record.key.as_str())})
+            json!({
+                "type": record.record_type,
+                "create": fields.clone().with("id", record.key.as_str()),
+            })
         }
         RowChange::Set(fields) => {
             let (removed, set): (Map<_, _>, Map<_, _>) =
                 fields.0.clone().into_iter().partition(|(_, value)| value.is_null());
             let removed = Vec::from_iter(removed.keys());
-            json!({"type": record.record_type, "key": record.reference(), "set": set, "remove": removed})
+            json!({
+                "type": record.record_type,
+                "key": record.reference(),
+                "set": set,
+                "remove": removed,
+            })
         }
-        RowChange::Cancel => json!({"type": record.record_type, "key": record.reference(), "cancel": true}),
+        RowChange::Cancel => {
+            json!({"type": record.record_type, "key": record.reference(), "cancel": true})
+        }
     }
 }
 

@@ -15,7 +15,8 @@ use crate::network::{RealNetwork, items};
 
 #[derive(Default)]
 pub struct PrivateIds {
-    /// By the id in memory. Extracts are left out: which transactions share a decision depends on timing.
+    /// By the id in memory. Extracts are left out: which transactions share a decision depends on
+    /// timing.
     real: BTreeMap<String, String>,
     height_in_memory: Height,
     real_height: u64,
@@ -33,7 +34,8 @@ impl PrivateIds {
         self.real.get(&id_in_memory.to_string()).map(String::as_str)
     }
 
-    /// Reads the new blocks of both chains, which must give the same contents to the same organisations.
+    /// Reads the new blocks of both chains, which must give the same contents to the same
+    /// organisations.
     pub fn update(&mut self, chain: &Chain, network: &RealNetwork, reader: Org) {
         let mut expected = stored_after(chain, self.height_in_memory);
         self.height_in_memory = chain.head.height;
@@ -43,15 +45,25 @@ impl PrivateIds {
             all.sort_by_key(|stored| stored.description.clone());
             Vec::from_iter(all.iter().map(|stored| stored.description.clone()))
         };
-        assert_eq!(describe(&mut found), describe(&mut expected), "new private contents, real and in memory");
-        self.real
-            .extend(expected.iter().zip(found).map(|(original, real)| (original.id.to_string(), real.id.to_string())));
+        assert_eq!(
+            describe(&mut found),
+            describe(&mut expected),
+            "new private contents, real and in memory"
+        );
+        self.real.extend(
+            expected
+                .iter()
+                .zip(found)
+                .map(|(original, real)| (original.id.to_string(), real.id.to_string())),
+        );
     }
 
     fn read_real_blocks(&mut self, network: &RealNetwork, reader: Org) -> Vec<Commitment> {
         let mut found = Vec::new();
         loop {
-            let page = network.get(reader, &format!("/v1/blocks?results=true&from={}", self.real_height + 1)).unwrap();
+            let page = network
+                .get(reader, &format!("/v1/blocks?results=true&from={}", self.real_height + 1))
+                .unwrap();
             for block in items(&page["blocks"]) {
                 self.real_height += 1;
                 found.extend(items(&block["content"]).flat_map(stored_by));
@@ -64,15 +76,20 @@ impl PrivateIds {
 }
 
 pub fn stored_after(chain: &Chain, height: Height) -> Vec<Commitment> {
-    let committed = chain.blocks_after(height).iter().flat_map(|block| block.transactions.iter().zip(&block.results));
-    let changes =
-        committed.flat_map(|(transaction, result)| InventoryChange::of_transaction(transaction, result.is_ok()));
+    let committed = chain
+        .blocks_after(height)
+        .iter()
+        .flat_map(|block| block.transactions.iter().zip(&block.results));
+    let changes = committed.flat_map(|(transaction, result)| {
+        InventoryChange::of_transaction(transaction, result.is_ok())
+    });
     changes.filter_map(Commitment::of).collect()
 }
 
 fn stored_by(transaction: &Value) -> Vec<Commitment> {
     let fields = ["network", "author", "created", "expires", "nonce", "operation"];
-    let body: Body = convert(Value::from_iter(fields.map(|field| (field, transaction[field].clone())))).unwrap();
+    let body: Body =
+        convert(Value::from_iter(fields.map(|field| (field, transaction[field].clone())))).unwrap();
     let is_ok = transaction["result"]["status"] != "failed";
     let changes = InventoryChange::of_body(convert(&transaction["id"]).unwrap(), &body, is_ok);
     changes.into_iter().filter_map(Commitment::of).collect()
@@ -83,7 +100,8 @@ impl Commitment {
         let InventoryChange::Store(commitment) = change else { return None };
         let record = &commitment.record;
         let revision = record.keyed.map(|keyed| keyed.revision());
-        let description = json!([commitment.kind, record.record_type, revision, record.holders, record.readers]);
+        let description =
+            json!([commitment.kind, record.record_type, revision, record.holders, record.readers]);
         (commitment.kind != ContentKind::Extract)
             .then(|| Self { id: commitment.id, description: description.to_string() })
     }

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use minidlt_sandbox::{Error, Result};
 use minidlt_simulator::{
-    history::{Action, CustodyAction, ProposalAction, Request, Row, Setup, Timing, Transaction, Withdrawal, listed},
+    history::{
+        Action, CustodyAction, ProposalAction, Request, Row, Setup, Timing, Transaction,
+        Withdrawal, listed,
+    },
     model::{Member, Model, Org},
     simulation::Simulation,
 };
@@ -46,19 +49,29 @@ impl Lockstep {
     pub fn perform(&mut self, rehearsal: &Rehearsal) {
         let action = &rehearsal.action;
         self.network.journal.get_mut().clear();
-        let is_restart = matches!(action, Action::Recover(_) | Action::Start(_) | Action::Wipe(_) | Action::Restore(_));
+        let is_restart = matches!(
+            action,
+            Action::Recover(_) | Action::Start(_) | Action::Wipe(_) | Action::Restore(_)
+        );
         if is_restart || matches!(action, Action::Archive(_) | Action::Stop(_)) {
-            self.active(&Org::FOUNDERS).for_each(|founder| signals::wait_for_empty_block(&self.network, founder));
+            self.active(&Org::FOUNDERS)
+                .for_each(|founder| signals::wait_for_empty_block(&self.network, founder));
             self.wait_until_idle();
         }
         let before = self.simulation.model.clone();
         let expected = self.perform_in_memory(rehearsal);
         let verdict = self.perform_on_nodes(rehearsal, &before);
-        assert!(verdict.is_ok() == expected.is_ok(), "the real verdict is {verdict:?}, but in memory {expected:?}");
+        assert!(
+            verdict.is_ok() == expected.is_ok(),
+            "the real verdict is {verdict:?}, but in memory {expected:?}"
+        );
         self.count(if verdict.is_ok() { "accepted" } else { "refused" });
 
         self.wait_until_idle();
-        if is_restart || before.hosts != self.simulation.model.hosts || self.number().is_multiple_of(COMPARE_EVERY) {
+        if is_restart
+            || before.hosts != self.simulation.model.hosts
+            || self.number().is_multiple_of(COMPARE_EVERY)
+        {
             self.comparisons().for_each(|comparison| comparison.check_answers());
         }
     }
@@ -67,7 +80,11 @@ impl Lockstep {
     pub fn finish(&mut self) {
         for founder in Org::FOUNDERS {
             if !self.network.is_served(founder) {
-                self.perform(&Rehearsal { action: Action::Start(founder), result: Ok(()), signers: vec![] });
+                self.perform(&Rehearsal {
+                    action: Action::Start(founder),
+                    result: Ok(()),
+                    signers: vec![],
+                });
             }
         }
         self.simulation.check_end();
@@ -91,16 +108,22 @@ impl Lockstep {
         let world = &self.simulation.world;
         match action {
             // Sending a committed transaction again gives its first result.
-            Action::Send(number) if is_for_this_network(&world.proposals[number], world) => {
-                result.or_else(|error| world.network.result_of(&world.proposals[number].id).or(Err(error)))
-            }
+            Action::Send(number) if is_for_this_network(&world.proposals[number], world) => result
+                .or_else(|error| {
+                    world.network.result_of(&world.proposals[number].id).or(Err(error))
+                }),
             // The last signer's command fails if the proposal does.
-            Action::Load(_) if !signers.is_empty() => {
-                result.and_then(|()| world.last_client.sent.iter().try_for_each(|id| world.network.result_of(id)))
-            }
+            Action::Load(_) if !signers.is_empty() => result.and_then(|()| {
+                world.last_client.sent.iter().try_for_each(|id| world.network.result_of(id))
+            }),
             // The command fails if it leaves a record behind.
             Action::Run(_) => {
-                let left = world.last_client.report.iter().flat_map(|report| items(&report["errors"])).next();
+                let left = world
+                    .last_client
+                    .report
+                    .iter()
+                    .flat_map(|report| items(&report["errors"]))
+                    .next();
                 left.map_or(result, |error| Err(Error::refusal("left", error)))
             }
             _ => result,
@@ -118,7 +141,10 @@ impl Lockstep {
                 self.network.run_as(*person, &format!("endorse {}", proposal_file(*proposal)))
             }
             Action::Proposal(ProposalAction::Withdraw(Withdrawal { proposal, author, .. })) => {
-                self.network.run_as(*author, &format!("proposals withdraw --file {}", proposal_file(*proposal)))
+                self.network.run_as(
+                    *author,
+                    &format!("proposals withdraw --file {}", proposal_file(*proposal)),
+                )
             }
             Action::Load(load) => {
                 self.count("loads");
@@ -144,9 +170,11 @@ impl Lockstep {
         self.count("archives");
         let verdict = Operator::archive(&self.network, founder);
         // It saves the rest, and exits with 1.
-        let has_gaps = !self.simulation.world.network.nodes[&founder.name()].vault.lacking().is_empty();
-        verdict
-            .or_else(|printed| if has_gaps && printed.contains("--skip-missing") { Ok(printed) } else { Err(printed) })
+        let has_gaps =
+            !self.simulation.world.network.nodes[&founder.name()].vault.lacking().is_empty();
+        verdict.or_else(|printed| {
+            if has_gaps && printed.contains("--skip-missing") { Ok(printed) } else { Err(printed) }
+        })
     }
 
     fn operate(&mut self, action: &Action) {
@@ -178,24 +206,37 @@ impl Lockstep {
         }
     }
 
-    fn submit(&mut self, transaction: &Transaction, rehearsal: &Rehearsal, before: &Model) -> Verdict {
+    fn submit(
+        &mut self,
+        transaction: &Transaction,
+        rehearsal: &Rehearsal,
+        before: &Model,
+    ) -> Verdict {
         let author = [transaction.author];
         let signers = if rehearsal.signers.is_empty() { &author[..] } else { &rehearsal.signers };
         let mut applicant = None;
         match &transaction.request {
-            // Python and TypeScript also sign an amendment that changes nothing, which the sandbox does not.
-            Request::Edit { rows, .. } if transaction.timing == Timing::Now && !rehearsal.signers.is_empty() => {
+            // Python and TypeScript also sign an amendment that changes nothing, which the sandbox
+            // does not.
+            Request::Edit { rows, .. }
+                if transaction.timing == Timing::Now && !rehearsal.signers.is_empty() =>
+            {
                 if let Some(verdict) = self.edit_with_library(rows, signers) {
                     return verdict;
                 }
             }
             Request::Host(host) => {
-                applicant = Some(requests::apply_to_host(&self.network, *host, format!("shop-{}", self.number())));
+                applicant = Some(requests::apply_to_host(
+                    &self.network,
+                    *host,
+                    format!("shop-{}", self.number()),
+                ));
             }
             _ => {}
         }
         let command = requests::command(&self.network, transaction, before, &self.ids);
-        let printed = self.delivery(transaction.timing, rehearsal).run(&self.network, command, signers)?;
+        let printed =
+            self.delivery(transaction.timing, rehearsal).run(&self.network, command, signers)?;
         if let Some(shop) = applicant {
             self.count(if self.network.shop.is_some() { "moves" } else { "joins" });
             self.network.move_shop(shop);
@@ -203,27 +244,38 @@ impl Lockstep {
         Ok(printed)
     }
 
-    /// `None` if it is the command line's turn. Interpreters take long to start, so each gets one edit.
+    /// `None` if it is the command line's turn. Interpreters take long to start, so each gets one
+    /// edit.
     fn edit_with_library(&mut self, rows: &[Row], signers: &[Member]) -> Option<Verdict> {
         let edits = edits::requests(rows);
         let is_due = |library, from| self.number() >= from && !self.counts.contains_key(library);
         let (library, verdict) = match signers {
-            _ if is_due("in Python", 20) => ("in Python", libraries::python(&self.network, signers, &edits)),
+            _ if is_due("in Python", 20) => {
+                ("in Python", libraries::python(&self.network, signers, &edits))
+            }
             _ if is_due("in TypeScript", 30) => {
                 ("in TypeScript", libraries::typescript(&self.network, signers, &edits))
             }
-            [author] if self.number().is_multiple_of(4) => ("in Rust", libraries::rust(&self.network, *author, &edits)),
+            [author] if self.number().is_multiple_of(4) => {
+                ("in Rust", libraries::rust(&self.network, *author, &edits))
+            }
             _ => return None,
         };
         self.count(library);
         Some(verdict)
     }
 
-    fn delivery(&mut self, timing: Timing, Rehearsal { signers, result, .. }: &Rehearsal) -> Delivery {
-        let have_nodes = signers.iter().all(|signer| self.active(&[signer.organisation]).count() == 1);
+    fn delivery(
+        &mut self,
+        timing: Timing,
+        Rehearsal { signers, result, .. }: &Rehearsal,
+    ) -> Delivery {
+        let have_nodes =
+            signers.iter().all(|signer| self.active(&[signer.organisation]).count() == 1);
         let world = &self.simulation.world;
         let committed = world.last_commit.and_then(|id| world.network.chain.transaction(&id));
-        let is_mixed = committed.is_some_and(|(transaction, _)| transaction.is_batch() && transaction.edit_count() > 0);
+        let is_mixed = committed
+            .is_some_and(|(transaction, _)| transaction.is_batch() && transaction.edit_count() > 0);
         match timing {
             Timing::Proposal(number) => Delivery::KeptFile(number),
             _ if signers.len() <= 1 => Delivery::Direct,
@@ -252,12 +304,16 @@ impl Lockstep {
     }
 
     fn comparisons(&self) -> impl Iterator<Item = Comparison<'_>> {
-        self.active(&Org::ALL).map(|member| Comparison::new(member, &self.simulation, &self.network, &self.ids))
+        self.active(&Org::ALL)
+            .map(|member| Comparison::new(member, &self.simulation, &self.network, &self.ids))
     }
 
     fn active(&self, organisations: &[Org]) -> impl Iterator<Item = Org> {
         let Simulation { world, model, .. } = &self.simulation;
-        organisations.iter().copied().filter(move |organisation| can_act(*organisation, world, model))
+        organisations
+            .iter()
+            .copied()
+            .filter(move |organisation| can_act(*organisation, world, model))
     }
 
     /// That of the current action in the story.

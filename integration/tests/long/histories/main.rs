@@ -1,5 +1,6 @@
-//! The simulator's histories on real nodes. Each action runs in memory, under all checkers, and on four processes, through
-//! the command line or a client library. A disagreement is a fault of the product, or of the sandbox.
+//! The simulator's histories on real nodes. Each action runs in memory, under all checkers, and on
+//! four processes, through the command line or a client library. A disagreement is a fault of the
+//! product, or of the sandbox.
 //!
 //! | module | job |
 //! |---|---|
@@ -53,7 +54,10 @@ fn run_history(seed: u64) {
         lockstep.finish();
     }));
     if let Err(panic) = outcome {
-        println!("Seed {seed} fails. Repeat it with TEST_SEED={seed} TEST_HISTORIES=1.\n\n{}", lockstep.simulation);
+        println!(
+            "Seed {seed} fails. Repeat it with TEST_SEED={seed} TEST_HISTORIES=1.\n\n{}",
+            lockstep.simulation
+        );
         println!("Since the last action began:\n{}", lockstep.network.journal.borrow().join("\n"));
         // The cluster prints its nodes' logs when a panic drops it.
         resume_unwind(panic);

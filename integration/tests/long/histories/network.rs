@@ -32,7 +32,8 @@ impl RealNetwork {
             let name = format!("{}-{}", user.name, user.organisation);
             json!({"name": name, "organisation": user.organisation, "roles": user.roles})
         });
-        let file = json!({"organisations": Org::FOUNDERS, "nodes": nodes, "users": Vec::from_iter(users)});
+        let file =
+            json!({"organisations": Org::FOUNDERS, "nodes": nodes, "users": Vec::from_iter(users)});
         let cluster = Cluster::init_from(&file.to_string(), nodes.len(), Mode::Bft);
         cluster.change_genesis(|genesis| {
             genesis.rules = original.rules;
@@ -92,9 +93,13 @@ impl RealNetwork {
     /// A crash is no verdict.
     pub fn run(&self, command: &mut Command) -> Verdict {
         let words = [command.get_program()].into_iter().chain(command.get_args());
-        self.note(format!("$ {}", Vec::from_iter(words.map(|word| word.to_string_lossy())).join(" ")));
+        self.note(format!(
+            "$ {}",
+            Vec::from_iter(words.map(|word| word.to_string_lossy())).join(" ")
+        ));
         let output = output_within(command, 2 * PATIENCE);
-        let printed = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).trim_end().to_owned();
+        let printed =
+            String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).trim_end().to_owned();
         self.note(printed.clone());
         match output.status.code() {
             Some(0) => Ok(printed),

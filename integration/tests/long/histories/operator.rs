@@ -12,13 +12,15 @@ use serde_json::json;
 
 use crate::network::{RealNetwork, Verdict, items, text};
 
-const NEW_ARCHIVE_KEY: &str = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=archive";
+const NEW_ARCHIVE_KEY: &str =
+    "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=archive";
 
 #[derive(Default)]
 pub struct Operator {
     /// The height at which the idle network is.
     pub height: u64,
-    /// The height at which each node last started without its vote log. `None` if it has yet to start.
+    /// The height at which each node last started without its vote log. `None` if it has yet to
+    /// start.
     lost_vote_logs: BTreeMap<Org, Option<u64>>,
     fillers: u64,
 }
@@ -27,7 +29,9 @@ impl Operator {
     pub fn launch(network: &mut RealNetwork) -> Self {
         for founder in Org::FOUNDERS {
             let line = format!("{NEW_ARCHIVE_KEY} -keyout {founder}.key -out {founder}.crt");
-            run(Command::new("openssl").args(line.split(' ')).current_dir(&network.cluster.directory));
+            run(Command::new("openssl")
+                .args(line.split(' '))
+                .current_dir(&network.cluster.directory));
             let setting = format!("private: {{archive_to: ../../{founder}.crt}}\n");
             network.cluster.configure(network.node_of(founder), &setting);
         }
@@ -51,12 +55,17 @@ impl Operator {
     }
 
     pub fn archive(network: &RealNetwork, founder: Org) -> Verdict {
-        network.run_as(founder.member(Role::Admin), &format!("archive archive-{founder} --private {founder}.crt"))
+        network.run_as(
+            founder.member(Role::Admin),
+            &format!("archive archive-{founder} --private {founder}.crt"),
+        )
     }
 
     pub fn restore(network: &RealNetwork, founder: Org) -> Verdict {
         let node = network.node_of(founder);
-        let line = format!("restore network/node{node} --from archive-{founder} --private-key {founder}.key");
+        let line = format!(
+            "restore network/node{node} --from archive-{founder} --private-key {founder}.key"
+        );
         network.run(&mut network.command(&line))
     }
 
@@ -66,7 +75,10 @@ impl Operator {
         for node in network.cluster.running() {
             assert_eq!(network.cluster.stop_node(node), 0);
         }
-        let create = format!("recover create {} --genesis network/genesis.yaml --out recovery.yaml", ledger(0));
+        let create = format!(
+            "recover create {} --genesis network/genesis.yaml --out recovery.yaml",
+            ledger(0)
+        );
         network.run(&mut network.command(&create)).unwrap();
         for signer in signers {
             let own = ledger(network.node_of(signer.organisation));
@@ -78,7 +90,9 @@ impl Operator {
             fs::copy(genesis, network.path(&shop.directory).join("genesis.yaml")).expect("copied");
         }
         for node in 0..network.cluster.size() {
-            network.run(&mut network.command(&format!("restore network/node{node} {}", ledger(node)))).unwrap();
+            network
+                .run(&mut network.command(&format!("restore network/node{node} {}", ledger(node))))
+                .unwrap();
         }
         self.lost_vote_logs.clear();
         network.cluster.start_all();
@@ -87,8 +101,8 @@ impl Operator {
     /// Writes off all that a member lacks.
     pub fn write_off(network: &RealNetwork, member: Org) -> Verdict {
         let page = network.get(member, "/v1/private/missing").unwrap();
-        let own =
-            items(&page["items"]).filter(|item| items(&item["organisations"]).any(|name| name == member.as_str()));
+        let own = items(&page["items"])
+            .filter(|item| items(&item["organisations"]).any(|name| name == member.as_str()));
         let ids = Vec::from_iter(own.map(|item| text(&item["id"])));
         if ids.is_empty() {
             return Err(format!("{member} lacks nothing"));

@@ -1,4 +1,5 @@
-//! Tries an action in a copy of the world, to learn who signs it, and whether real nodes must come to the same result.
+//! Tries an action in a copy of the world, to learn who signs it, and whether real nodes must come
+//! to the same result.
 
 use minidlt_protocol::{codec, transaction::Body};
 use minidlt_sandbox::{Error, Result, Submission};
@@ -13,7 +14,8 @@ use crate::{ids::stored_after, network::items};
 pub struct Rehearsal {
     pub action: Action,
     pub result: Result<()>,
-    /// The people who sign its transaction, or the proposal of a load, the author first. Empty if there is none.
+    /// The people who sign its transaction, or the proposal of a load, the author first. Empty if
+    /// there is none.
     pub signers: Vec<Member>,
 }
 
@@ -27,7 +29,10 @@ impl Rehearsal {
             _ => Self { result: copy.perform(&action, model), action, signers: vec![] },
         };
         // A command would wait for the keeper until the transaction expires.
-        let is_pending = matches!(&rehearsal.result, Err(Error::Refusal(objection)) if objection.kind == "pending");
+        let is_pending = matches!(
+            &rehearsal.result,
+            Err(Error::Refusal(objection)) if objection.kind == "pending"
+        );
         (!is_pending).then_some(rehearsal)
     }
 
@@ -47,17 +52,25 @@ impl Rehearsal {
         {
             return None;
         }
-        // Clients leave the references of private records and of batches to the holders, and the sandbox does not.
+        // Clients leave the references of private records and of batches to the holders, and the
+        // sandbox does not.
         if let Err(Error::Refusal(objection)) = &result
             && let Request::Edit { rows, .. } = &transaction.request
             && signers.is_empty()
-            && (objection.kind == "bad-reference" || (rows.len() > 1 && objection.detail.contains("refs")))
+            && (objection.kind == "bad-reference"
+                || (rows.len() > 1 && objection.detail.contains("refs")))
         {
             return None;
         }
-        // Clients check more than the sandbox before they sign. So they may write no file, and commit no secret.
-        let leaves_trace = transaction.timing != Timing::Now || !stored_after(&copy.network.chain, height).is_empty();
-        (result.is_ok() || !leaves_trace).then_some(Self { action: Action::Submit(transaction), result, signers })
+        // Clients check more than the sandbox before they sign. So they may write no file, and
+        // commit no secret.
+        let leaves_trace = transaction.timing != Timing::Now
+            || !stored_after(&copy.network.chain, height).is_empty();
+        (result.is_ok() || !leaves_trace).then_some(Self {
+            action: Action::Submit(transaction),
+            result,
+            signers,
+        })
     }
 
     fn of_client(action: Action, copy: &mut World, model: &Model) -> Option<Self> {
@@ -67,14 +80,16 @@ impl Rehearsal {
         let mut lacks_cover = errors.any(|error| error["kind"] == "shortfall");
         let mut proposals = Vec::new();
         for id in &log.sent {
-            // No proposal may stay open: the sandbox has one inbox for all nodes, which no disk loses.
+            // No proposal may stay open: the sandbox has one inbox for all nodes, which no disk
+            // loses.
             let (transaction, result) = copy.network.chain.transaction(id)?;
             lacks_cover |= !result.is_ok();
             let signers = transaction.signed_by().filter_map(Member::of);
             let people = Vec::from_iter(signers.filter(|signer| signer.role != Role::Peer));
             proposals.extend((people.len() > 1).then_some(people));
         }
-        // Timing decides who gets scarce funds, how far a failing load comes, and the order of proposals.
+        // Timing decides who gets scarce funds, how far a failing load comes, and the order of
+        // proposals.
         let has_effect = log.sent.iter().any(|id| copy.network.result_of(id).is_ok());
         let is_race = (has_effect && (lacks_cover || result.is_err())) || proposals.len() > 1;
         (!is_race).then(|| Self { action, result, signers: proposals.pop().unwrap_or_default() })
@@ -97,7 +112,11 @@ pub fn is_for_this_network(submission: &Submission, world: &World) -> bool {
 fn creations(submission: &Submission) -> usize {
     let operation = body_of(submission).operation;
     let public = operation.edits().iter().map(|edit| edit.replaces);
-    let private = operation.private_records().iter().filter_map(|record| record.keyed).map(|keyed| keyed.replaces());
+    let private = operation
+        .private_records()
+        .iter()
+        .filter_map(|record| record.keyed)
+        .map(|keyed| keyed.replaces());
     public.chain(private).filter(Option::is_none).count()
 }
 

@@ -16,15 +16,23 @@ use crate::{
 };
 
 /// Writes the files that it reads, except those of [`apply_to_host`].
-pub fn command(network: &RealNetwork, transaction: &Transaction, model: &Model, ids: &PrivateIds) -> Command {
+pub fn command(
+    network: &RealNetwork,
+    transaction: &Transaction,
+    model: &Model,
+    ids: &PrivateIds,
+) -> Command {
     let line = match &transaction.request {
         Request::Edit { rows, .. } => return edits::command(network, transaction.author, rows),
-        Request::Withdraw { proposal } => format!("proposals withdraw --file {}", proposal_file(*proposal)),
+        Request::Withdraw { proposal } => {
+            format!("proposals withdraw --file {}", proposal_file(*proposal))
+        }
 
         Request::ChangeType { name, changes } => change_type(network, name, changes, model),
         Request::AcceptType { name } => format!("record-type accept {name}"),
         Request::SetIssuer { book, issue } => {
-            let changed = Book { issue: Some(issue.clone()), ..model.definitions.books[book].clone() };
+            let changed =
+                Book { issue: Some(issue.clone()), ..model.definitions.books[book].clone() };
             set_book(network, book, &changed)
         }
         Request::AddBook { name, book } => set_book(network, name, book),
@@ -52,7 +60,12 @@ pub fn command(network: &RealNetwork, transaction: &Transaction, model: &Model, 
     network.command_as(transaction.author, &line)
 }
 
-fn custody(network: &RealNetwork, request: &CustodyRequest, model: &Model, ids: &PrivateIds) -> String {
+fn custody(
+    network: &RealNetwork,
+    request: &CustodyRequest,
+    model: &Model,
+    ids: &PrivateIds,
+) -> String {
     let id = |item: &ItemName| ids.real(&item.find(model).unwrap().id).unwrap();
     match request {
         CustodyRequest::Memo { number, holders, hours } => {
@@ -64,7 +77,9 @@ fn custody(network: &RealNetwork, request: &CustodyRequest, model: &Model, ids: 
         }
         CustodyRequest::Share { item, with } => format!("private share {} --with {with}", id(item)),
         CustodyRequest::Purge { item, .. } => format!("private purge {}", id(item)),
-        CustodyRequest::SetPurgePolicy(policy) => format!("policy set private.purge {}", json!(policy)),
+        CustodyRequest::SetPurgePolicy(policy) => {
+            format!("policy set private.purge {}", json!(policy))
+        }
         CustodyRequest::AcceptPurgePolicy { .. } => "policy accept private.purge".into(),
     }
 }
@@ -95,13 +110,18 @@ fn set_type(network: &RealNetwork, name: &str, record_type: &RecordType) -> Stri
 /// The shop writes its request to a new directory, and gets a certificate from the host.
 pub fn apply_to_host(network: &RealNetwork, host: Org, directory: String) -> HostedMember {
     let url = network.cluster.api(network.node_of(host));
-    let mut join =
-        format!("join network/genesis.yaml --organisation Shop --dir {directory} --hosted-by {host} --node {url}");
-    join.extend(network.shop.iter().map(|shop| format!(" --recovery-key {}/recovery.key", shop.directory)));
+    let mut join = format!(
+        "join network/genesis.yaml --organisation Shop --dir {directory} --hosted-by {host} --node \
+         {url}"
+    );
+    join.extend(
+        network.shop.iter().map(|shop| format!(" --recovery-key {}/recovery.key", shop.directory)),
+    );
     let renew = format!("renew {directory}/users/admin-Shop --ca network/organisations/{host}");
     for line in [join, renew] {
         network.run(&mut network.command(&line)).unwrap();
     }
-    std::fs::copy(network.path(&directory).join("request.json"), network.path("request.json")).expect("copied");
+    std::fs::copy(network.path(&directory).join("request.json"), network.path("request.json"))
+        .expect("copied");
     HostedMember { host, directory }
 }

@@ -1,5 +1,5 @@
-//! Takes from the generator what honest programs can do on a real clock, one action at a time. All that is left out is
-//! decided here, or by its [`Rehearsal`].
+//! Takes from the generator what honest programs can do on a real clock, one action at a time. All
+//! that is left out is decided here, or by its [`Rehearsal`].
 
 use std::collections::BTreeSet;
 
@@ -8,8 +8,8 @@ use minidlt_simulator::{
     feature::Feature,
     generator::Generator,
     history::{
-        Action, CustodyAction, CustodyRequest, ItemName, Load, ProposalAction, Request, RowChange, Run, Setup, Timing,
-        Transaction, TypeChange, Withdrawal,
+        Action, CustodyAction, CustodyRequest, ItemName, Load, ProposalAction, Request, RowChange,
+        Run, Setup, Timing, Transaction, TypeChange, Withdrawal,
     },
     model::{ItemKind, Member, Model, Org, Role},
     simulation::Simulation,
@@ -22,8 +22,13 @@ use crate::rehearsal::{Rehearsal, is_for_this_network, signers_of};
 const EDITS_FOR_ONE: u64 = 2;
 
 /// They need another clock, a dishonest program, or actions that follow each other within a block.
-const LEFT_OUT: [Feature; 5] =
-    [Feature::Authority, Feature::Deadlines, Feature::Dishonesty, Feature::Races, Feature::ValueDates];
+const LEFT_OUT: [Feature; 5] = [
+    Feature::Authority,
+    Feature::Deadlines,
+    Feature::Dishonesty,
+    Feature::Races,
+    Feature::ValueDates,
+];
 
 pub struct Selection {
     generator: Generator,
@@ -65,9 +70,10 @@ impl Selection {
 fn prefer_archives(action: Action, earlier: &[Action]) -> Action {
     let has_archive = |founder: &Org| earlier.contains(&Action::Archive(*founder));
     match action {
-        Action::Restore(founder) if !has_archive(&founder) => {
-            Org::FOUNDERS.into_iter().find(has_archive).map_or(Action::Archive(founder), Action::Restore)
-        }
+        Action::Restore(founder) if !has_archive(&founder) => Org::FOUNDERS
+            .into_iter()
+            .find(has_archive)
+            .map_or(Action::Archive(founder), Action::Restore),
         other => other,
     }
 }
@@ -75,27 +81,42 @@ fn prefer_archives(action: Action, earlier: &[Action]) -> Action {
 fn is_possible(action: &Action, world: &World, model: &Model) -> bool {
     match action {
         Action::Submit(transaction) => {
-            can_act(transaction.author.organisation, world, model) && has_command(transaction, world, model)
+            can_act(transaction.author.organisation, world, model)
+                && has_command(transaction, world, model)
         }
-        Action::Send(number) => can_act(signers_of(&world.proposals[number])[0].organisation, world, model),
-        Action::Proposal(ProposalAction::Sign { person, .. }) => can_act(person.organisation, world, model),
-        Action::Proposal(ProposalAction::Withdraw(Withdrawal { proposal, author, user, replaced })) => {
+        Action::Send(number) => {
+            can_act(signers_of(&world.proposals[number])[0].organisation, world, model)
+        }
+        Action::Proposal(ProposalAction::Sign { person, .. }) => {
+            can_act(person.organisation, world, model)
+        }
+        Action::Proposal(ProposalAction::Withdraw(Withdrawal {
+            proposal,
+            author,
+            user,
+            replaced,
+        })) => {
             !replaced
                 && can_act(author.organisation, world, model)
                 && withdrawn_signer(*proposal, *author, world) == Some(*user)
         }
         // A process cannot be killed at a given transaction.
-        Action::Load(Load { author, killed_after, .. }) | Action::Run(Run { author, killed_after, .. }) => {
+        Action::Load(Load { author, killed_after, .. })
+        | Action::Run(Run { author, killed_after, .. }) => {
             can_act(author.organisation, world, model) && killed_after.is_none()
         }
-        Action::Archive(member) | Action::Custody(CustodyAction::WriteOff(member)) => can_act(*member, world, model),
+        Action::Archive(member) | Action::Custody(CustodyAction::WriteOff(member)) => {
+            can_act(*member, world, model)
+        }
         Action::Recover(recovery) => {
             recovery.without.is_empty()
                 && has_all_validators(world, model)
                 && world.clone().perform(action, model).is_ok()
         }
         Action::Stop(_) => has_all_validators(world, model),
-        Action::Start(founder) | Action::Wipe(founder) | Action::Restore(founder) => model.is_member(*founder),
+        Action::Start(founder) | Action::Wipe(founder) | Action::Restore(founder) => {
+            model.is_member(*founder)
+        }
 
         // Proposals wait only as files.
         Action::Proposal(ProposalAction::Publish(_) | ProposalAction::Approve(_)) => false,
@@ -120,7 +141,11 @@ fn is_possible(action: &Action, world: &World, model: &Model) -> bool {
     }
 }
 
-fn has_command(Transaction { author, request, timing, .. }: &Transaction, world: &World, model: &Model) -> bool {
+fn has_command(
+    Transaction { author, request, timing, .. }: &Transaction,
+    world: &World,
+    model: &Model,
+) -> bool {
     let is_now = match timing {
         Timing::Now => true,
         Timing::Proposal(_) => false,
@@ -129,10 +154,14 @@ fn has_command(Transaction { author, request, timing, .. }: &Transaction, world:
     match request {
         // For `submit`, a key that is taken makes the row one of a sheet. Loads cover that.
         Request::Edit { rows, forgeries } => {
-            let mut creations = rows.iter().filter(|row| matches!(row.change, RowChange::Create(_)));
-            forgeries.is_empty() && creations.all(|row| model.records.iter().all(|record| record.name != row.record))
+            let mut creations =
+                rows.iter().filter(|row| matches!(row.change, RowChange::Create(_)));
+            forgeries.is_empty()
+                && creations.all(|row| model.records.iter().all(|record| record.name != row.record))
         }
-        Request::Withdraw { proposal } => withdrawn_signer(*proposal, *author, world) == Some(*author),
+        Request::Withdraw { proposal } => {
+            withdrawn_signer(*proposal, *author, world) == Some(*author)
+        }
         // No command suspends a type while it replaces it.
         Request::ChangeType { name, changes } => match &changes[..] {
             [TypeChange::Standing(_)] => true,
@@ -142,7 +171,8 @@ fn has_command(Transaction { author, request, timing, .. }: &Transaction, world:
             }
         },
         Request::Remove(_) => is_now && has_all_validators(world, model),
-        // The simulated shop keeps one recovery key, and `join` replaces it. So a waiting request would age differently.
+        // The simulated shop keeps one recovery key, and `join` replaces it. So a waiting request
+        // would age differently.
         Request::Host(_) => is_now,
         Request::Purge(name) => model.record(name).is_some(),
         // Repeating it is no error for the command.
@@ -158,7 +188,9 @@ fn has_command(Transaction { author, request, timing, .. }: &Transaction, world:
         | Request::CloseBook { .. } => false,
         // The sandbox does not replicate files.
         Request::Attach(_) => false,
-        Request::Custody(CustodyRequest::Memo { holders, .. }) => is_now && holders.contains(&author.organisation),
+        Request::Custody(CustodyRequest::Memo { holders, .. }) => {
+            is_now && holders.contains(&author.organisation)
+        }
         Request::Custody(CustodyRequest::Share { item, .. }) => {
             // Extracts have no common id.
             item.find(model).is_some_and(|item| !matches!(item.kind, ItemKind::Extract { .. }))
@@ -169,8 +201,15 @@ fn has_command(Transaction { author, request, timing, .. }: &Transaction, world:
         Request::Custody(CustodyRequest::SetPurgePolicy(_)) => true,
         Request::Custody(CustodyRequest::AcceptPurgePolicy { organisation, accepts }) => {
             // The command gives the role only to its user, and only if that has an effect.
-            let policy = world.network.chain.registry.policies.get(&convert::<Name>("private.purge").unwrap());
-            *accepts && *author == organisation.member(Role::Admin) && policy.and_then(Purge::accepting_role).is_some()
+            let policy = world
+                .network
+                .chain
+                .registry
+                .policies
+                .get(&convert::<Name>("private.purge").unwrap());
+            *accepts
+                && *author == organisation.member(Role::Admin)
+                && policy.and_then(Purge::accepting_role).is_some()
         }
         // People complete its worksheet. See `book_losses.rs`.
         Request::Restate(_) => false,
@@ -191,7 +230,8 @@ fn purging_holders(item: &ItemName, own: Org, model: &Model) -> Option<BTreeSet<
         ItemKind::Revision { record, revision } => {
             let revisions = &model.records[record].revisions;
             let holders = model.records[record].holders();
-            let has_left = revisions[revision].private.as_ref()?.leaving.contains(&own) && !holders.contains(&own);
+            let has_left = revisions[revision].private.as_ref()?.leaving.contains(&own)
+                && !holders.contains(&own);
             (has_left || revision + 1 == revisions.len()).then_some(holders)?
         }
         ItemKind::Memo { .. } | ItemKind::Secret { .. } => item.holders.clone(),

@@ -1,11 +1,13 @@
-//! Generates edits of charges, and writes the current charges as a journal. It computes no balance and no difference.
+//! Generates edits of charges, and writes the current charges as a journal. It computes no balance
+//! and no difference.
 
 use minidlt_integration::Random;
 use minidlt_protocol::day::Day;
 use serde_json::{Value, json};
 
 /// The first three are the author's, who must be a party to each charge.
-pub const ACCOUNTS: [&str; 6] = ["Org01", "Org01/fees", "Org01/desk", "Org02", "Org02/north", "Org02/south"];
+pub const ACCOUNTS: [&str; 6] =
+    ["Org01", "Org01/fees", "Org01/desk", "Org02", "Org02/north", "Org02/south"];
 pub const ASSETS: [&str; 3] = ["EUR", "USD", "MWh"];
 
 struct Charge {
@@ -38,13 +40,26 @@ impl Charge {
     fn content(&self) -> Value {
         let Self { id, from, to, asset, amount, day, posted } = self;
         let status = if posted.is_some() { "posted" } else { "held" };
-        json!({"id": id, "from": from, "to": to, "asset": asset, "amount": amount, "day": day, "status": status})
+        json!({
+            "id": id,
+            "from": from,
+            "to": to,
+            "asset": asset,
+            "amount": amount,
+            "day": day,
+            "status": status,
+        })
     }
 }
 
 impl Charges {
     pub fn new(days: &[Day]) -> Self {
-        Self { random: Random::seeded(), open_days: days.to_vec(), current: Vec::new(), counts: Counts::default() }
+        Self {
+            random: Random::seeded(),
+            open_days: days.to_vec(),
+            current: Vec::new(),
+            counts: Counts::default(),
+        }
     }
 
     /// Edits of different records, for `record apply`.
@@ -67,7 +82,8 @@ impl Charges {
                 Some(charge) => {
                     let charge = self.amend(charge);
                     self.counts.amended += 1;
-                    edits.push(json!({"type": "charge", "key": charge.id, "set": charge.content()}));
+                    edits
+                        .push(json!({"type": "charge", "key": charge.id, "set": charge.content()}));
                     written.push(charge);
                 }
             }
@@ -78,7 +94,9 @@ impl Charges {
 
     fn take_open(&mut self) -> Option<Charge> {
         let index = self.random.below(self.current.len().max(1));
-        self.open_days.contains(&self.current.get(index)?.day).then(|| self.current.swap_remove(index))
+        self.open_days
+            .contains(&self.current.get(index)?.day)
+            .then(|| self.current.swap_remove(index))
     }
 
     fn generate(&mut self) -> Charge {
@@ -89,7 +107,12 @@ impl Charges {
             from: ACCOUNTS[random.below(3)],
             to: ACCOUNTS[random.below(ACCOUNTS.len())],
             asset: ASSETS[random.below(ASSETS.len())],
-            amount: format!("{}{}.{:02}", random.choose(&["", "-"]), 1 + random.below(5_000), random.below(100)),
+            amount: format!(
+                "{}{}.{:02}",
+                random.choose(&["", "-"]),
+                1 + random.below(5_000),
+                random.below(100)
+            ),
             day,
             posted: (random.below(4) > 0).then_some(day),
         }
@@ -120,7 +143,9 @@ impl Charges {
     /// In hledger's format, with the accounts `ACCOUNT:ASSET`. It infers the payer's amount.
     pub fn journal(&self) -> String {
         let entry = |Charge { id, from, to, asset, amount, posted, .. }: &Charge| {
-            posted.map(|day| format!("{day} {id}\n    {to}:{asset}  {amount}\n    {from}:{asset}\n\n"))
+            posted.map(|day| {
+                format!("{day} {id}\n    {to}:{asset}  {amount}\n    {from}:{asset}\n\n")
+            })
         };
         self.current.iter().filter_map(entry).collect()
     }

@@ -1,5 +1,6 @@
-//! Compares balances by value date with those of [hledger](https://hledger.org): in `balance list`, `minidlt sql` and a
-//! mirror in PostgreSQL. The ledger gets every edit, and hledger only the records that are left.
+//! Compares balances by value date with those of [hledger](https://hledger.org): in `balance list`,
+//! `minidlt sql` and a mirror in PostgreSQL. The ledger gets every edit, and hledger only the
+//! records that are left.
 
 mod charges;
 
@@ -62,17 +63,32 @@ impl Clearing {
         let charge = json!({
             "key": ["id"],
             "moves": [{
-                "book": "clearing", "asset": "/asset", "from": "/from", "to": "/to", "amount": "/amount",
+                "book": "clearing",
+                "asset": "/asset",
+                "from": "/from",
+                "to": "/to",
+                "amount": "/amount",
                 "date": "/day", "signed": true,
             }],
             "states": {
-                "field": "status", "first": ["held", "posted"], "pending": ["held"], "posted": ["posted"],
+                "field": "status",
+                "first": ["held", "posted"],
+                "pending": ["held"],
+                "posted": ["posted"],
                 "steps": [{"from": "held", "to": "posted", "policy": authority}],
             },
         });
         let limit = json!({
             "key": ["id"],
-            "moves": [{"control": "limit", "book": "clearing", "asset": "/asset", "to": "/to", "amount": "1000000000"}],
+            "moves": [
+                {
+                    "control": "limit",
+                    "book": "clearing",
+                    "asset": "/asset",
+                    "to": "/to",
+                    "amount": "1000000000",
+                },
+            ],
         });
         let [charge, limit] = [charge, limit].map(|mut keyed| {
             if keeper.is_some() {
@@ -84,10 +100,13 @@ impl Clearing {
         cluster.change_genesis(|genesis| {
             genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter]));
             genesis.books = serde_json::from_value(json!({"clearing": book})).expect("books");
-            genesis.record_types = serde_json::from_value(json!({"charge": charge, "limit": limit})).expect("types");
+            genesis.record_types =
+                serde_json::from_value(json!({"charge": charge, "limit": limit})).expect("types");
         });
         cluster.start_all();
-        let mut days = Vec::from_iter(successors(Some(Day::of(now()).next()), |day| day.previous()).take(DAYS));
+        let mut days = Vec::from_iter(
+            successors(Some(Day::of(now()).next()), |day| day.previous()).take(DAYS),
+        );
         days.reverse();
         Self { cluster, server: Postgres::start(), days }
     }
@@ -106,7 +125,9 @@ impl Clearing {
     }
 
     fn grant_credit(&self) {
-        let limits = |to: &str| ASSETS.map(|asset| json!({"id": format!("{to} {asset}"), "to": to, "asset": asset}));
+        let limits = |to: &str| {
+            ASSETS.map(|asset| json!({"id": format!("{to} {asset}"), "to": to, "asset": asset}))
+        };
         let file = self.write("limits.json", &json!(ACCOUNTS.map(limits).concat()).to_string());
         self.run(AUTHORITY, &["submit", &file, "--type", "limit"]);
     }
@@ -118,9 +139,22 @@ impl Clearing {
 
     fn hledger(&self, journal: &str) -> DailyBalances {
         let mut command = Command::new("hledger");
-        command.args(["balance", "--daily", "--historical", "--flat", "--empty", "--no-total", "--output-format=csv"]);
+        command.args([
+            "balance",
+            "--daily",
+            "--historical",
+            "--flat",
+            "--empty",
+            "--no-total",
+            "--output-format=csv",
+        ]);
         command.args(["--file", &self.write("clearing.journal", journal)]);
-        command.args(["--begin", &self.days[0].to_string(), "--end", &self.days[DAYS - 1].next().to_string()]);
+        command.args([
+            "--begin",
+            &self.days[0].to_string(),
+            "--end",
+            &self.days[DAYS - 1].next().to_string(),
+        ]);
         let table = run(&mut command).replace('"', "");
         let (heading, rows) = table.split_once('\n').expect("a heading");
         let mut balances = DailyBalances::default();
@@ -147,12 +181,16 @@ impl Clearing {
     fn compare(&self, charges: &Charges) -> DailyBalances {
         self.cluster.wait_agreed();
         let expected = self.hledger(&charges.journal());
-        let days = Vec::from_iter(self.days.iter().map(|day| format!("(date('{day}'))"))).join(", ");
+        let days =
+            Vec::from_iter(self.days.iter().map(|day| format!("(date('{day}'))"))).join(", ");
         let select = format!(
             "with days(day) as (values {days}) select day, account || ':' || asset, sum(amount)
              from ledger_movements join days on value_date <= day group by 1, 2"
         );
-        let rows = self.run(AUTHORITY, &["sql", &select, "--private", "--copy", "copy.sqlite", "--format", "csv"]);
+        let rows = self.run(
+            AUTHORITY,
+            &["sql", &select, "--private", "--copy", "copy.sqlite", "--format", "csv"],
+        );
         let sqlite = DailyBalances::of_rows(rows.lines().skip(1));
         self.mirror("--once");
         let postgres = DailyBalances::of_rows(self.server.query(&select).lines());
@@ -162,7 +200,11 @@ impl Clearing {
             assert_eq!(postgres.on(day), balances, "PostgreSQL on {day}");
             assert_eq!(self.listed(AUTHORITY, day, &[]), balances, "the authority's list on {day}");
             balances.retain(|account, _| account.starts_with("Org02"));
-            assert_eq!(self.listed(PARTY, day, &["--account", "Org02"]), balances, "the party's list on {day}");
+            assert_eq!(
+                self.listed(PARTY, day, &["--account", "Org02"]),
+                balances,
+                "the party's list on {day}"
+            );
         }
         expected
     }
@@ -191,13 +233,19 @@ fn agrees_with_hledger(keeper: Option<&str>) {
     }
     let last = clearing.compare(&charges);
     for (day, balances) in closed {
-        assert!(balances.values().any(|balance| *balance < Decimal::ZERO), "nobody owes anything on {day}");
+        assert!(
+            balances.values().any(|balance| *balance < Decimal::ZERO),
+            "nobody owes anything on {day}"
+        );
         assert_eq!(last.on(day), balances, "{day} was closed");
     }
     clearing.mirror("--verify");
     let counts = charges.counts;
     assert!(counts.amended > 0 && counts.cancelled > 0 && counts.deferred > 0, "{counts:?}");
-    figures::count("movements compared with hledger", clearing.server.query("select count(*) from ledger_movements"));
+    figures::count(
+        "movements compared with hledger",
+        clearing.server.query("select count(*) from ledger_movements"),
+    );
     figures::count("deferred steps", counts.deferred);
 }
 

@@ -1,5 +1,5 @@
-//! A network is about as fast without the validators that it can do without, whether they are gone or slow. Each figure is
-//! compared with that of the whole network just before.
+//! A network is about as fast without the validators that it can do without, whether they are gone
+//! or slow. Each figure is compared with that of the whole network just before.
 
 use std::{fs, process::Command, thread, time::Duration};
 
@@ -42,7 +42,11 @@ fn bench(cluster: &Cluster, extra: &[&str]) -> Value {
 /// The median and 99 of 100 at 100 a second, and how many are committed a second at most.
 fn measure(cluster: &Cluster) -> [f64; 3] {
     let (calm, most) = (bench(cluster, &["--rate", "100"]), bench(cluster, &[]));
-    [figure(&calm, "latency_p50_ms"), figure(&calm, "latency_p99_ms"), figure(&most, "committed_per_s")]
+    [
+        figure(&calm, "latency_p50_ms"),
+        figure(&calm, "latency_p99_ms"),
+        figure(&most, "committed_per_s"),
+    ]
 }
 
 fn leave(cluster: &mut Cluster, node: usize, how: Absence) {
@@ -55,8 +59,10 @@ fn leave(cluster: &mut Cluster, node: usize, how: Absence) {
         Absence::Pauses => {}
         Absence::Late => cluster.links().set(&[node], &all, Link { delay: DELAY, ..Link::OPEN }),
         Absence::SlowDisk => {
-            let (source, library) =
-                (root().join("integration/tests/long/speed/slow_disk.c"), cluster.node(node).join("slow.so"));
+            let (source, library) = (
+                root().join("integration/tests/long/speed/slow_disk.c"),
+                cluster.node(node).join("slow.so"),
+            );
             run(Command::new("cc").args(["-shared", "-fPIC", "-o"]).args([&library, &source]));
             assert_eq!(cluster.stop_node(node), 0);
             cluster.start_node_by(node, &["env", &format!("LD_PRELOAD={}", library.display())]);
@@ -65,7 +71,11 @@ fn leave(cluster: &mut Cluster, node: usize, how: Absence) {
         Absence::CatchingUp => {
             cluster.kill_node(node);
             fs::remove_dir_all(cluster.node(node).join("data/ledger")).expect("removed");
-            cluster.links().set(&all, &[node], Link { bytes_per_second: Some(100_000), ..Link::OPEN });
+            cluster.links().set(
+                &all,
+                &[node],
+                Link { bytes_per_second: Some(100_000), ..Link::OPEN },
+            );
             cluster.start_node(node);
         }
     }
@@ -73,11 +83,14 @@ fn leave(cluster: &mut Cluster, node: usize, how: Absence) {
 
 fn compare(nodes: usize, down: usize, how: Absence) -> Result<[f64; 3], String> {
     let mut cluster = match how {
-        Absence::CutOff | Absence::CatchingUp | Absence::Late => Cluster::init_apart(nodes, Mode::Bft)?,
+        Absence::CutOff | Absence::CatchingUp | Absence::Late => {
+            Cluster::init_apart(nodes, Mode::Bft)?
+        }
         _ => Cluster::init_with(nodes, Mode::Bft, &["--keys", "ed25519"]),
     };
     let file = cluster.user("trader").join("user.yaml");
-    let mut trader: Value = yaml_serde::from_slice(&fs::read(&file).expect("its file")).expect("YAML");
+    let mut trader: Value =
+        yaml_serde::from_slice(&fs::read(&file).expect("its file")).expect("YAML");
     trader["nodes"].as_array_mut().expect("its nodes").truncate(nodes - down);
     fs::write(&file, trader.to_string()).expect("written");
     cluster.start_all();
@@ -96,7 +109,9 @@ fn compare(nodes: usize, down: usize, how: Absence) -> Result<[f64; 3], String> 
         measuring.join().expect("it ends")
     });
     let [median, tail, rate] = [0, 1, 2].map(|at| without[at] / whole[at]);
-    println!("{down} of {nodes} {how:?}: {without:?} beside {whole:?}: {median:.2}, {tail:.2}, {rate:.2}");
+    println!(
+        "{down} of {nodes} {how:?}: {without:?} beside {whole:?}: {median:.2}, {tail:.2}, {rate:.2}"
+    );
     Ok([median, tail, rate])
 }
 

@@ -1,5 +1,5 @@
-//! Performance targets of `minidlt bench` for four nodes on two cores: throughput, latency, memory, and the start of a
-//! node with a long chain.
+//! Performance targets of `minidlt bench` for four nodes on two cores: throughput, latency, memory,
+//! and the start of a node with a long chain.
 
 use std::{
     fs,
@@ -24,7 +24,11 @@ pub fn bench(name: &str, duration: &str, extra: &[&str]) -> Value {
 pub fn figures_of(name: &str, flags: &[&str]) -> Value {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("bench.json");
-    run(Command::new(binary()).args(["bench", "--json"]).arg(&file).args(flags).current_dir(directory.path()));
+    run(Command::new(binary())
+        .args(["bench", "--json"])
+        .arg(&file)
+        .args(flags)
+        .current_dir(directory.path()));
     let json = fs::read_to_string(&file).expect("the bench writes its figures");
     println!("{name}: {json}");
     serde_json::from_str(&json).expect("JSON")
@@ -53,7 +57,8 @@ fn bench_meets_its_performance_targets() {
 #[test]
 fn five_checks_cost_at_most_a_tenth_of_the_keyed_rate() {
     let flags = ["--keys", "ed25519", "--keyed", "--checks"];
-    let [plain, checked] = [bench("keyed records", "10s", &flags[..3]), bench("with checks", "10s", &flags)];
+    let [plain, checked] =
+        [bench("keyed records", "10s", &flags[..3]), bench("with checks", "10s", &flags)];
     assert_eq!(figure(&checked, "failed"), 0.0, "{checked}");
     let ratio = figure(&checked, "committed_per_s") / figure(&plain, "committed_per_s");
     Aim::AtLeast(0.9).report("rate with five checks to that without", ratio);
@@ -64,8 +69,10 @@ fn settlements_succeed_and_are_executed_quickly() {
     let modules = built().to_str().expect("a path of text");
     let settled = bench("settlements", "20s", &["--contract", "settlement", "--modules", modules]);
     assert_eq!(figure(&settled, "failed"), 0.0, "{settled}");
-    Aim::AtLeast(0.25).report("rate of settlements to that of signature checks alone", figure(&settled, "ratio"));
-    Aim::AtMost(50.0).report("executing a settlement on a node, us", figure(&settled, "execute_cpu_us"));
+    Aim::AtLeast(0.25)
+        .report("rate of settlements to that of signature checks alone", figure(&settled, "ratio"));
+    Aim::AtMost(50.0)
+        .report("executing a settlement on a node, us", figure(&settled, "execute_cpu_us"));
 }
 
 fn report_memory(load: &str, bench: &Value) {
@@ -74,7 +81,10 @@ fn report_memory(load: &str, bench: &Value) {
             .map(|key| figure(bench, &format!("node{node}_{key}")));
         Aim::AtMost(400.0).report(&format!("{load}, peak memory of node {node}, MiB"), peak);
         // The database's write buffers grow and shrink by up to 64 MiB.
-        Aim::AtMost(48.0).report(&format!("{load}, growth of node {node} in the second half, MiB"), end - halfway);
+        Aim::AtMost(48.0).report(
+            &format!("{load}, growth of node {node} in the second half, MiB"),
+            end - halfway,
+        );
     }
 }
 
@@ -84,7 +94,10 @@ fn node_with_100_000_transactions_is_ready_within_two_seconds() {
     let file = cluster.directory.path().join("records.jsonl");
     let lines: String = (0..100_000).map(|i| format!("{{\"number\": {i}}}\n")).collect();
     fs::write(&file, lines).expect("the records are written");
-    run(Command::new(binary()).args(["submit", "--wait", "--as"]).arg(cluster.user("trader")).arg(&file));
+    run(Command::new(binary())
+        .args(["submit", "--wait", "--as"])
+        .arg(cluster.user("trader"))
+        .arg(&file));
     assert_eq!(cluster.stop_node(0), 0);
     let start = Instant::now();
     cluster.start_node(0);

@@ -9,8 +9,10 @@ fn day(trades: usize, flags: &str) -> f64 {
     let trades = size(trades / 10, trades);
     let flags = format!("--day --keys ed25519 --trades {trades} {flags}");
     let figures = figures_of(&flags, &Vec::from_iter(flags.split_whitespace()));
-    Aim::AtMost(500.0)
-        .report(&format!("peak memory of {}, MiB", flags.trim_end()), figure(&figures, "peak_memory_mib"));
+    Aim::AtMost(500.0).report(
+        &format!("peak memory of {}, MiB", flags.trim_end()),
+        figure(&figures, "peak_memory_mib"),
+    );
     figure(&figures, "trades_per_s")
 }
 
@@ -24,7 +26,8 @@ fn private_day_keeps_most_of_the_public_rate() {
 fn day_of_200_000_trades_keeps_its_rate_in_500_mib() {
     for flags in ["", "--private"] {
         let ratio = day(200_000, flags) / day(20_000, flags);
-        Aim::AtLeast(0.8).report(format!("rate of a long day to that of a usual one {flags}").trim_end(), ratio);
+        Aim::AtLeast(0.8)
+            .report(format!("rate of a long day to that of a usual one {flags}").trim_end(), ratio);
     }
 }
 

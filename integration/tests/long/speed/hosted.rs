@@ -16,13 +16,20 @@ fn admit(cluster: &Cluster, count: usize) {
     let mut clients = [0, 1, 2, 3].map(|node| Client::new(cluster, node, ADMINS[node]).patient());
     for number in 0..count {
         let key = |kind| {
-            SecretKey::from_bytes(&std::array::from_fn(|at| [kind, number as u8, (number >> 8) as u8][at % 3]))
-                .expect("a key")
+            SecretKey::from_bytes(&std::array::from_fn(|at| {
+                [kind, number as u8, (number >> 8) as u8][at % 3]
+            }))
+            .expect("a key")
         };
         let host = &admins[number % 4];
         let request = json!({
-            "network": host.network, "created": now(), "organisation": format!("Farm{number}"), "admin": "admin",
-            "admin_key": key(1).public_key(), "host": host.identity.organisation, "recovery_key": key(2).public_key(),
+            "network": host.network,
+            "created": now(),
+            "organisation": format!("Farm{number}"),
+            "admin": "admin",
+            "admin_key": key(1).public_key(),
+            "host": host.identity.organisation,
+            "recovery_key": key(2).public_key(),
         });
         let request: JoinRequest = serde_json::from_value(request).expect("a request");
         let join = Join { signature: key(1).sign(&request.statement()), request };
@@ -40,7 +47,10 @@ fn thousand_hosted_members_cost_little() {
     let [plain, hosting] = [(); 2].map(|()| Cluster::start(4, Mode::Bft));
     admit(&hosting, 1_000);
     let rate = |cluster: &Cluster| {
-        figure(&bench("hosted", "5s", &["--network", &cluster.network().display().to_string()]), "committed_per_s")
+        figure(
+            &bench("hosted", "5s", &["--network", &cluster.network().display().to_string()]),
+            "committed_per_s",
+        )
     };
     let mut ratios = [(); 3].map(|()| rate(&hosting) / rate(&plain));
     ratios.sort_by(f64::total_cmp);

@@ -20,13 +20,21 @@ fn full_inbox_opens_at_once() {
 
     let mut command = Command::new("node");
     command.arg(root().join("node/console/test/full-inbox.mjs")).arg(proposals.to_string());
-    let output = command.env("TEST_USER", cluster.user("trader")).stderr(Stdio::inherit()).output().expect("Node.js");
+    let output = command
+        .env("TEST_USER", cluster.user("trader"))
+        .stderr(Stdio::inherit())
+        .output()
+        .expect("Node.js");
     assert!(output.status.success(), "the inbox was not measured");
     let said = String::from_utf8_lossy(&output.stdout);
     let [_, shown_ms] = ["inbox_answer_ms", "inbox_shown_ms"].map(|name| {
-        let figure = said.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok()).expect(name);
+        let figure = said
+            .lines()
+            .find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok())
+            .expect(name);
         figures::count(name, figure);
         figure
     });
-    Aim::AtMost(300.0).report(&format!("showing an inbox of {proposals} proposals, ms"), shown_ms as f64);
+    Aim::AtMost(300.0)
+        .report(&format!("showing an inbox of {proposals} proposals, ms"), shown_ms as f64);
 }

@@ -1,7 +1,8 @@
-//! The effect of a large state on commits. Two clusters settle trades at full speed, and one of them has many more keys
-//! in its state. They take turns, since the machine's speed varies.
+//! The effect of a large state on commits. Two clusters settle trades at full speed, and one of
+//! them has many more keys in its state. They take turns, since the machine's speed varies.
 //!
-//! An ordinary run adds 20,000 keys. With `TEST_LONG=1` it adds 1,000,000, which takes some minutes.
+//! An ordinary run adds 20,000 keys. With `TEST_LONG=1` it adds 1,000,000, which takes some
+//! minutes.
 
 use std::{
     fs,
@@ -49,13 +50,17 @@ fn fill(cluster: &Cluster, keys: usize) {
         let mut body = author.body(call as u64, &json!({}));
         let arguments = Some(Content::from_json(&json!(format!("{call:06}"))));
         let [contract, function] = ["fill"; 2].map(|name| name.parse().expect("a name"));
-        body.operation =
-            Operation::Invoke(Invoke { contract, function, arguments, fuel: MAX_FUEL, needs: None }.into());
+        body.operation = Operation::Invoke(
+            Invoke { contract, function, arguments, fuel: MAX_FUEL, needs: None }.into(),
+        );
         let (mut status, mut answer) = (0, String::new());
-        minidlt_integration::until("the organisation's share of the processor allows the call", || {
-            (status, answer) = client.submit(&author.sign(&body), WAIT).expect("an answer");
-            status != 429
-        });
+        minidlt_integration::until(
+            "the organisation's share of the processor allows the call",
+            || {
+                (status, answer) = client.submit(&author.sign(&body), WAIT).expect("an answer");
+                status != 429
+            },
+        );
         let answer: Value = serde_json::from_str(&answer).expect("JSON");
         assert!(status == 200 && answer["result"]["status"] == "returned", "{status}: {answer}");
     }
@@ -66,14 +71,17 @@ fn fill(cluster: &Cluster, keys: usize) {
 fn settled(cluster: &Cluster, modules: &Path, duration: &str) -> f64 {
     let file = cluster.directory.path().join("bench.json");
     let mut bench = program(&[]);
-    bench.args(["bench", "--contract", "settlement", "--duration", duration, "--modules"]).arg(modules);
+    bench
+        .args(["bench", "--contract", "settlement", "--duration", duration, "--modules"])
+        .arg(modules);
     run(bench.arg("--network").arg(cluster.network()).arg("--json").arg(&file));
     let figures = fs::read_to_string(&file).expect("the bench writes its figures");
     let figures: Value = serde_json::from_str(&figures).expect("JSON");
     figures["committed_per_s"].as_f64().expect("a figure")
 }
 
-/// Whole blocks are counted, so single figures differ by steps of some hundredths, and so would their median.
+/// Whole blocks are counted, so single figures differ by steps of some hundredths, and so would
+/// their median.
 fn mean(figures: &[f64]) -> f64 {
     figures.iter().sum::<f64>() / figures.len() as f64
 }
@@ -88,7 +96,8 @@ fn large_state_hardly_slows_commits() {
     deploy(&clusters[1], "fill", &wat::parse_str(FILL).expect("WebAssembly"));
     fill(&clusters[1], keys);
     let mut settlements = [vec![], vec![]];
-    // The first round is printed but not counted: the databases still compact the keys that were written.
+    // The first round is printed but not counted: the databases still compact the keys that were
+    // written.
     for _ in 0..=rounds {
         for (cluster, settlements) in clusters.iter().zip(&mut settlements) {
             settlements.push(settled(cluster, modules, duration));
@@ -100,6 +109,9 @@ fn large_state_hardly_slows_commits() {
     Aim::AtMost(1.2).report(&format!("slowdown of a settlement by {keys} more keys"), few / many);
     for (cluster, state) in clusters.iter().zip(["small", "large"]) {
         assert_eq!(cluster.metric(0, "minidlt_transactions_failed_total"), 0.0, "all are settled");
-        MEMORY.report(&format!("peak memory with a {state} state, MiB"), cluster.peak_memory(0) as f64);
+        MEMORY.report(
+            &format!("peak memory with a {state} state, MiB"),
+            cluster.peak_memory(0) as f64,
+        );
     }
 }

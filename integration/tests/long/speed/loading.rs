@@ -36,22 +36,33 @@ fn python_and_typescript_load_nearly_as_fast_as_the_command_line() {
         command
     });
     let python = seconds("python", || other(&python, &["-c", PYTHON]));
-    let typescript = seconds("typescript", || other("node", &["--input-type=module", "-e", TYPESCRIPT]));
+    let typescript =
+        seconds("typescript", || other("node", &["--input-type=module", "-e", TYPESCRIPT]));
     let aim = Aim::AtMost(1.5);
     aim.report("loading time of Python to that of the command line", python / command_line);
     aim.report("loading time of TypeScript to that of the command line", typescript / command_line);
 }
 
-/// The time of a whole process that loads 50,000 rows into a new network. It gets the user's directory and the file.
+/// The time of a whole process that loads 50,000 rows into a new network. It gets the user's
+/// directory and the file.
 fn seconds(name: &str, command: impl Fn() -> Command) -> f64 {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let types = json!({"lot": {"schema": {"type": "object"}, "keyed": {"key": ["number"]}}});
-    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.change_genesis(|genesis| {
+        genesis.record_types = serde_json::from_value(types).expect("types")
+    });
     cluster.start_all();
     let file = cluster.directory.path().join("lots.json");
     // Python compiles the module on its first run on a machine.
     let [_, took] = [0..1, 1..50_001].map(|numbers| {
-        let row = |at| json!({"number": format!("L-{at}"), "product": "wheat", "kg": at, "made": "2026-08-03"});
+        let row = |at| {
+            json!({
+                "number": format!("L-{at}"),
+                "product": "wheat",
+                "kg": at,
+                "made": "2026-08-03",
+            })
+        };
         fs::write(&file, Value::from_iter(numbers.clone().map(row)).to_string()).expect("written");
         let began = Instant::now();
         let said = run(command().arg(cluster.user("trader")).arg(&file));

@@ -12,18 +12,28 @@ const TABLES: [&str; 3] = ["ledger_blocks", "ledger_transactions", "ledger_recor
 
 #[test]
 fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
-    let (mut cluster, server) = (Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]), Postgres::start());
+    let (mut cluster, server) =
+        (Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]), Postgres::start());
     cluster.start_all();
-    let bench =
-        |flags: &str| run(program(&[]).arg("bench").args(flags.split(' ')).arg("--network").arg(cluster.network()));
+    let bench = |flags: &str| {
+        run(program(&[])
+            .arg("bench")
+            .args(flags.split(' '))
+            .arg("--network")
+            .arg(cluster.network()))
+    };
     // Each record has a transaction of its own, and so two rows.
     let mut committed = 0;
     while committed < figures::size(50_000, 1_000_000) as u64 {
         let said = bench("--duration 6s");
-        committed +=
-            said.lines().find_map(|line| line.strip_prefix("committed ")?.trim().parse::<u64>().ok()).expect("a count");
+        committed += said
+            .lines()
+            .find_map(|line| line.strip_prefix("committed ")?.trim().parse::<u64>().ok())
+            .expect("a count");
     }
-    until("the node is idle", || cluster.get(0, "/v1/status")["indexes"]["height"] == cluster.height(0));
+    until("the node is idle", || {
+        cluster.get(0, "/v1/status")["indexes"]["height"] == cluster.height(0)
+    });
 
     let mut command = program(&[]);
     command
@@ -33,7 +43,8 @@ fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
     let (began, mut mirror) = (Instant::now(), Foreground::start(command));
     mirror.wait_for("has all blocks", Duration::from_secs(600));
     let took = began.elapsed();
-    let (records, peak_mib) = (number(&server, "select count(*) from ledger_records"), mirror.peak_memory());
+    let (records, peak_mib) =
+        (number(&server, "select count(*) from ledger_records"), mirror.peak_memory());
 
     let file = |table: &str| cluster.directory.path().join(table).display().to_string();
     for table in TABLES {
@@ -41,13 +52,17 @@ fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
         server.query(&format!("\\copy {table} to {}", file(table)));
     }
     let began = Instant::now();
-    TABLES.iter().for_each(|table| drop(server.query(&format!("\\copy plain_{table} from {}", file(table)))));
+    TABLES.iter().for_each(|table| {
+        drop(server.query(&format!("\\copy plain_{table} from {}", file(table))))
+    });
     let (rate, plain) = (records / took.as_secs_f64(), records / began.elapsed().as_secs_f64());
     server.administer("checkpoint");
 
     let before = cluster.height(0);
     bench("--rate 100 --duration 15s");
-    until("it has all", || number(&server, "select max(height) from ledger_blocks") == cluster.height(0) as f64);
+    until("it has all", || {
+        number(&server, "select max(height) from ledger_blocks") == cluster.height(0) as f64
+    });
     // From the time in the header, which is before the commit.
     let delay = "extract(epoch from pg_xact_commit_timestamp(t.xmin) - b.created) * 1000";
     let p99 = format!(

@@ -10,7 +10,10 @@ use crate::bench::{bench, figure};
 
 fn measure(flags: &[&str]) -> Value {
     let figures = bench(&flags.join(" "), "10s", &[&["--keys", "ed25519"], flags].concat());
-    assert!(figure(&figures, "failed") == 0.0 && figure(&figures, "committed_per_s") > 0.0, "{figures}");
+    assert!(
+        figure(&figures, "failed") == 0.0 && figure(&figures, "committed_per_s") > 0.0,
+        "{figures}"
+    );
     figures
 }
 
@@ -40,9 +43,18 @@ fn dated_moves_on_credit_keep_the_rate_of_other_moves() {
 
 #[test]
 fn batched_moves_are_twice_as_fast_as_the_settlement_contract() {
-    let contract = measure(&["--contract", "settlement", "--modules", built().to_str().expect("a path of text")]);
+    let contract = measure(&[
+        "--contract",
+        "settlement",
+        "--modules",
+        built().to_str().expect("a path of text"),
+    ]);
     let moves = measure(&["--moves", "--records-per-transaction", "100"]);
-    report("moves to settlements", vec![figure(&moves, "records_per_s") / figure(&contract, "committed_per_s")], 2.0);
+    report(
+        "moves to settlements",
+        vec![figure(&moves, "records_per_s") / figure(&contract, "committed_per_s")],
+        2.0,
+    );
 }
 
 #[test]
@@ -57,6 +69,8 @@ fn million_accounts_fit_in_500_mib() {
 fn single_transaction_does_not_wait_for_a_keyed_load() {
     let figures = measure(&["--keyed", "--records-per-transaction", "100", "--probe"]);
     assert_eq!(figures["probe_count"], 200, "{figures}");
-    Aim::AtMost(300.0).report("peak memory under a keyed load, MiB", figure(&figures, "node0_peak_memory_mib"));
-    Aim::AtMost(300.0).report("p99 latency beside a keyed load, ms", figure(&figures, "probe_p99_ms"));
+    Aim::AtMost(300.0)
+        .report("peak memory under a keyed load, MiB", figure(&figures, "node0_peak_memory_mib"));
+    Aim::AtMost(300.0)
+        .report("p99 latency beside a keyed load, ms", figure(&figures, "probe_p99_ms"));
 }

@@ -16,18 +16,28 @@ fn in_postgres(server: &Postgres, spread: usize, (clients, batch): (usize, usize
     server.administer("checkpoint");
     let script = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&script, format!("select transfer({batch}, {spread})")).expect("written");
-    let (before, flags) =
-        (server.cpu_seconds(), format!("--no-vacuum --protocol prepared --time {SECONDS} --client {clients} --file"));
+    let (before, flags) = (
+        server.cpu_seconds(),
+        format!("--no-vacuum --protocol prepared --time {SECONDS} --client {clients} --file"),
+    );
     run(server.pgbench().args(flags.split(' ')).arg(script.path()));
     let cpu = server.cpu_seconds() - before;
-    assert_eq!(server.query("select avg(balance) = 100000000000 and min(balance) < max(balance) from accounts"), "t");
+    assert_eq!(
+        server.query(
+            "select avg(balance) = 100000000000 and min(balance) < max(balance) from accounts"
+        ),
+        "t"
+    );
     let count: f64 = server.query("select count(*) from transfers").parse().expect("a number");
     [count / f64::from(SECONDS), count / cpu]
 }
 
 fn in_ledger(nodes: &str, flags: &[&str]) -> [f64; 2] {
-    let flags =
-        [&["--keys", "ed25519", "--moves", "--records-per-transaction", "100", "--nodes", nodes], flags].concat();
+    let flags = [
+        &["--keys", "ed25519", "--moves", "--records-per-transaction", "100", "--nodes", nodes],
+        flags,
+    ]
+    .concat();
     let figures = bench("moves", &format!("{SECONDS}s"), &flags);
     assert_eq!(figures["failed"], 0.0);
     let rate = figure(&figures, "records_per_s");
@@ -42,13 +52,16 @@ fn moves_take_at_most_four_times_the_processor_time_of_postgresql() {
     }
     server.kill();
     server.resume();
-    for (accounts, spread, flags) in [("uniform", 1_000, &[][..]), ("busy", 1, &["--busy-account"])] {
+    for (accounts, spread, flags) in [("uniform", 1_000, &[][..]), ("busy", 1, &["--busy-account"])]
+    {
         let theirs = BATCHES.map(|batches| in_postgres(&server, spread, batches));
         let ours = ["1", "4"].map(|nodes| in_ledger(nodes, flags));
         println!(
-            "{accounts}, [a second, a second of CPU]: PostgreSQL with {BATCHES:?} {theirs:.0?}; 1 and 4 nodes {ours:.0?}"
+            "{accounts}, [a second, a second of CPU]: PostgreSQL with {BATCHES:?} {theirs:.0?}; 1 \
+             and 4 nodes {ours:.0?}"
         );
         let ratio = theirs[0][1].max(theirs[1][1]) / ours[1][1];
-        Aim::AtMost(4.0).report(&format!("processor time of a move to that in PostgreSQL, {accounts}"), ratio);
+        Aim::AtMost(4.0)
+            .report(&format!("processor time of a move to that in PostgreSQL, {accounts}"), ratio);
     }
 }

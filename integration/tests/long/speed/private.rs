@@ -1,4 +1,5 @@
-//! How fast the records of a private type are loaded and found, and how fast they move private books.
+//! How fast the records of a private type are loaded and found, and how fast they move private
+//! books.
 
 use std::{
     fs,
@@ -21,13 +22,18 @@ const MEMORY_MIB: Aim = Aim::AtMost(500.0);
 
 fn start(nodes: usize, holders: &[&str]) -> Cluster {
     let mut cluster = Cluster::init(nodes, Mode::Bft);
-    let fields = ["number", "seller", "buyer", "account", "amount"].map(|field| (field, json!({"type": "string"})));
+    let fields = ["number", "seller", "buyer", "account", "amount"]
+        .map(|field| (field, json!({"type": "string"})));
     let schema = json!({"properties": Value::from_iter(fields)});
-    let mut types = json!({"invoice": {"schema": schema, "keyed": {"key": ["number"]}, "indexes": ["account"]}});
+    let mut types = json!({
+        "invoice": {"schema": schema, "keyed": {"key": ["number"]}, "indexes": ["account"]},
+    });
     if !holders.is_empty() {
         types["invoice"]["keyed"]["private"] = json!({"holders": holders});
     }
-    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.change_genesis(|genesis| {
+        genesis.record_types = serde_json::from_value(types).expect("types")
+    });
     cluster.start_all();
     let connected = || expect(&cluster, "admin", "status", 0, &[]).matches(": connected").count();
     until("the gateway is connected with all", || connected() == nodes - 1);
@@ -36,11 +42,21 @@ fn start(nodes: usize, holders: &[&str]) -> Cluster {
 
 /// The time of the whole command. The rows alternate between three buyers.
 fn load(cluster: &Cluster, numbers: Range<usize>) -> Duration {
-    let row = |at: usize| format!("INV-{at},Org01,Org0{},A-{},{at}.50\n", 2 + at % 3, at % ACCOUNTS);
-    let sheet = format!("number,seller,buyer,account,amount\n{}", String::from_iter(numbers.clone().map(row)));
+    let row =
+        |at: usize| format!("INV-{at},Org01,Org0{},A-{},{at}.50\n", 2 + at % 3, at % ACCOUNTS);
+    let sheet = format!(
+        "number,seller,buyer,account,amount\n{}",
+        String::from_iter(numbers.clone().map(row))
+    );
     fs::write(cluster.directory.path().join("invoices.csv"), sheet).expect("written");
     let began = Instant::now();
-    expect(cluster, "trader", "submit invoices.csv --type invoice", 0, &[&format!("{} new", numbers.len())]);
+    expect(
+        cluster,
+        "trader",
+        "submit invoices.csv --type invoice",
+        0,
+        &[&format!("{} new", numbers.len())],
+    );
     began.elapsed()
 }
 
@@ -57,23 +73,30 @@ fn private_rows_load_at_two_fifths_of_the_public_rate() {
 #[test]
 fn many_private_records_are_found_quickly_in_bounded_memory() {
     const SHEET: usize = 100_000;
-    let records = figures::knob("TEST_PRIVATE_RECORDS", figures::size(20_000, 1_000_000) as u64) as usize;
+    let records =
+        figures::knob("TEST_PRIVATE_RECORDS", figures::size(20_000, 1_000_000) as u64) as usize;
     let cluster = start(1, &["/seller"]);
     for first in (0..records).step_by(SHEET) {
         figures::time("private_sheet", load(&cluster, first..records.min(first + SHEET)));
         println!("peak so far: {} MiB", cluster.peak_memory(0));
     }
-    until("all are indexed", || cluster.request(0, "trader", "/v1/records/invoice?limit=1", &[]).0 == 200);
+    until("all are indexed", || {
+        cluster.request(0, "trader", "/v1/records/invoice?limit=1", &[]).0 == 200
+    });
 
     let (mut client, mut random) = (Client::new(&cluster, 0, "trader").patient(), Random::seeded());
-    // Returns the 95th percentile. Each path ends with a random number, and its answer has at least `least` records.
+    // Returns the 95th percentile. Each path ends with a random number, and its answer has at least
+    // `least` records.
     let mut measure = |name: &str, path: &str, bound: usize, least: usize| {
         let mut times = [(); 200].map(|()| {
             let head = format!("GET /v1/records/invoice{path}{} HTTP/1.1\r\n", random.below(bound));
             let began = Instant::now();
             let (status, body) = client.request(&head, &[], PATIENCE).expect("an answer");
             let took = began.elapsed();
-            assert!(status == 200 && body.matches("\"private_id\"").count() >= least, "{head}: {body}");
+            assert!(
+                status == 200 && body.matches("\"private_id\"").count() >= least,
+                "{head}: {body}"
+            );
             took
         });
         times.sort();
@@ -83,7 +106,8 @@ fn many_private_records_are_found_quickly_in_bounded_memory() {
         times[189]
     };
     let lookup = measure("lookup", "/INV-", records, 1);
-    let page = measure("page", "?limit=100&where=account:eq:A-", ACCOUNTS, (records / ACCOUNTS).min(100));
+    let page =
+        measure("page", "?limit=100&where=account:eq:A-", ACCOUNTS, (records / ACCOUNTS).min(100));
     let memory = cluster.peak_memory(0);
     figures::count("private_records", records);
     report_time("p95 of a private lookup", lookup, Duration::from_millis(10));
@@ -91,18 +115,37 @@ fn many_private_records_are_found_quickly_in_bounded_memory() {
     MEMORY_MIB.report("peak memory with private records, MiB", memory as f64);
 }
 
-/// Four nodes with the private types `note` and `payment`, which have the same holders. Only `payment` moves a book.
+/// Four nodes with the private types `note` and `payment`, which have the same holders. Only
+/// `payment` moves a book.
 fn start_with_keeper() -> Cluster {
     let mut cluster = Cluster::init(4, Mode::Bft);
-    let fields = ["number", "seller", "buyer", "amount"].map(|field| (field, json!({"type": "string"})));
-    let (schema, private) =
-        (json!({"properties": Value::from_iter(fields)}), json!({"holders": ["/seller", "/buyer", "Org04"]}));
-    let of = |moves: Value| json!({"schema": schema, "keyed": {"key": ["number"], "private": private, "moves": moves}});
+    let fields =
+        ["number", "seller", "buyer", "amount"].map(|field| (field, json!({"type": "string"})));
+    let (schema, private) = (
+        json!({"properties": Value::from_iter(fields)}),
+        json!({"holders": ["/seller", "/buyer", "Org04"]}),
+    );
+    let of = |moves: Value| {
+        json!({
+            "schema": schema,
+            "keyed": {"key": ["number"], "private": private, "moves": moves},
+        })
+    };
     let issue = json!({"book": "cash", "asset": "EUR", "to": "/seller", "amount": "/amount"});
-    let pay = json!({"book": "cash", "asset": "EUR", "from": "/seller", "to": "/buyer", "amount": "/amount"});
+    let pay = json!({
+        "book": "cash",
+        "asset": "EUR",
+        "from": "/seller",
+        "to": "/buyer",
+        "amount": "/amount",
+    });
     let note = json!({"schema": schema, "keyed": {"key": ["number"], "private": private}});
     let types = json!({"note": note, "issue": of(json!([issue])), "payment": of(json!([pay]))});
-    let book = json!({"decimals": 2, "keeper": "Org04", "issue": {"organisation": "Org01", "role": "submitter"}});
+    let book = json!({
+        "decimals": 2,
+        "keeper": "Org04",
+        "issue": {"organisation": "Org01", "role": "submitter"},
+    });
     cluster.change_genesis(|genesis| {
         genesis.books = serde_json::from_value(json!({"cash": book})).expect("books");
         genesis.record_types = serde_json::from_value(types).expect("types");
@@ -111,15 +154,23 @@ fn start_with_keeper() -> Cluster {
     until("the gateway is connected with all", || {
         expect(&cluster, "admin", "status", 0, &[]).matches(": connected").count() >= 3
     });
-    fs::write(cluster.directory.path().join("issue.csv"), "number,seller,amount\nI,Org01,9000000000\n")
-        .expect("written");
+    fs::write(
+        cluster.directory.path().join("issue.csv"),
+        "number,seller,amount\nI,Org01,9000000000\n",
+    )
+    .expect("written");
     expect(&cluster, "trader", "submit issue.csv --type issue", 0, &["1 new"]);
     cluster
 }
 
 /// The rows alternate between two buyers, each with 500 accounts.
 fn payment(at: usize) -> [String; 4] {
-    [format!("P-{at}"), "Org01".into(), format!("Org0{}/{}", 2 + at % 2, at % 1_000), format!("{}.50", at % 100)]
+    [
+        format!("P-{at}"),
+        "Org01".into(),
+        format!("Org0{}/{}", 2 + at % 2, at % 1_000),
+        format!("{}.50", at % 100),
+    ]
 }
 
 #[test]
@@ -128,10 +179,19 @@ fn private_moves_keep_three_fifths_of_the_private_rate() {
     let sheet = String::from_iter((0..ROWS).map(|at| payment(at).join(",") + "\n"));
     let [notes, payments] = ["note", "payment"].map(|of| {
         let cluster = start_with_keeper();
-        fs::write(cluster.directory.path().join("rows.csv"), format!("number,seller,buyer,amount\n{sheet}"))
-            .expect("written");
+        fs::write(
+            cluster.directory.path().join("rows.csv"),
+            format!("number,seller,buyer,amount\n{sheet}"),
+        )
+        .expect("written");
         let began = Instant::now();
-        expect(&cluster, "trader", &format!("submit rows.csv --type {of}"), 0, &[&format!("{ROWS} new")]);
+        expect(
+            &cluster,
+            "trader",
+            &format!("submit rows.csv --type {of}"),
+            0,
+            &[&format!("{ROWS} new")],
+        );
         figures::time(&format!("load_{of}"), began.elapsed());
         began.elapsed()
     });
@@ -145,9 +205,13 @@ fn decision_arrives_within_three_latencies_of_a_private_record() {
     const EVERY: Duration = Duration::from_millis(10);
     let [note, decided] = ["note", "payment"].map(|of| {
         let cluster = start_with_keeper();
-        let mut author =
-            PrivateAuthor::new(Author::of(&cluster, "trader"), Client::new(&cluster, 0, "trader").patient());
-        let content = |at| Value::from_iter(["number", "seller", "buyer", "amount"].into_iter().zip(payment(at)));
+        let mut author = PrivateAuthor::new(
+            Author::of(&cluster, "trader"),
+            Client::new(&cluster, 0, "trader").patient(),
+        );
+        let content = |at| {
+            Value::from_iter(["number", "seller", "buyer", "amount"].into_iter().zip(payment(at)))
+        };
         let rows = author.compare(of, &Vec::from_iter((0..600).map(content)), false).expect("rows");
         let all = Vec::from_iter(rows.chunks(1).map(|row| author.sign(of, row, []).1));
         let (began, all, cluster) = (Instant::now() + Duration::from_millis(200), &all, &cluster);
@@ -163,14 +227,18 @@ fn decision_arrives_within_three_latencies_of_a_private_record() {
             Vec::from_iter((first..all.len()).step_by(SENDERS).map(latency))
         };
         let mut times = thread::scope(|scope| {
-            let senders = Vec::from_iter((0..SENDERS).map(|first| scope.spawn(move || send(first))));
+            let senders =
+                Vec::from_iter((0..SENDERS).map(|first| scope.spawn(move || send(first))));
             Vec::from_iter(senders.into_iter().flat_map(|sender| sender.join().expect("it ends")))
         });
         times.sort();
         figures::count(&format!("latency_{of}_median_us"), times[times.len() / 2].as_micros());
         times[times.len() / 2]
     });
-    Aim::AtMost(3.0).report("latency of a decision to that of a private record", decided.div_duration_f64(note));
+    Aim::AtMost(3.0).report(
+        "latency of a decision to that of a private record",
+        decided.div_duration_f64(note),
+    );
 }
 
 /// Waits without the usual limit of time, which is too short for these sizes.
@@ -192,17 +260,24 @@ fn wiped_node_fetches_its_private_records() {
     cluster.wait_agreed();
     cluster.kill_node(0);
     // Only the vote log stays: without it, the node would wait for two more blocks.
-    for entry in fs::read_dir(cluster.node(0).join("data")).expect("a directory").map(|entry| entry.expect("an entry"))
+    for entry in fs::read_dir(cluster.node(0).join("data"))
+        .expect("a directory")
+        .map(|entry| entry.expect("an entry"))
     {
         if !entry.file_name().to_string_lossy().starts_with("signer-") {
-            fs::remove_dir_all(entry.path()).or_else(|_| fs::remove_file(entry.path())).expect("removed");
+            fs::remove_dir_all(entry.path())
+                .or_else(|_| fs::remove_file(entry.path()))
+                .expect("removed");
         }
     }
     let fetched = time_until_ready(&mut cluster, 0);
     expect(&cluster, "admin", "private missing", 0, &["lacks nothing"]);
     figures::time("recovery_load", loaded);
     figures::time("recovery_fetch", fetched);
-    Aim::AtLeast(1.0).report("rate of fetching private records to that of loading", loaded.div_duration_f64(fetched));
+    Aim::AtLeast(1.0).report(
+        "rate of fetching private records to that of loading",
+        loaded.div_duration_f64(fetched),
+    );
     figures::count("recovery_peak_mib", cluster.peak_memory(0));
 }
 
@@ -216,5 +291,8 @@ fn node_with_a_million_private_records_restarts() {
     let took = time_until_ready(&mut cluster, 0);
     report_time("restart with a million private records", took, Duration::from_secs(10));
     expect(&cluster, "trader", "record show invoice INV-999999", 0, &["999999.50"]);
-    MEMORY_MIB.report("peak memory after a restart with private records, MiB", cluster.peak_memory(0) as f64);
+    MEMORY_MIB.report(
+        "peak memory after a restart with private records, MiB",
+        cluster.peak_memory(0) as f64,
+    );
 }

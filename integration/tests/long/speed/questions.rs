@@ -1,6 +1,7 @@
 //! The latency of queries while the cluster commits. One of four nodes gets 100 queries a second.
 //!
-//! By default there are 20,000 transactions. With `TEST_LONG=1` there are 1,000,000, which take some minutes to submit.
+//! By default there are 20,000 transactions. With `TEST_LONG=1` there are 1,000,000, which take
+//! some minutes to submit.
 
 use std::{
     fmt::Write as _,
@@ -18,20 +19,24 @@ const CLIENTS: usize = 4;
 const PER_SECOND: u32 = 100;
 const ASKED: usize = 2_000;
 const WAIT: Duration = Duration::from_secs(30);
-/// Number of different values in the field `ISIN`. A query for one of them matches a thousandth of all transactions.
+/// Number of different values in the field `ISIN`. A query for one of them matches a thousandth of
+/// all transactions.
 const ISINS: usize = 1_000;
 
 /// The aim for the 99th percentile.
 const AIM: Duration = Duration::from_millis(10);
-/// Kinds of queries, each with its multiple of the aim. A query for two fields reads the index of both.
-const KINDS: [(&str, u32); 5] = [("value", 1), ("newest", 1), ("range", 1), ("two", 2), ("author", 1)];
+/// Kinds of queries, each with its multiple of the aim. A query for two fields reads the index of
+/// both.
+const KINDS: [(&str, u32); 5] =
+    [("value", 1), ("newest", 1), ("range", 1), ("two", 2), ("author", 1)];
 
 fn submit(cluster: &Cluster, transactions: usize, random: &mut Random) {
     let file = cluster.directory.path().join("trades.csv");
     let mut text = String::from("ISIN,price,volume,seller,buyer\n");
     for number in 0..transactions {
         let (isin, seller, buyer) = (random.below(ISINS), random.below(40), random.below(40));
-        writeln!(text, "XX{isin:010},{}.5,{number},Seller {seller},Buyer {buyer}", number % 500).expect("in memory");
+        writeln!(text, "XX{isin:010},{}.5,{number},Seller {seller},Buyer {buyer}", number % 500)
+            .expect("in memory");
     }
     fs::write(&file, text).expect("written");
     let started = Instant::now();
@@ -45,7 +50,9 @@ fn question(kind: &str, random: &mut Random, transactions: usize) -> String {
     match kind {
         "value" => format!("where=ISIN:eq:XX{isin:010}"),
         "newest" => format!("where=ISIN:eq:XX{isin:010}&order=desc"),
-        "two" => format!("where=ISIN:eq:XX{isin:010}&where=seller:eq:Seller%20{}", random.below(40)),
+        "two" => {
+            format!("where=ISIN:eq:XX{isin:010}&where=seller:eq:Seller%20{}", random.below(40))
+        }
         "range" => {
             let from = random.below(transactions - 100);
             format!("where=volume:ge:{from}&where=volume:lt:{}", from + 100)
@@ -54,14 +61,21 @@ fn question(kind: &str, random: &mut Random, transactions: usize) -> String {
     }
 }
 
-/// Sends queries at fixed times, even if earlier answers are late. Returns the times from when each query was due until
-/// its answer.
-fn ask(cluster: &Cluster, kind: &'static str, random: &mut Random, transactions: usize) -> Vec<Duration> {
+/// Sends queries at fixed times, even if earlier answers are late. Returns the times from when each
+/// query was due until its answer.
+fn ask(
+    cluster: &Cluster,
+    kind: &'static str,
+    random: &mut Random,
+    transactions: usize,
+) -> Vec<Duration> {
     let every = Duration::from_secs(1) * CLIENTS as u32 / PER_SECOND;
     // All clients connect before the first query is due, so that connecting is not measured.
     let connect = |_| {
         let mut connection = Client::new(cluster, 0, "trader");
-        connection.request("GET /v1/transactions?limit=1 HTTP/1.1\r\n", &[], WAIT).expect("an answer");
+        connection
+            .request("GET /v1/transactions?limit=1 HTTP/1.1\r\n", &[], WAIT)
+            .expect("an answer");
         connection
     };
     let connections: Vec<Client> = (0..CLIENTS).map(connect).collect();
@@ -70,7 +84,8 @@ fn ask(cluster: &Cluster, kind: &'static str, random: &mut Random, transactions:
         .into_iter()
         .enumerate()
         .map(|(client, mut connection)| {
-            let questions: Vec<String> = (0..ASKED / CLIENTS).map(|_| question(kind, random, transactions)).collect();
+            let questions: Vec<String> =
+                (0..ASKED / CLIENTS).map(|_| question(kind, random, transactions)).collect();
             thread::spawn(move || {
                 let mut took = Vec::new();
                 for (at, question) in questions.into_iter().enumerate() {
@@ -86,7 +101,8 @@ fn ask(cluster: &Cluster, kind: &'static str, random: &mut Random, transactions:
             })
         })
         .collect();
-    let mut took: Vec<Duration> = threads.into_iter().flat_map(|thread| thread.join().expect("it asks")).collect();
+    let mut took: Vec<Duration> =
+        threads.into_iter().flat_map(|thread| thread.join().expect("it asks")).collect();
     took.sort_unstable();
     took
 }
@@ -107,8 +123,8 @@ fn queries_are_answered_in_time_while_the_cluster_commits() {
         let at = |part: usize| took[(took.len() - 1) * part / 1_000];
         let committed = load.known() - before;
         println!(
-            "{kind}: {} answers over {transactions} transactions, {PER_SECOND} a second: p50 {:?}, p90 {:?}, p99 {:?}, \
-             most {:?}; {committed} transactions committed meanwhile",
+            "{kind}: {} answers over {transactions} transactions, {PER_SECOND} a second: p50 {:?}, \
+             p90 {:?}, p99 {:?}, most {:?}; {committed} transactions committed meanwhile",
             took.len(),
             at(500),
             at(900),
@@ -125,7 +141,8 @@ fn queries_are_answered_in_time_while_the_cluster_commits() {
         figures::report_time(&format!("p99 of the query `{kind}`"), p99, AIM * times);
     }
     load.finish();
-    // A query for a field without an index is refused, since it would have to read too many transactions.
+    // A query for a field without an index is refused, since it would have to read too many
+    // transactions.
     let mut connection = Client::new(&cluster, 0, "trader");
     let head = "GET /v1/transactions?where=buyer:eq:Buyer%201 HTTP/1.1\r\n";
     let (status, answer) = connection.request(head, &[], WAIT).expect("an answer");

@@ -12,7 +12,10 @@ fn slow_tokens_keep_most_of_the_throughput() {
             cluster.use_tokens(&["ed25519"], 5);
         }
         cluster.start_all();
-        figure(&bench("tokens", "8s", &["--network", &cluster.network().display().to_string()]), "committed_per_s")
+        figure(
+            &bench("tokens", "8s", &["--network", &cluster.network().display().to_string()]),
+            "committed_per_s",
+        )
     };
     let mut ratios = [(); 3].map(|()| rate(true) / rate(false));
     ratios.sort_by(f64::total_cmp);

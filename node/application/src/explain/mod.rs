@@ -1,5 +1,5 @@
-//! Who can do what. A made-up record goes through all its states, and the ledger's own rules say who must sign each
-//! edit, and what that moves.
+//! Who can do what. A made-up record goes through all its states, and the ledger's own rules say
+//! who must sign each edit, and what that moves.
 
 mod sample;
 mod walk;
@@ -56,7 +56,10 @@ pub fn record_type(name: &Name, registry: &Registry) -> Option<TypeExplanation> 
     let record_type = registry.record_types.get(name)?;
     let checks = record_type.compiled_checks().unwrap_or_default();
     let cases = match &record_type.keyed {
-        Some(_) => Sample::all(name, registry).into_iter().map(|sample| with_key(&sample, checks)).collect(),
+        Some(_) => Sample::all(name, registry)
+            .into_iter()
+            .map(|sample| with_key(&sample, checks))
+            .collect(),
         None => vec![without_key(record_type)],
     };
     Some(TypeExplanation {
@@ -67,11 +70,15 @@ pub fn record_type(name: &Name, registry: &Registry) -> Option<TypeExplanation> 
     })
 }
 
-/// A creator has powers of its own. The most likely one is shown in full; of the others, what they add to `alone`.
+/// A creator has powers of its own. The most likely one is shown in full; of the others, what they
+/// add to `alone`.
 fn with_key(sample: &Sample, checks: &[CompiledCheck]) -> Case {
-    let mut variants = Vec::from_iter(sample.with_each_creator().map(|own| (walk::actions(&own, checks), own)));
+    let mut variants =
+        Vec::from_iter(sample.with_each_creator().map(|own| (walk::actions(&own, checks), own)));
     variants.sort_by_key(|(actions, own)| {
-        let is_enough = |creation: &Action| own.creator().is_some_and(|creator| creation.alone.contains(&creator));
+        let is_enough = |creation: &Action| {
+            own.creator().is_some_and(|creator| creation.alone.contains(&creator))
+        };
         actions.first().map(|creation| (creation.refusal.is_some(), !is_enough(creation)))
     });
     let (mut actions, usual) = variants.remove(0);
@@ -80,7 +87,11 @@ fn with_key(sample: &Sample, checks: &[CompiledCheck]) -> Case {
         add_alone(&mut actions, others, &format!("{creator} is its creator"));
     }
     for pointer in usual.optional_parties() {
-        add_alone(&mut actions, &walk::actions(&usual.without(&pointer), checks), &format!("{pointer} is empty"));
+        add_alone(
+            &mut actions,
+            &walk::actions(&usual.without(&pointer), checks),
+            &format!("{pointer} is empty"),
+        );
     }
     Case { condition: sample.condition.clone(), creator: usual.creator(), actions }
 }
@@ -89,9 +100,14 @@ fn add_alone(actions: &mut [Action], others: &[Action], condition: &str) {
     for other in others {
         for action in actions.iter_mut().filter(|action| action.name == other.name) {
             let covers = |known: &String, party: &String| {
-                known == party || known == words::ANYBODY || (known == sample::OWNER && condition.starts_with(party))
+                known == party
+                    || known == words::ANYBODY
+                    || (known == sample::OWNER && condition.starts_with(party))
             };
-            let new = other.alone.iter().filter(|party| !action.alone.iter().any(|known| covers(known, party)));
+            let new = other
+                .alone
+                .iter()
+                .filter(|party| !action.alone.iter().any(|known| covers(known, party)));
             let new = Vec::from_iter(new.map(|party| format!("{party} if {condition}")));
             action.alone.extend(new);
             action.alone.dedup();

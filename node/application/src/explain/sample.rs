@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_protocol::{
     books::{Moves, Transfer},
     keyed::RecordId,
-    registry::{Condition, Entry, KeyRules, Move, Organisation, Policy, RecordType, Registry, organisation_of},
+    registry::{
+        Condition, Entry, KeyRules, Move, Organisation, Policy, RecordType, Registry,
+        organisation_of,
+    },
     transaction::Content,
     types::{Identity, Name},
 };
@@ -36,15 +39,23 @@ impl Sample {
     /// One for each condition of a move, and for each sign of its amount.
     pub fn all(name: &Name, registry: &Registry) -> Vec<Self> {
         let moves = registry.record_types[name].moves();
-        let conditions = BTreeSet::from_iter(moves.iter().filter_map(|stated| stated.when().map(Condition::as_str)));
+        let conditions = BTreeSet::from_iter(
+            moves.iter().filter_map(|stated| stated.when().map(Condition::as_str)),
+        );
         let mut samples = Vec::new();
         for when in conditions.iter().copied().map(Some).chain([None]) {
-            let applying = moves.iter().filter(|stated| stated.when().is_none_or(|own| Some(own.as_str()) == when));
-            let moves = Vec::from_iter(applying.map(|stated| Move { when: None, ..stated.clone() }));
-            let condition = when.or((!conditions.is_empty()).then_some("no condition of a move holds"));
-            let signs = [false].into_iter().chain(moves.iter().any(Move::is_signed).then_some(true));
+            let applying = moves
+                .iter()
+                .filter(|stated| stated.when().is_none_or(|own| Some(own.as_str()) == when));
+            let moves =
+                Vec::from_iter(applying.map(|stated| Move { when: None, ..stated.clone() }));
+            let condition =
+                when.or((!conditions.is_empty()).then_some("no condition of a move holds"));
+            let signs =
+                [false].into_iter().chain(moves.iter().any(Move::is_signed).then_some(true));
             for is_negative in signs {
-                let parts = condition.into_iter().chain(is_negative.then_some("the amount is negative"));
+                let parts =
+                    condition.into_iter().chain(is_negative.then_some("the amount is negative"));
                 let condition = Vec::from_iter(parts).join(", and ");
                 samples.extend(Self::new(name, moves.clone(), registry).map(|sample| Self {
                     condition,
@@ -59,8 +70,13 @@ impl Sample {
     fn new(name: &Name, moves: Vec<Move>, registry: &Registry) -> Option<Self> {
         let original = &registry.record_types[name];
         let rules = KeyRules { moves, ..original.keyed.clone()? };
-        let accounts = Vec::from_iter(rules.moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to)));
-        let pointers = accounts.iter().map(|account| account.as_str()).filter(|account| account.starts_with('/'));
+        let accounts = Vec::from_iter(
+            rules.moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to)),
+        );
+        let pointers = accounts
+            .iter()
+            .map(|account| account.as_str())
+            .filter(|account| account.starts_with('/'));
         let labels = BTreeSet::from_iter(
             pointers.chain(original.policies().flat_map(Policy::pointers)).chain([OWNER, NEWCOMER]),
         );
@@ -69,7 +85,10 @@ impl Sample {
         let parties = BTreeMap::from_iter(labels.into_iter().map(String::from).zip(unused));
 
         let mut registry = registry.clone();
-        registry.put(Entry::RecordType(name.clone(), RecordType { keyed: Some(rules.clone()), ..original.clone() }));
+        registry.put(Entry::RecordType(
+            name.clone(),
+            RecordType { keyed: Some(rules.clone()), ..original.clone() },
+        ));
         for party in parties.values() {
             registry.put(Entry::Organisation(Organisation::new(party.clone(), String::new())));
         }
@@ -91,11 +110,18 @@ impl Sample {
         let moves = &self.rules.moves;
         let accounts = moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to));
         let books = moves.iter().filter_map(|stated| self.registry.books.get(&stated.book));
-        let policies =
-            self.record_type().policies().chain(books.flat_map(|book| book.issue.iter().chain(book.authority())));
+        let policies = self
+            .record_type()
+            .policies()
+            .chain(books.flat_map(|book| book.issue.iter().chain(book.authority())));
         let mut named = BTreeSet::from_iter(policies.flat_map(Policy::organisations).cloned());
         named.extend(accounts.filter_map(|account| organisation_of(account)));
-        named.extend(self.parties.iter().filter(|(label, _)| label.starts_with('/')).map(|(_, party)| party.clone()));
+        named.extend(
+            self.parties
+                .iter()
+                .filter(|(label, _)| label.starts_with('/'))
+                .map(|(_, party)| party.clone()),
+        );
         [self.parties[OWNER].clone()].into_iter().chain(named).map(|owner| Self {
             id: RecordId::new(&self.id.record_type, &self.rules, self.id.key.clone(), &owner),
             author: Identity::new(self.author.name.clone(), owner),
@@ -110,9 +136,11 @@ impl Sample {
     /// The pointers to parties whose fields the schema does not require.
     pub fn optional_parties(&self) -> Vec<String> {
         let schema = self.record_type().schema.content().to_json().unwrap_or_default();
-        let is_required =
-            |field: &String| schema["required"].as_array().is_some_and(|required| required.contains(&json!(field)));
-        let is_optional = |pointer: &&String| steps(pointer).first().is_some_and(|field| !is_required(field));
+        let is_required = |field: &String| {
+            schema["required"].as_array().is_some_and(|required| required.contains(&json!(field)))
+        };
+        let is_optional =
+            |pointer: &&String| steps(pointer).first().is_some_and(|field| !is_required(field));
         self.parties.keys().filter(is_optional).cloned().collect()
     }
 
@@ -123,7 +151,10 @@ impl Sample {
     /// A content in which all that the rules read of these top-level fields is different.
     pub fn with_other_values(&self, state: Option<&str>, fields: &[String]) -> Value {
         let mut content = self.content(state, &|field| fields.iter().any(|own| own == field));
-        for field in fields.iter().filter(|field| self.rules.states.iter().all(|states| states.field != **field)) {
+        for field in fields
+            .iter()
+            .filter(|field| self.rules.states.iter().all(|states| states.field != **field))
+        {
             content.get_mut(field).into_iter().for_each(|value| self.replace_texts(value));
         }
         content
@@ -131,7 +162,9 @@ impl Sample {
 
     fn replace_texts(&self, value: &mut Value) {
         match value {
-            Value::Object(fields) => fields.values_mut().for_each(|inner| self.replace_texts(inner)),
+            Value::Object(fields) => {
+                fields.values_mut().for_each(|inner| self.replace_texts(inner))
+            }
             Value::Array(items) => items.iter_mut().for_each(|inner| self.replace_texts(inner)),
             Value::String(text) if text == DAY => *text = "2000-01-02".into(),
             Value::String(text) => *text = self.parties[NEWCOMER].to_string(),
@@ -151,7 +184,8 @@ impl Sample {
     }
 
     pub fn authorities(&self) -> BTreeSet<&Name> {
-        let books = self.rules.moves.iter().filter_map(|stated| self.registry.books.get(&stated.book));
+        let books =
+            self.rules.moves.iter().filter_map(|stated| self.registry.books.get(&stated.book));
         books.filter_map(|book| book.authority()).flat_map(Policy::organisations).collect()
     }
 
@@ -166,22 +200,35 @@ impl Sample {
     /// The amounts are higher in the top-level fields that `is_raised` names.
     pub fn content(&self, state: Option<&str>, is_raised: &dyn Fn(&str) -> bool) -> Value {
         let mut content = json!({});
-        for (pointer, party) in self.parties.iter().filter(|(pointer, _)| self.omitted.as_ref() != Some(pointer)) {
+        for (pointer, party) in
+            self.parties.iter().filter(|(pointer, _)| self.omitted.as_ref() != Some(pointer))
+        {
             set(&mut content, &steps(pointer), json!(party));
         }
         for stated in &self.rules.moves {
             let list = steps(stated.each.as_deref().unwrap_or_default());
-            let item = Vec::from_iter(list.iter().cloned().chain(stated.each.as_ref().map(|_| "0".into())));
+            let item = Vec::from_iter(
+                list.iter().cloned().chain(stated.each.as_ref().map(|_| "0".into())),
+            );
             let mut fill = |pointer: &str, value: Value| {
                 if pointer.starts_with('/') {
                     set(&mut content, &[item.clone(), steps(pointer)].concat(), value);
                 }
             };
-            let is_higher = list.iter().chain(&steps(&stated.amount)).next().is_some_and(|field| is_raised(field));
+            let is_higher = list
+                .iter()
+                .chain(&steps(&stated.amount))
+                .next()
+                .is_some_and(|field| is_raised(field));
             let amount = if is_higher { 2 } else { 1 };
-            fill(&stated.amount, json!(if self.is_negative && stated.is_signed() { -amount } else { amount }));
+            fill(
+                &stated.amount,
+                json!(if self.is_negative && stated.is_signed() { -amount } else { amount }),
+            );
             fill(stated.date().unwrap_or_default(), json!(DAY));
-            if let Some(asset) = stated.asset.as_ref().filter(|asset| !self.parties.contains_key(*asset)) {
+            if let Some(asset) =
+                stated.asset.as_ref().filter(|asset| !self.parties.contains_key(*asset))
+            {
                 // A reference may be a field of the item, or of the record.
                 let name = json!(steps(asset).join("."));
                 fill(asset, name.clone());
@@ -201,7 +248,9 @@ impl Sample {
     pub fn sources(&self, transfer: &Transfer) -> Vec<&Move> {
         let content = Content::from_json(&self.content(None, &|_| false));
         let is_same = |own: Option<&String>, other: Option<&String>| {
-            own == other || (own.is_some() && other.is_some_and(|other| other == self.parties[NEWCOMER].as_str()))
+            own == other
+                || (own.is_some()
+                    && other.is_some_and(|other| other == self.parties[NEWCOMER].as_str()))
         };
         let has_route = |own: &Transfer| {
             own.book == transfer.book
@@ -211,7 +260,8 @@ impl Sample {
         };
         let is_source = |stated: &&Move| {
             let only = KeyRules { moves: vec![Move::clone(stated)], ..KeyRules::default() };
-            Moves::of(&only, &self.id, &content).is_ok_and(|moves| moves.transfers.iter().any(has_route))
+            Moves::of(&only, &self.id, &content)
+                .is_ok_and(|moves| moves.transfers.iter().any(has_route))
         };
         self.rules.moves.iter().filter(is_source).collect()
     }

@@ -51,8 +51,9 @@ impl Walk<'_> {
             Some(states) => states.first.iter().cloned().map(Some).collect(),
             None => vec![None],
         };
-        let mut open =
-            VecDeque::from_iter(first.into_iter().map(|state| (Kind::Creation, Position { state, consent: None })));
+        let mut open = VecDeque::from_iter(
+            first.into_iter().map(|state| (Kind::Creation, Position { state, consent: None })),
+        );
         let mut seen = BTreeSet::new();
         let mut actions = Vec::new();
         while let Some((kind, position)) = open.pop_front() {
@@ -61,7 +62,9 @@ impl Walk<'_> {
                 actions.push(action);
             }
             let leads_on = matches!(kind, Kind::Creation | Kind::Step(_));
-            let Some(next) = next.filter(|next| leads_on && seen.insert(next.clone())) else { continue };
+            let Some(next) = next.filter(|next| leads_on && seen.insert(next.clone())) else {
+                continue;
+            };
             let steps = self.rules().steps().filter(|step| Some(&step.from) == next.state.as_ref());
             let increase = self.sample.has_open_amount().then_some(Kind::Increase);
             let kinds = [Kind::Amendment]
@@ -75,15 +78,23 @@ impl Walk<'_> {
     }
 
     fn kinds_of<'s>(&self, step: &'s Step) -> Vec<Kind<'s>> {
-        let has_terms = self.sample.with_other_values(None, &step.fields) != self.sample.content(None, &|_| false);
-        [Kind::Step(step)].into_iter().chain(has_terms.then_some(Kind::StepWithTerms(step))).collect()
+        let has_terms = self.sample.with_other_values(None, &step.fields)
+            != self.sample.content(None, &|_| false);
+        [Kind::Step(step)]
+            .into_iter()
+            .chain(has_terms.then_some(Kind::StepWithTerms(step)))
+            .collect()
     }
 
     fn action(&self, kind: Kind<'_>, position: &Position) -> (Action, Option<Position>) {
-        let in_state = |word: &str| position.state.as_ref().map(|state| format!(" {word} {state}")).unwrap_or_default();
+        let in_state = |word: &str| {
+            position.state.as_ref().map(|state| format!(" {word} {state}")).unwrap_or_default()
+        };
         let name = match kind {
             Kind::Creation => format!("create{}", in_state("as")),
-            Kind::Step(step) if step.fields.is_empty() || self.kinds_of(step).len() > 1 => step.name(),
+            Kind::Step(step) if step.fields.is_empty() || self.kinds_of(step).len() > 1 => {
+                step.name()
+            }
             Kind::Step(step) | Kind::StepWithTerms(step) => {
                 format!("{}, setting {}", step.name(), step.fields.join(", "))
             }
@@ -95,7 +106,11 @@ impl Walk<'_> {
         match self.derive(&self.edit(kind, position), &mut action) {
             Ok(consent) => {
                 self.add_conditional_checks(kind, &mut action);
-                let state = if let Kind::Step(step) = kind { Some(step.to.clone()) } else { position.state.clone() };
+                let state = if let Kind::Step(step) = kind {
+                    Some(step.to.clone())
+                } else {
+                    position.state.clone()
+                };
                 (action, Some(Position { state, consent }))
             }
             Err(refusal) => (Action { refusal: Some(refusal.to_string()), ..action }, None),
@@ -109,7 +124,9 @@ impl Walk<'_> {
         let content = match kind {
             Kind::Creation => Some(before.clone()),
             Kind::Step(step) => Some(sample.content(Some(&step.to), &|_| false)),
-            Kind::StepWithTerms(step) => Some(sample.with_other_values(Some(&step.to), &step.fields)),
+            Kind::StepWithTerms(step) => {
+                Some(sample.with_other_values(Some(&step.to), &step.fields))
+            }
             Kind::Amendment => {
                 let mut amended = before.clone();
                 amended["any other field"] = Value::Bool(true);
@@ -132,24 +149,38 @@ impl Walk<'_> {
     }
 
     /// Fills in the signers, the checks and the moves, and returns the new consent.
-    fn derive(&self, edit: &Edit, action: &mut Action) -> Result<Option<RecordConsent>, EditRefusal> {
+    fn derive(
+        &self,
+        edit: &Edit,
+        action: &mut Action,
+    ) -> Result<Option<RecordConsent>, EditRefusal> {
         let sample = self.sample;
         let label = |name: &Name| sample.label(name);
-        let derivation = Derivation::new(edit, &sample.id, &sample.author.organisation, &sample.registry)?;
+        let derivation =
+            Derivation::new(edit, &sample.id, &sample.author.organisation, &sample.registry)?;
         let (demands, consent) = derivation.proposed_signatures(&sample.author)?;
         let policies = Vec::from_iter(demands.iter().map(|demand| &demand.policy));
         action.signers = words::signers(&policies, &label);
         action.alone = words::alone(&policies, &label);
-        let number = |due: &CompiledCheck| Some(self.checks.iter().position(|check| check.name == due.name)? + 1);
+        let number = |due: &CompiledCheck| {
+            Some(self.checks.iter().position(|check| check.name == due.name)? + 1)
+        };
         action.checks = derivation.due_checks().into_iter().filter_map(number).collect();
-        action.moves = derivation.transfers()?.iter().map(|transfer| words::transfer(transfer, sample)).collect();
+        action.moves = derivation
+            .transfers()?
+            .iter()
+            .map(|transfer| words::transfer(transfer, sample))
+            .collect();
         if edit.content.is_none() {
             // An authority's powers show only if it is the author.
             let edit = Edit { owner: Some(sample.author.organisation.clone()), ..edit.clone() };
             for authority in sample.authorities() {
                 let derivation = Derivation::new(&edit, &sample.id, authority, &sample.registry)?;
                 let (demands, _) = derivation.proposed_signatures(&sample.author)?;
-                let alone = words::alone(&Vec::from_iter(demands.iter().map(|demand| &demand.policy)), &label);
+                let alone = words::alone(
+                    &Vec::from_iter(demands.iter().map(|demand| &demand.policy)),
+                    &label,
+                );
                 let name = label(authority);
                 if alone.contains(&name) && !action.alone.contains(&name) {
                     action.alone.push(format!("{name} as the book's authority"));
@@ -163,12 +194,16 @@ impl Walk<'_> {
         let reads_change = |compiled: &CompiledCheck| {
             let uses = compiled.rule.uses();
             match kind {
-                Kind::Step(step) | Kind::StepWithTerms(step) => step.fields.iter().any(|field| uses.reads(field)),
+                Kind::Step(step) | Kind::StepWithTerms(step) => {
+                    step.fields.iter().any(|field| uses.reads(field))
+                }
                 Kind::Amendment => uses.fields.iter().any(|field| !self.sample.is_fixed(field)),
                 Kind::Creation | Kind::Increase | Kind::Cancellation => false,
             }
         };
-        for (number, compiled) in (1..).zip(self.checks).filter(|(number, _)| !action.checks.contains(number)) {
+        for (number, compiled) in
+            (1..).zip(self.checks).filter(|(number, _)| !action.checks.contains(number))
+        {
             if compiled.step.is_none() && reads_change(compiled) {
                 action.conditional_checks.push(number);
             }

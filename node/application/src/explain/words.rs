@@ -51,28 +51,35 @@ pub fn signers(policies: &[&Policy], label: Label<'_>) -> Vec<String> {
 pub fn alone(policies: &[&Policy], label: Label<'_>) -> Vec<String> {
     let is_enough = |only: Option<&String>| {
         let signs = |leaf: &Policy| {
-            matches!(leaf.role(), Some(SignerRole::Node(_))) || (only.is_some() && party(leaf, label).as_ref() == only)
+            matches!(leaf.role(), Some(SignerRole::Node(_)))
+                || (only.is_some() && party(leaf, label).as_ref() == only)
         };
         policies.iter().all(|policy| policy.is_met_by_leaves(&signs))
     };
     if is_enough(None) {
         return vec![ANYBODY.into()];
     }
-    let named =
-        policies.iter().flat_map(|policy| policy.organisations().map(label).chain(policy.pointers().map(Into::into)));
+    let named = policies.iter().flat_map(|policy| {
+        policy.organisations().map(label).chain(policy.pointers().map(Into::into))
+    });
     BTreeSet::from_iter(named).into_iter().filter(|party| is_enough(Some(party))).collect()
 }
 
 pub fn transfer(transfer: &Transfer, sample: &Sample) -> String {
     let account = |word: &str, account: &Option<String>| match account {
-        Some(account) => format!(" {word} {}", account.parse().map_or(account.clone(), |name| sample.label(&name))),
+        Some(account) => format!(
+            " {word} {}",
+            account.parse().map_or(account.clone(), |name| sample.label(&name))
+        ),
         None => String::new(),
     };
     let amounts = Vec::from_iter(sample.sources(transfer).into_iter().map(amount)).join(" and ");
     let route = account("from", &transfer.from) + &account("to", &transfer.to);
     let is_reversed = transfer.amount < Decimal::ZERO;
     let effect = match transfer.control() {
-        Some(Control::Freeze) if is_reversed => format!("unfreezes the account{}", account("of", &transfer.to)),
+        Some(Control::Freeze) if is_reversed => {
+            format!("unfreezes the account{}", account("of", &transfer.to))
+        }
         Some(Control::Freeze) => format!("freezes the account{}", account("of", &transfer.to)),
         Some(_) if is_reversed => format!("ends the credit of {amounts}{route}"),
         Some(_) => format!("gives credit of {amounts}{route}"),
@@ -80,7 +87,9 @@ pub fn transfer(transfer: &Transfer, sample: &Sample) -> String {
         None if transfer.amount == Decimal::ZERO && transfer.reserved > Decimal::ZERO => {
             format!("reserves {amounts}{route}")
         }
-        None if transfer.amount == Decimal::ZERO => format!("releases the reservation of {amounts}{route}"),
+        None if transfer.amount == Decimal::ZERO => {
+            format!("releases the reservation of {amounts}{route}")
+        }
         None if transfer.is_forced() => format!("takes {amounts}{route} by force"),
         None if transfer.from.is_none() => format!("issues {amounts}{route}"),
         None if transfer.to.is_none() => format!("consumes {amounts}{route}"),
@@ -95,26 +104,35 @@ fn amount(stated: &Move) -> String {
 }
 
 pub fn check(check: &Check) -> String {
-    let computed = ComputedField::of(check).map(|field| format!("{} is computed as {}", field.name, field.formula));
+    let computed = ComputedField::of(check)
+        .map(|field| format!("{} is computed as {}", field.name, field.formula));
     Vec::from_iter(computed.as_deref().unwrap_or(check.expression()).split_whitespace()).join(" ")
 }
 
 pub fn audience(record_type: &RecordType) -> String {
     let Some(privacy) = record_type.privacy() else { return "all members".into() };
-    Vec::from_iter(privacy.holders.iter().map(String::as_str).chain(privacy.readers.iter().map(Name::as_str)))
-        .join(", ")
+    Vec::from_iter(
+        privacy.holders.iter().map(String::as_str).chain(privacy.readers.iter().map(Name::as_str)),
+    )
+    .join(", ")
 }
 
 pub fn book(name: &Name, book: &Book) -> String {
     let people = |stated: &Policy| policy(stated, &Name::to_string);
     let mut parts = vec![match &book.keeper {
-        Some(keeper) => format!("private; {keeper} sees all of it, and nothing moves without its node"),
+        Some(keeper) => {
+            format!("private; {keeper} sees all of it, and nothing moves without its node")
+        }
         None => "all members see it".into(),
     }];
     parts.extend(book.issue.iter().map(|issuer| format!("issued by {}", people(issuer))));
-    parts.extend(book.assets.iter().map(|assets| format!("its assets are records of type {assets}")));
     parts.extend(
-        book.authority().map(|authority| format!("{} can freeze accounts and take from them", people(authority))),
+        book.assets.iter().map(|assets| format!("its assets are records of type {assets}")),
+    );
+    parts.extend(
+        book.authority().map(|authority| {
+            format!("{} can freeze accounts and take from them", people(authority))
+        }),
     );
     format!("book {name}: {}", parts.join("; "))
 }

@@ -1,4 +1,5 @@
-//! Scenarios: who does what on a new network, and what must follow. The format is in node/docs/build/scenarios.md.
+//! Scenarios: who does what on a new network, and what must follow. The format is in
+//! node/docs/build/scenarios.md.
 //!
 //! ```text
 //!                                            ┌─ action ─▶ a task of the client core ─┐           ┌─ in memory

@@ -29,20 +29,26 @@ pub struct Rows {
 impl RowSource {
     pub fn read(&self, fields: &Fields) -> Result<Rows, String> {
         match self {
-            Self::File(path) => {
-                import(path, fields).map_err(|errors| errors.iter().take(1).map(ToString::to_string).collect())
-            }
+            Self::File(path) => import(path, fields)
+                .map_err(|errors| errors.iter().take(1).map(ToString::to_string).collect()),
             Self::Inline(rows) => {
-                let records = rows.iter().map(|cells| assign(fields, json!({}), cells)).collect::<Result<_, _>>()?;
+                let records = rows
+                    .iter()
+                    .map(|cells| assign(fields, json!({}), cells))
+                    .collect::<Result<_, _>>()?;
                 // A row must not remove a field just because another row has it.
                 let is_column = |name: &&String| rows.iter().all(|row| row.contains_key(*name));
-                if let Some((name, _)) = rows.iter().flatten().find(|(name, cell)| *cell == "" && !is_column(name)) {
+                if let Some((name, _)) =
+                    rows.iter().flatten().find(|(name, cell)| *cell == "" && !is_column(name))
+                {
                     return Err(format!(
-                        "{name} is empty in one row and missing in another; give it in all, or use two steps"
+                        "{name} is empty in one row and missing in another; give it in all, or use \
+                         two steps"
                     ));
                 }
                 let names = rows.iter().take(1).flat_map(Map::keys).filter(is_column);
-                let columns = Value::from_iter(names.map(|name| json!({"path": path_of(name, fields)})));
+                let columns =
+                    Value::from_iter(names.map(|name| json!({"path": path_of(name, fields)})));
                 Ok(Rows { records, options: json!({"columns": columns}) })
             }
         }
@@ -51,7 +57,11 @@ impl RowSource {
 
 /// A dot leads into an object, unless it is part of a field's name.
 pub fn path_of<'a>(name: &'a str, fields: &Fields) -> Vec<&'a str> {
-    if fields.names().iter().any(|known| known == name) { vec![name] } else { name.split('.').collect() }
+    if fields.names().iter().any(|known| known == name) {
+        vec![name]
+    } else {
+        name.split('.').collect()
+    }
 }
 
 /// The record with these values.
@@ -68,16 +78,24 @@ pub fn assign(fields: &Fields, mut record: Value, cells: &Cells) -> Result<Value
 
 /// Fails with an error for each row that cannot be read.
 pub fn import(path: &Path, fields: &Fields) -> Result<Rows, Vec<RecordError>> {
-    let unclear = |what: &str| vec![RecordError::Unclear { file: path.display().to_string(), what: what.into() }];
+    let unclear = |what: &str| {
+        vec![RecordError::Unclear { file: path.display().to_string(), what: what.into() }]
+    };
     let format = path.extension().and_then(|extension| Format::of_extension(extension.to_str()?));
-    let format = format.ok_or_else(|| unclear("its name must end in .csv, .xlsx, .ods, .json or .jsonl"))?;
+    let format =
+        format.ok_or_else(|| unclear("its name must end in .csv, .xlsx, .ods, .json or .jsonl"))?;
     // Opening a pipe would wait without end.
     let file = match path.is_file().then(|| input::open(path, Some(format))) {
         Some(Ok(Input::File(file))) => file,
         Some(Err(ClientError::Record(error))) => return Err(vec![error]),
-        _ => return Err(unclear("there is no such file; its path begins at the application's folder")),
+        _ => {
+            return Err(unclear(
+                "there is no such file; its path begins at the application's folder",
+            ));
+        }
     };
-    let options = Options { schema: Some(fields.clone()), allows_private: true, ..Options::default() };
+    let options =
+        Options { schema: Some(fields.clone()), allows_private: true, ..Options::default() };
     let layout = file.look(&options, &Notices::default()).map_err(|error| vec![error])?;
     let mut records = Vec::new();
     let mut errors = Vec::new();
@@ -95,6 +113,7 @@ pub fn import(path: &Path, fields: &Fields) -> Result<Rows, Vec<RecordError>> {
         return Err(unclear(&format!("a scenario loads from 1 to {MAX_ROWS} records of a file")));
     }
     let columns = layout.columns().into_iter();
-    let columns = columns.map(|column| json!({"path": column.path, "hasEmptyNulls": column.has_empty_nulls}));
+    let columns =
+        columns.map(|column| json!({"path": column.path, "hasEmptyNulls": column.has_empty_nulls}));
     Ok(Rows { records, options: json!({"columns": Value::from_iter(columns)}) })
 }

@@ -115,11 +115,13 @@ pub struct BalanceExpectation {
 }
 
 impl Outcome {
-    /// Each expected text must occur, and each real one be expected: a second cause must not hide behind the first.
+    /// Each expected text must occur, and each real one be expected: a second cause must not hide
+    /// behind the first.
     pub fn meets(&self, expected: &Self) -> bool {
         match (self, expected) {
             (Self::Success, Self::Success) => true,
-            (Self::Wait(texts), Self::Wait(parts)) | (Self::Refusal(texts), Self::Refusal(parts)) => {
+            (Self::Wait(texts), Self::Wait(parts))
+            | (Self::Refusal(texts), Self::Refusal(parts)) => {
                 parts.iter().all(|part| texts.iter().any(|text| text.contains(part)))
                     && texts.iter().all(|text| parts.iter().any(|part| text.contains(part)))
             }
@@ -132,7 +134,9 @@ impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Success => f.write_str("success"),
-            Self::Wait(people) => write!(f, "a proposal that waits for \"{}\"", listed(people, "\" and \"")),
+            Self::Wait(people) => {
+                write!(f, "a proposal that waits for \"{}\"", listed(people, "\" and \""))
+            }
             Self::Refusal(causes) => write!(f, "the refusal \"{}\"", listed(causes, "\" and \"")),
         }
     }
@@ -147,7 +151,8 @@ impl fmt::Display for RecordName {
 /// The first few different items, in order.
 pub fn listed(items: impl IntoIterator<Item = impl ToString>, separator: &str) -> String {
     const SHOWN: usize = 20;
-    let mut texts = Vec::from_iter(BTreeSet::from_iter(items.into_iter().map(|item| item.to_string())));
+    let mut texts =
+        Vec::from_iter(BTreeSet::from_iter(items.into_iter().map(|item| item.to_string())));
     if texts.len() > SHOWN {
         let rest = texts.split_off(SHOWN);
         texts.push(format!("{} more", rest.len()));

@@ -16,7 +16,8 @@ use crate::{
     source::{Document, Source},
 };
 
-/// Replaces an invalid schema, so that the rest of its type, and the types that refer to it, can still be checked.
+/// Replaces an invalid schema, so that the rest of its type, and the types that refer to it, can
+/// still be checked.
 pub fn check(
     application: &Application,
     plan: &mut SetDefinitions,
@@ -25,7 +26,8 @@ pub fn check(
 ) -> Types {
     let mut types = registry.record_types.clone();
     for set in &mut plan.record_types {
-        let is_new = types.get(&set.name).is_none_or(|current| *current.schema.content() != set.schema);
+        let is_new =
+            types.get(&set.name).is_none_or(|current| *current.schema.content() != set.schema);
         if is_new && let Err(error) = Schema::compile_by(&set.schema, registry.rules) {
             mistakes.add(in_schema(&application.types[&set.name].source, &error));
             set.schema = Content::from_json(&true.into());
@@ -43,7 +45,10 @@ pub fn check(
 /// The schema may have a file of its own.
 fn in_schema(source: &Source, error: &SchemaError) -> Mistake {
     let written: yaml_serde::Value = yaml_serde::from_str(&source.text).unwrap_or_default();
-    match written["schema"].as_str().and_then(|file| Source::read(source.path.with_file_name(file)).ok()) {
+    match written["schema"]
+        .as_str()
+        .and_then(|file| Source::read(source.path.with_file_name(file)).ok())
+    {
         Some(own) => own.mistake("", error),
         None => source.mistake("schema", format_args!("schema: {error}")),
     }
@@ -51,26 +56,42 @@ fn in_schema(source: &Source, error: &SchemaError) -> Mistake {
 
 fn check_names(file: &Document<TypeFile>, mistakes: &mut Mistakes) {
     let source = &file.source;
-    let is_of_move = |error: &&ConfigError| matches!(error, ConfigError::Key { key, .. } if key == "moves");
+    let is_of_move =
+        |error: &&ConfigError| matches!(error, ConfigError::Key { key, .. } if key == "moves");
     for error in file.value.mistakes(&source.path).iter().filter(|error| !is_of_move(error)) {
         mistakes.add(source.mistake_of(error));
     }
     for (place, rules) in file.value.keyed.iter().flat_map(each_move) {
         let errors = TypeFile { keyed: Some(rules), ..file.value.clone() }.mistakes(&source.path);
-        if let Some(Problem::Wrong(cause)) = errors.iter().find(is_of_move).map(ConfigError::problem) {
+        if let Some(Problem::Wrong(cause)) =
+            errors.iter().find(is_of_move).map(ConfigError::problem)
+        {
             mistakes.add(file.mistake_in_item(&place, cause));
         }
     }
 }
 
-fn check_checks(name: &Name, file: &Document<TypeFile>, types: &Types, registry: &Registry, mistakes: &mut Mistakes) {
+fn check_checks(
+    name: &Name,
+    file: &Document<TypeFile>,
+    types: &Types,
+    registry: &Registry,
+    mistakes: &mut Mistakes,
+) {
     let Some(whole) = types.get(name) else { return };
-    let current =
-        registry.record_types.get(name).and_then(|current| current.compiled_checks().ok()).unwrap_or_default();
+    let current = registry
+        .record_types
+        .get(name)
+        .and_then(|current| current.compiled_checks().ok())
+        .unwrap_or_default();
     let mut check_list = |list: &str, checks: &[Check]| {
         for (at, check) in checks.iter().enumerate() {
             let keyed = whole.keyed.clone().map(|rules| KeyRules { states: None, ..rules });
-            let alone = RecordType { keyed, checks: vec![check.clone()], ..RecordType::new(whole.schema.clone()) };
+            let alone = RecordType {
+                keyed,
+                checks: vec![check.clone()],
+                ..RecordType::new(whole.schema.clone())
+            };
             let result = if current.iter().any(|kept| kept.check.rule == check.rule) {
                 alone.validate_checks(name, types)
             } else {
@@ -78,15 +99,21 @@ fn check_checks(name: &Name, file: &Document<TypeFile>, types: &Types, registry:
             };
             if let (Err(error), Some(computed)) = (&result, ComputedField::of(check)) {
                 let place = format!("computed.{}", computed.name);
-                let is_there = |known: &ConfigError| matches!(known, ConfigError::Key { key, .. } if *key == place);
+                let is_there = |known: &ConfigError| {
+                    matches!(
+                        known,
+                        ConfigError::Key { key, .. } if *key == place
+                    )
+                };
                 if !file.value.mistakes(&file.source.path).iter().any(is_there) {
                     mistakes.add(file.source.mistake(&place, &error.reason));
                 }
             } else if let Err(error) = result {
                 let rule = Vec::from_iter(check.expression().split_whitespace()).join(" ");
-                mistakes.add(
-                    file.mistake_in_item(&format!("{list}.{at}"), format_args!("check `{rule}`: {}", error.reason)),
-                );
+                mistakes.add(file.mistake_in_item(
+                    &format!("{list}.{at}"),
+                    format_args!("check `{rule}`: {}", error.reason),
+                ));
             }
         }
     };

@@ -1,4 +1,5 @@
-//! Asks the ledger's rules about each part of a plan by itself, because a node names only the first mistake.
+//! Asks the ledger's rules about each part of a plan by itself, because a node names only the first
+//! mistake.
 
 mod definitions;
 mod fields;
@@ -18,7 +19,12 @@ use crate::{folder::Application, mistake::Mistakes};
 type Types = BTreeMap<Name, RecordType>;
 
 /// With a registry that has no members, it checks only what needs none.
-pub fn check(application: &Application, plan: &SetDefinitions, registry: &Registry, mistakes: &mut Mistakes) {
+pub fn check(
+    application: &Application,
+    plan: &SetDefinitions,
+    registry: &Registry,
+    mistakes: &mut Mistakes,
+) {
     let mut plan = plan.clone();
     let types = fields::check(application, &mut plan, registry, mistakes);
     if !registry.organisations.is_empty() {
@@ -35,7 +41,10 @@ fn each_move(rules: &KeyRules) -> impl Iterator<Item = (String, KeyRules)> {
             Some(Control::Freeze) => "freezes",
             Some(_) => "limits",
         };
-        let position = rules.moves[..at].iter().filter(|earlier| earlier.control() == stated.control()).count();
+        let position = rules.moves[..at]
+            .iter()
+            .filter(|earlier| earlier.control() == stated.control())
+            .count();
         (format!("{list}.{position}"), KeyRules { moves: vec![stated.clone()], ..rules.clone() })
     })
 }

@@ -8,7 +8,12 @@ use minidlt_protocol::{
 
 use crate::{folder::Application, mistake::Mistakes, source::Document};
 
-pub fn check(application: &Application, plan: &SetDefinitions, registry: &Registry, mistakes: &mut Mistakes) {
+pub fn check(
+    application: &Application,
+    plan: &SetDefinitions,
+    registry: &Registry,
+    mistakes: &mut Mistakes,
+) {
     for set in &plan.books {
         check_book(&application.books[&set.name], registry, mistakes);
     }
@@ -17,17 +22,27 @@ pub fn check(application: &Application, plan: &SetDefinitions, registry: &Regist
     }
     for set in &plan.policies {
         if let Err(cause) = check_named(set, registry) {
-            mistakes
-                .add(application.network.source.mistake("policies", format_args!("policy '{}': {cause}", set.name)));
+            mistakes.add(
+                application
+                    .network
+                    .source
+                    .mistake("policies", format_args!("policy '{}': {cause}", set.name)),
+            );
         }
     }
 }
 
 fn check_named(set: &SetPolicy, registry: &Registry) -> Result<(), String> {
     if !policies::IN_USE.contains(&set.name.as_str()) {
-        return Err(format!("nothing uses this name; write one of {}", policies::IN_USE.join(", ")));
+        return Err(format!(
+            "nothing uses this name; write one of {}",
+            policies::IN_USE.join(", ")
+        ));
     }
-    set.policy.check(false).and_then(|()| check_signers(&set.policy, registry)).map_err(|error| error.to_string())
+    set.policy
+        .check(false)
+        .and_then(|()| check_signers(&set.policy, registry))
+        .map_err(|error| error.to_string())
 }
 
 /// What the rules of blocks let pass.
@@ -56,8 +71,12 @@ fn check_type(file: &Document<TypeFile>, registry: &Registry, mistakes: &mut Mis
     let mut policies = vec![("policy".to_owned(), &file.value.policy)];
     if let Some(rules) = &file.value.keyed {
         policies.extend([("amend".into(), &rules.amend), ("cancel".into(), &rules.cancel)]);
-        policies
-            .extend(rules.steps().enumerate().map(|(at, step)| (format!("states.steps.{at}.policy"), &step.policy)));
+        policies.extend(
+            rules
+                .steps()
+                .enumerate()
+                .map(|(at, step)| (format!("states.steps.{at}.policy"), &step.policy)),
+        );
     }
     for (place, policy) in policies {
         if let Some(policy) = policy

@@ -70,7 +70,8 @@ pub fn pieces(
     }))
 }
 
-/// The next value in DER, as far as it is there. Its second byte says how many bytes its length has.
+/// The next value in DER, as far as it is there. Its second byte says how many bytes its length
+/// has.
 fn message(file: &mut File) -> io::Result<Vec<u8>> {
     let mut message = Vec::new();
     file.take(2).read_to_end(&mut message)?;

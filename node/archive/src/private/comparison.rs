@@ -1,5 +1,5 @@
-//! Compares the decrypted files with the inventory, block by block. It does not believe the indexes, and has only the
-//! roots of the current block's files in memory.
+//! Compares the decrypted files with the inventory, block by block. It does not believe the
+//! indexes, and has only the roots of the current block's files in memory.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -73,7 +73,10 @@ struct Outline {
 impl Outline {
     fn of(content: &PrivateContent) -> Self {
         let attached = content.attached().unwrap_or_default().into_iter();
-        Self { root: content.root().ok(), attachments: attached.map(|(leaf, file)| (leaf, file.clone())).collect() }
+        Self {
+            root: content.root().ok(),
+            attachments: attached.map(|(leaf, file)| (leaf, file.clone())).collect(),
+        }
     }
 }
 
@@ -93,10 +96,17 @@ impl Inventory {
         progress: &mut dyn Progress,
         report: impl FnMut(MissingObject),
     ) -> Result<Comparison, ArchiveError> {
-        self.compare_with(archive, Comparer::new(readers, &mut drop), organisations, progress, report)
+        self.compare_with(
+            archive,
+            Comparer::new(readers, &mut drop),
+            organisations,
+            progress,
+            report,
+        )
     }
 
-    /// Reports the contents and attachments of these organisations that a reader has, and that match the ledger.
+    /// Reports the contents and attachments of these organisations that a reader has, and that
+    /// match the ledger.
     pub fn find_copies(
         &self,
         archive: &Archive,
@@ -105,7 +115,13 @@ impl Inventory {
         progress: &mut dyn Progress,
         mut found: impl FnMut(ContentId),
     ) -> Result<Comparison, ArchiveError> {
-        self.compare_with(archive, Comparer::new(readers, &mut found), organisations, progress, drop)
+        self.compare_with(
+            archive,
+            Comparer::new(readers, &mut found),
+            organisations,
+            progress,
+            drop,
+        )
     }
 
     fn compare_with(
@@ -118,7 +134,9 @@ impl Inventory {
     ) -> Result<Comparison, ArchiveError> {
         let mut files = Vec::new();
         for reader in comparer.readers {
-            files.extend(reader.folder.files(RECORDS, ENDING)?.into_iter().map(|file| (file, reader)));
+            files.extend(
+                reader.folder.files(RECORDS, ENDING)?.into_iter().map(|file| (file, reader)),
+            );
         }
         files.sort_by_key(|(file, _)| file.span);
         let mut files = files.into_iter().peekable();
@@ -130,9 +148,17 @@ impl Inventory {
                 comparer.decrypt(reader, &file);
             }
             for object in Object::of_block(&entry, organisations) {
-                comparer.missing_of(&object).into_iter().filter(|_| !self.is_erased(&object)).for_each(&mut report);
+                comparer
+                    .missing_of(&object)
+                    .into_iter()
+                    .filter(|_| !self.is_erased(&object))
+                    .for_each(&mut report);
             }
-            progress.update(height.get(), archive.height().get(), "compared with the private records");
+            progress.update(
+                height.get(),
+                archive.height().get(),
+                "compared with the private records",
+            );
         }
         progress.finish();
         Ok(comparer.result)
@@ -155,7 +181,8 @@ impl<'a> Comparer<'a> {
         let path = reader.folder.records(&file.name);
         match reader.records(&path) {
             Ok(contents) => {
-                let contents = contents.iter().map(|(id, content)| (*id, Outline::of(content))).collect();
+                let contents =
+                    contents.iter().map(|(id, content)| (*id, Outline::of(content))).collect();
                 self.files.push(DecryptedFile { path, last: file.span.last, contents });
             }
             Err(error) => self.result.damaged.push(error),
@@ -170,7 +197,9 @@ impl<'a> Comparer<'a> {
             height: object.height,
             organisations: object.recipients.clone(),
         };
-        let Some(content) = self.find(object) else { return vec![missing(object.holding.id.root, None)] };
+        let Some(content) = self.find(object) else {
+            return vec![missing(object.holding.id.root, None)];
+        };
         self.result.records += 1;
         (self.found)(object.holding.id);
         let mut lacking = Vec::new();
@@ -187,7 +216,9 @@ impl<'a> Comparer<'a> {
 
     fn find(&mut self, object: &Object) -> Option<Outline> {
         let id = object.id();
-        let in_file = |file: &DecryptedFile| file.contents.get(&id).map(|found| (file.path.clone(), found.clone()));
+        let in_file = |file: &DecryptedFile| {
+            file.contents.get(&id).map(|found| (file.path.clone(), found.clone()))
+        };
         let mut copies = Vec::from_iter(self.files.iter().filter_map(in_file));
         if object.holding.kind == ContentKind::Secret {
             for reader in self.readers.iter().filter(|reader| reader.folder.secret(&id).exists()) {

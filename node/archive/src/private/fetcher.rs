@@ -1,9 +1,11 @@
-//! Fetches contents and attachments from the organisation's nodes, and writes their files. A missing or false one does
-//! not hold up the others.
+//! Fetches contents and attachments from the organisation's nodes, and writes their files. A
+//! missing or false one does not hold up the others.
 
 use std::{collections::BTreeSet, path::Path};
 
-use minidlt_client_base::{ClientError, NodeClient, api::custody::ANSWER_TIME, follower::FollowError};
+use minidlt_client_base::{
+    ClientError, NodeClient, api::custody::ANSWER_TIME, follower::FollowError,
+};
 use minidlt_config::Recipient;
 use minidlt_protocol::{
     codec,
@@ -61,9 +63,15 @@ impl Fetcher {
     ) -> Result<Denials, ArchiveError> {
         let mut denials = Denials::default();
         for node in nodes.nodes.clone() {
-            let wanted = Vec::from_iter(objects.iter().filter(|object| saved.count_missing(object) > 0));
-            let mut transfer =
-                Transfer { fetcher: self, node: &node, saved, denials: &mut denials, failure: &mut nodes.failure };
+            let wanted =
+                Vec::from_iter(objects.iter().filter(|object| saved.count_missing(object) > 0));
+            let mut transfer = Transfer {
+                fetcher: self,
+                node: &node,
+                saved,
+                denials: &mut denials,
+                failure: &mut nodes.failure,
+            };
             match transfer.run(&wanted).await {
                 Err(ArchiveError::Follow(FollowError::Client(error))) => {
                     nodes.leave_out(&node, error)?;
@@ -89,16 +97,17 @@ impl Transfer<'_> {
         while !wanted.is_empty() {
             let asked = &wanted[..wanted.len().min(ARCHIVED_CONTENTS)];
             let ids = Vec::from_iter(asked.iter().map(|object| object.id()));
-            let mut page = match self.node.archived_contents(self.fetcher.recipient.pem(), &ids).await {
-                Ok(Some(page)) => page,
-                Ok(None) => self.page_of_old_node(asked).await?,
-                Err(error) if error.is(ProblemKind::NotReady) => {
-                    // It may have them, so they must not be skipped.
-                    *self.failure = Some(error);
-                    return Ok(());
-                }
-                Err(error) => return Err(error.into()),
-            };
+            let mut page =
+                match self.node.archived_contents(self.fetcher.recipient.pem(), &ids).await {
+                    Ok(Some(page)) => page,
+                    Ok(None) => self.page_of_old_node(asked).await?,
+                    Err(error) if error.is(ProblemKind::NotReady) => {
+                        // It may have them, so they must not be skipped.
+                        *self.failure = Some(error);
+                        return Ok(());
+                    }
+                    Err(error) => return Err(error.into()),
+                };
             self.discard_false(asked, &mut page);
             self.save_records(asked, &page)?;
             for (object, content) in asked.iter().zip(&page.contents) {
@@ -119,7 +128,10 @@ impl Transfer<'_> {
                     return Ok(ArchivedContent::Refused);
                 }
                 if object.holding.kind == ContentKind::Secret {
-                    let secret = self.node.encrypted_secret(&object.id(), self.fetcher.recipient.fingerprint).await?;
+                    let secret = self
+                        .node
+                        .encrypted_secret(&object.id(), self.fetcher.recipient.fingerprint)
+                        .await?;
                     bytes += secret.len();
                     return Ok(ArchivedContent::Secret(secret.into()));
                 }
@@ -143,7 +155,9 @@ impl Transfer<'_> {
     fn discard_false(&mut self, objects: &[&Object], page: &mut ArchivedContents) {
         for (object, content) in objects.iter().zip(&mut page.contents) {
             let is_possible = match content {
-                ArchivedContent::Plain(content) => check_root(&object.holding.id.root, content).is_ok(),
+                ArchivedContent::Plain(content) => {
+                    check_root(&object.holding.id.root, content).is_ok()
+                }
                 ArchivedContent::Secret(_) => object.holding.kind == ContentKind::Secret,
                 ArchivedContent::Encrypted(_) | ArchivedContent::Refused => {
                     object.recipients.iter().any(|recipient| *recipient != self.fetcher.own)
@@ -158,7 +172,11 @@ impl Transfer<'_> {
         }
     }
 
-    fn save_records(&mut self, objects: &[&Object], page: &ArchivedContents) -> Result<(), ArchiveError> {
+    fn save_records(
+        &mut self,
+        objects: &[&Object],
+        page: &ArchivedContents,
+    ) -> Result<(), ArchiveError> {
         let mut plain = codec::encode(&VERSION);
         let mut encrypted: &[u8] = &[];
         let mut new = Vec::new();
@@ -180,22 +198,40 @@ impl Transfer<'_> {
         }
         let Some((first, last)) = new.first().zip(new.last()) else { return Ok(()) };
         let ids = Vec::from_iter(new.iter().map(|object| object.id()));
-        let file = SpanFile::new(Span { first: first.height, last: last.height }, &codec::encode(&ids), ENDING);
+        let file = SpanFile::new(
+            Span { first: first.height, last: last.height },
+            &codec::encode(&ids),
+            ENDING,
+        );
         let path = self.fetcher.folder.records(&file.name);
-        cipher::write(&path, &self.fetcher.recipient, &plain, encrypted).map_err(ArchiveError::io(&path))?;
+        cipher::write(&path, &self.fetcher.recipient, &plain, encrypted)
+            .map_err(ArchiveError::io(&path))?;
         ids.into_iter().for_each(|id| self.saved.add_content(id, &file));
         Ok(())
     }
 
     /// Saves a secret, or the attachments of a record.
-    async fn save_files(&mut self, id: Hash, content: &ArchivedContent) -> Result<(), ArchiveError> {
+    async fn save_files(
+        &mut self,
+        id: Hash,
+        content: &ArchivedContent,
+    ) -> Result<(), ArchiveError> {
         let mut downloads = Vec::new();
         match content {
-            ArchivedContent::Plain(content) => downloads.extend(content.attachments.iter().map(Download::Plain)),
-            ArchivedContent::Encrypted(sizes) => {
-                downloads.extend(sizes.iter().take(MAX_ATTACHMENTS).map(|bytes| Download::Encrypted { bytes: *bytes }));
+            ArchivedContent::Plain(content) => {
+                downloads.extend(content.attachments.iter().map(Download::Plain))
             }
-            ArchivedContent::Secret(message) => file::write_once(&self.fetcher.folder.secret(&id), message)?,
+            ArchivedContent::Encrypted(sizes) => {
+                downloads.extend(
+                    sizes
+                        .iter()
+                        .take(MAX_ATTACHMENTS)
+                        .map(|bytes| Download::Encrypted { bytes: *bytes }),
+                );
+            }
+            ArchivedContent::Secret(message) => {
+                file::write_once(&self.fetcher.folder.secret(&id), message)?
+            }
             ArchivedContent::NotHeld => self.denials.not_held.extend([id]),
             ArchivedContent::Refused => self.denials.refused.extend([id]),
             _ => {}
@@ -205,12 +241,20 @@ impl Transfer<'_> {
             if path.exists() {
                 continue;
             }
-            match self.node.within(NodeClient::TRANSFER, self.download(&id, index, download, &path)).await {
+            match self
+                .node
+                .within(NodeClient::TRANSFER, self.download(&id, index, download, &path))
+                .await
+            {
                 Ok(()) => {}
-                Err(ClientError::File { reason, .. }) => return Err(ArchiveError::Io { path, reason }),
-                Err(error) if error.is(ProblemKind::NotReady) || error.is(ProblemKind::NotFound) => {}
+                Err(ClientError::File { reason, .. }) => {
+                    return Err(ArchiveError::Io { path, reason });
+                }
+                Err(error)
+                    if error.is(ProblemKind::NotReady) || error.is(ProblemKind::NotFound) => {}
                 Err(error) => {
-                    // A damaged file breaks the connection, too. Only a node that is down is left out.
+                    // A damaged file breaks the connection, too. Only a node that is down is left
+                    // out.
                     self.node.within(ANSWER_TIME, self.node.status()).await?;
                     *self.failure = Some(error);
                 }
@@ -219,7 +263,13 @@ impl Transfer<'_> {
         Ok(())
     }
 
-    async fn download(&self, id: &Hash, index: usize, download: Download<'_>, path: &Path) -> Result<(), ClientError> {
+    async fn download(
+        &self,
+        id: &Hash,
+        index: usize,
+        download: Download<'_>,
+        path: &Path,
+    ) -> Result<(), ClientError> {
         let failed = |reason| ClientError::File { path: path.into(), action: "be written", reason };
         let recipient = &self.fetcher.recipient;
         match download {
@@ -231,7 +281,8 @@ impl Transfer<'_> {
             Download::Encrypted { bytes } => {
                 let mut file = NewFile::create(path).map_err(failed)?;
                 for part in 0..bytes.div_ceil(ARCHIVED_PART_BYTES) {
-                    let message = self.node.archived_attachment(recipient.pem(), id, index, part).await?;
+                    let message =
+                        self.node.archived_attachment(recipient.pem(), id, index, part).await?;
                     file.append(&message).map_err(failed)?;
                 }
                 file.finish().map_err(failed)

@@ -64,7 +64,8 @@ impl SpanFile {
     /// The name depends on `subject`, so repeated work adds no file.
     pub fn new(span: Span, subject: &[u8], ending: &str) -> Self {
         let digest = merkle::leaf_hash(subject).to_string();
-        let name = format!("{:012}-{:012}-{}{ending}", span.first.get(), span.last.get(), &digest[..32]);
+        let name =
+            format!("{:012}-{:012}-{}{ending}", span.first.get(), span.last.get(), &digest[..32]);
         Self { span, name, is_legacy: false }
     }
 
@@ -77,7 +78,11 @@ impl SpanFile {
             [_, _, last, _] | [_, last, _] => height(last)?,
             _ => return None,
         };
-        Some(Self { span: Span { first: height(parts[0])?, last }, name: name.into(), is_legacy: parts.len() == 4 })
+        Some(Self {
+            span: Span { first: height(parts[0])?, last },
+            name: name.into(),
+            is_legacy: parts.len() == 4,
+        })
     }
 }
 
@@ -86,7 +91,11 @@ pub struct Folder(pub PathBuf);
 
 impl Folder {
     pub fn of(archive: &Path, organisation: &Name, fingerprint: &Hash) -> Self {
-        Self(archive.join("private").join(format!("{organisation}-{}", &fingerprint.to_string()[..16])))
+        Self(
+            archive
+                .join("private")
+                .join(format!("{organisation}-{}", &fingerprint.to_string()[..16])),
+        )
     }
 
     pub fn records(&self, name: &str) -> PathBuf {
@@ -104,7 +113,8 @@ impl Folder {
     /// In the order of their first blocks. They may overlap.
     pub fn files(&self, directory: &str, ending: &str) -> Result<Vec<SpanFile>, ArchiveError> {
         let names = file::names(&self.0.join(directory))?;
-        let mut files = Vec::from_iter(names.iter().filter_map(|name| SpanFile::named(name, ending)));
+        let mut files =
+            Vec::from_iter(names.iter().filter_map(|name| SpanFile::named(name, ending)));
         files.sort_unstable();
         Ok(files)
     }
@@ -137,7 +147,9 @@ mod tests {
         let read = |name| SpanFile::named(name, ENDING).map(|file| file.span);
         assert_eq!(read("000000000001.0-000000000009.0.cms"), Some(span(1, 8)));
         assert_eq!(read("000000000001.4-000000000009.2.cms"), Some(span(1, 9)));
-        for other in ["1.0-9.0.list", ".unfinished-a.cms", "1-18446744073709551615-a.cms", "1.0-0.0.cms"] {
+        for other in
+            ["1.0-9.0.list", ".unfinished-a.cms", "1-18446744073709551615-a.cms", "1.0-0.0.cms"]
+        {
             assert_eq!(read(other), None, "{other}");
         }
     }

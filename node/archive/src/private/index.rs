@@ -1,4 +1,5 @@
-//! What is saved of some blocks, and what is missing. It is not encrypted, because the writer has no key to decrypt.
+//! What is saved of some blocks, and what is missing. It is not encrypted, because the writer has
+//! no key to decrypt.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -43,7 +44,9 @@ impl Index {
     /// `None` if it cannot be read. Then its blocks are searched again.
     pub fn read(folder: &Folder, index: &SpanFile) -> Option<Self> {
         let bytes = file::read(&folder.0.join(INDEXES).join(&index.name)).ok()?;
-        serde_json::from_slice(&bytes).ok().filter(|_| SpanFile::new(index.span, &bytes, JSON) == *index)
+        serde_json::from_slice(&bytes)
+            .ok()
+            .filter(|_| SpanFile::new(index.span, &bytes, JSON) == *index)
     }
 
     pub fn write(&self, folder: &Folder, span: Span) -> Result<SpanFile, ArchiveError> {
@@ -57,8 +60,10 @@ impl Index {
     pub fn absent_file(&self, folder: &Folder) -> Option<PathBuf> {
         let records = self.records.keys().map(|name| folder.records(name));
         let secrets = self.secrets.iter().map(|id| folder.secret(id));
-        let attachments =
-            self.attachments.iter().flat_map(|(id, count)| (0..*count).map(|index| folder.attachment(id, index)));
+        let attachments = self
+            .attachments
+            .iter()
+            .flat_map(|(id, count)| (0..*count).map(|index| folder.attachment(id, index)));
         records.chain(secrets).chain(attachments).find(|path| !path.exists())
     }
 }
@@ -84,11 +89,16 @@ impl SavedObjects {
         let overlapping = indexes.iter().filter(|index| index.span.overlaps(span));
         for index in overlapping.filter_map(|index| Index::read(folder, index)) {
             for (name, ids) in index.records {
-                if let Some(file) = SpanFile::named(&name, ENDING).filter(|_| folder.records(&name).exists()) {
+                if let Some(file) =
+                    SpanFile::named(&name, ENDING).filter(|_| folder.records(&name).exists())
+                {
                     ids.into_iter().for_each(|id| saved.add_content(id, &file));
                 }
             }
-            index.attachments.into_iter().for_each(|(id, count)| saved.expect_attachments(id, count));
+            index
+                .attachments
+                .into_iter()
+                .for_each(|(id, count)| saved.expect_attachments(id, count));
             saved.skipped.extend(index.skipped);
         }
         Self { is_changed: false, ..saved }

@@ -28,9 +28,12 @@ impl Object {
         let mut objects = Vec::new();
         for transaction in transactions(entry) {
             for change in transaction.changes() {
-                let recipients =
-                    Vec::from_iter(change.recipients().filter(|name| organisations.contains(name)).cloned());
-                let Some(holding) = change.holding().filter(|_| !recipients.is_empty()) else { continue };
+                let recipients = Vec::from_iter(
+                    change.recipients().filter(|name| organisations.contains(name)).cloned(),
+                );
+                let Some(holding) = change.holding().filter(|_| !recipients.is_empty()) else {
+                    continue;
+                };
                 let revision = match change {
                     InventoryChange::Store(commitment) => Some(commitment.record.into_owned()),
                     _ => None,
@@ -69,12 +72,16 @@ impl CommittedTransaction {
 fn transactions((certified, results): &Entry) -> impl Iterator<Item = CommittedTransaction> {
     certified.block.transactions.iter().zip(results).filter_map(|(bytes, result)| {
         let (signed, body) = open(bytes.as_slice()).ok()?;
-        Some(CommittedTransaction { id: id_of(&body.network, &signed.body), body, is_ok: result.is_ok() })
+        Some(CommittedTransaction {
+            id: id_of(&body.network, &signed.body),
+            body,
+            is_ok: result.is_ok(),
+        })
     })
 }
 
-/// What later blocks change about the contents of earlier ones: who hosts their holders, and what is purged. Its memory
-/// grows with the purges and shares, not with the records.
+/// What later blocks change about the contents of earlier ones: who hosts their holders, and what
+/// is purged. Its memory grows with the purges and shares, not with the records.
 #[derive(Default)]
 pub struct Inventory {
     /// The hosts of each organisation, the present one last. One with its own node is its own host.
@@ -104,9 +111,8 @@ impl Inventory {
             for transaction in transactions(&entry).filter(|transaction| transaction.is_ok) {
                 if let Operation::Change(change) = &transaction.body.operation {
                     match &**change {
-                        Change::Join(join) => {
-                            inventory.add_host(&join.request.organisation, join.request.host.as_ref())
-                        }
+                        Change::Join(join) => inventory
+                            .add_host(&join.request.organisation, join.request.host.as_ref()),
                         Change::RemoveOrganisation(removal) => {
                             removed.extend([(removal.organisation.clone(), header.height)])
                         }
@@ -115,7 +121,9 @@ impl Inventory {
                 }
                 for change in transaction.changes() {
                     match change {
-                        InventoryChange::Purge(purge) => purges.push((purge.clone(), header.height, header.rules)),
+                        InventoryChange::Purge(purge) => {
+                            purges.push((purge.clone(), header.height, header.rules))
+                        }
                         InventoryChange::Share(share) => named.extend([share.record]),
                         InventoryChange::Store(_) | InventoryChange::Discard(_) => {}
                     }
@@ -126,7 +134,8 @@ impl Inventory {
         inventory.find_revisions(archive, named)?;
         for (purge, height, rules) in purges {
             let Some(revision) = inventory.revisions.get(&purge.record) else { continue };
-            let removed = removed.iter().filter(|(_, since)| **since < height).map(|(name, _)| name.clone());
+            let removed =
+                removed.iter().filter(|(_, since)| **since < height).map(|(name, _)| name.clone());
             inventory
                 .purges
                 .entry(Purges::subject(&purge.record, revision))
@@ -137,17 +146,25 @@ impl Inventory {
     }
 
     fn add_host(&mut self, organisation: &Name, host: Option<&Name>) {
-        self.hosts.entry(organisation.clone()).or_default().push(host.unwrap_or(organisation).clone());
+        self.hosts
+            .entry(organisation.clone())
+            .or_default()
+            .push(host.unwrap_or(organisation).clone());
     }
 
-    fn find_revisions(&mut self, archive: &Archive, mut ids: BTreeSet<Hash>) -> Result<(), ArchiveError> {
+    fn find_revisions(
+        &mut self,
+        archive: &Archive,
+        mut ids: BTreeSet<Hash>,
+    ) -> Result<(), ArchiveError> {
         let mut blocks = archive.blocks(Height::GENESIS);
         while !ids.is_empty()
             && let Some(entry) = blocks.next()
         {
             for transaction in transactions(&entry?) {
                 for change in transaction.changes() {
-                    if let InventoryChange::Store(commitment) | InventoryChange::Discard(commitment) = change
+                    if let InventoryChange::Store(commitment) | InventoryChange::Discard(commitment) =
+                        change
                         && ids.remove(&commitment.id)
                     {
                         self.revisions.insert(commitment.id, commitment.record.into_owned());
@@ -166,14 +183,19 @@ impl Inventory {
 
     /// Whether `host` is one of these organisations, or has ever hosted one.
     pub fn has_served(&self, host: &Name, organisations: &BTreeSet<Name>) -> bool {
-        let mut hosts = organisations.iter().filter_map(|organisation| self.hosts.get(organisation));
+        let mut hosts =
+            organisations.iter().filter_map(|organisation| self.hosts.get(organisation));
         organisations.contains(host) || hosts.any(|hosts| hosts.contains(host))
     }
 
     /// Whether none of its recipients must have it any more.
     pub(super) fn is_erased(&self, object: &Object) -> bool {
-        let Some(revision) = object.revision.as_ref().or(self.revisions.get(&object.id())) else { return false };
-        let binds_all = |purges: &Purges| object.recipients.iter().all(|name| purges.erases(revision, name));
-        has_expired(revision) || self.purges.get(&Purges::subject(&object.id(), revision)).is_some_and(binds_all)
+        let Some(revision) = object.revision.as_ref().or(self.revisions.get(&object.id())) else {
+            return false;
+        };
+        let binds_all =
+            |purges: &Purges| object.recipients.iter().all(|name| purges.erases(revision, name));
+        has_expired(revision)
+            || self.purges.get(&Purges::subject(&object.id(), revision)).is_some_and(binds_all)
     }
 }

@@ -1,4 +1,5 @@
-//! The logins in an archive, as nodes exchange them: buckets, and signed lists of their hashes. A change adds one of each.
+//! The logins in an archive, as nodes exchange them: buckets, and signed lists of their hashes. A
+//! change adds one of each.
 
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -37,11 +38,16 @@ impl LoginWriter {
         let mut failures = 0;
         for node in nodes.nodes.iter().filter(|_| !nodes.is_hosted) {
             let url = node.url().to_string();
-            match node.archived_logins(fetcher.recipient.pem(), self.known.get(&url).copied()).await {
+            match node.archived_logins(fetcher.recipient.pem(), self.known.get(&url).copied()).await
+            {
                 Ok(Some(ArchivedLogins { buckets, list: Some((name, list)), .. })) => {
-                    let buckets = buckets.iter().map(|(hash, bucket)| (path_of(&fetcher.folder, hash, ENDING), bucket));
+                    let buckets = buckets
+                        .iter()
+                        .map(|(hash, bucket)| (path_of(&fetcher.folder, hash, ENDING), bucket));
                     // The list comes last, so it never names a bucket that was not written.
-                    for (path, message) in buckets.chain([(path_of(&fetcher.folder, &name, LIST), &list)]) {
+                    for (path, message) in
+                        buckets.chain([(path_of(&fetcher.folder, &name, LIST), &list)])
+                    {
                         if !path.exists() {
                             file::write_once(&path, message)?;
                         }
@@ -50,7 +56,9 @@ impl LoginWriter {
                 }
                 Ok(_) => {}
                 Err(error) => {
-                    failures += usize::from(!error.is(ProblemKind::Forbidden) && !error.is(ProblemKind::NotReady));
+                    failures += usize::from(
+                        !error.is(ProblemKind::Forbidden) && !error.is(ProblemKind::NotReady),
+                    );
                     if failures == nodes.nodes.len() {
                         return Err(error.into());
                     }
@@ -72,7 +80,9 @@ pub struct LoginList {
 
 impl PrivateReader<'_> {
     /// In no particular order.
-    pub fn login_lists(&self) -> Result<impl Iterator<Item = Result<LoginList, ArchiveError>>, ArchiveError> {
+    pub fn login_lists(
+        &self,
+    ) -> Result<impl Iterator<Item = Result<LoginList, ArchiveError>>, ArchiveError> {
         let directory = self.folder.0.join(LOGINS);
         let names = file::names(&directory)?.into_iter().filter(|name| name.ends_with(LIST));
         Ok(names.map(move |name| {
@@ -94,7 +104,10 @@ impl PrivateReader<'_> {
         }
         let bucket = self.plain(&path)?;
         if merkle::leaf_hash(&bucket) != *hash {
-            return Err(ArchiveError::damaged(&path, "it does not have the logins that the node signed"));
+            return Err(ArchiveError::damaged(
+                &path,
+                "it does not have the logins that the node signed",
+            ));
         }
         Ok(bucket)
     }

@@ -1,5 +1,6 @@
-//! The private records of an organisation and its hosted members, encrypted to a key that neither nodes nor the writer
-//! have. An archive is one more replica of the inventory, and remembers its gaps.
+//! The private records of an organisation and its hosted members, encrypted to a key that neither
+//! nodes nor the writer have. An archive is one more replica of the inventory, and remembers its
+//! gaps.
 //!
 //! ```text
 //! blocks ─▶ inventory ─┬─ writer: what no index lists ─▶ fetcher ─▶ files, and then their index

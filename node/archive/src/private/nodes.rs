@@ -10,7 +10,8 @@ use minidlt_protocol::{
 };
 use tokio::time::{Instant, sleep};
 
-/// Limit: the time for a node to tell an archive whom it serves. Then it is left out until the next blocks are saved.
+/// Limit: the time for a node to tell an archive whom it serves. Then it is left out until the next
+/// blocks are saved.
 const SURVEY_TIME: Duration = Duration::from_secs(20);
 /// The last block may have come from a node that is a moment ahead.
 const CATCH_UP_TIME: Duration = Duration::from_secs(2);
@@ -31,9 +32,17 @@ impl OwnNodes {
     /// Finds those that have this block. Fails if there are none.
     pub async fn find(session: &Session, height: Height) -> Result<Self, ClientError> {
         let own = &session.user.identity.organisation;
-        let mut found =
-            Self { nodes: Vec::new(), failure: None, tenants: [own.clone()].into(), arrivals: 0, is_hosted: false };
-        let answers = join_all(session.nodes.iter().map(|node| node.within(SURVEY_TIME, survey(node, height)))).await;
+        let mut found = Self {
+            nodes: Vec::new(),
+            failure: None,
+            tenants: [own.clone()].into(),
+            arrivals: 0,
+            is_hosted: false,
+        };
+        let answers = join_all(
+            session.nodes.iter().map(|node| node.within(SURVEY_TIME, survey(node, height))),
+        )
+        .await;
         for (node, answer) in session.nodes.iter().zip(answers) {
             match answer {
                 Ok(Some(organisations)) => found.add(node, own, organisations),
@@ -42,7 +51,10 @@ impl OwnNodes {
             }
         }
         if found.nodes.is_empty() {
-            let advice = format!("--private: only nodes of {own} can provide private records; specify one with --node");
+            let advice = format!(
+                "--private: only nodes of {own} can provide private records; specify one with \
+                 --node"
+            );
             return Err(found.failure.unwrap_or(ClientError::Usage(advice)));
         }
         Ok(found)
@@ -61,7 +73,11 @@ impl OwnNodes {
     }
 
     /// Continues without a node. Returns its error if it was the last one.
-    pub fn leave_out(&mut self, failed: &NodeClient, error: ClientError) -> Result<(), ClientError> {
+    pub fn leave_out(
+        &mut self,
+        failed: &NodeClient,
+        error: ClientError,
+    ) -> Result<(), ClientError> {
         self.nodes.retain(|node| node.url() != failed.url());
         if self.nodes.is_empty() {
             return Err(error);
@@ -72,7 +88,10 @@ impl OwnNodes {
 }
 
 /// `None` for a node of another organisation.
-async fn survey(node: &NodeClient, height: Height) -> Result<Option<Vec<Organisation>>, ClientError> {
+async fn survey(
+    node: &NodeClient,
+    height: Height,
+) -> Result<Option<Vec<Organisation>>, ClientError> {
     if !node.is_own().await? {
         return Ok(None);
     }

@@ -1,4 +1,5 @@
-//! Decrypts the private records of an archive. Whoever takes them checks them against the ledger: anybody can encrypt.
+//! Decrypts the private records of an archive. Whoever takes them checks them against the ledger:
+//! anybody can encrypt.
 
 use std::{
     collections::BTreeSet,
@@ -45,7 +46,9 @@ impl<'a> PrivateReader<'a> {
 
     /// Whether an organisation has saved private records in an archive, to any key.
     pub fn exists(archive: &Path, organisation: &Name) -> Result<bool, ArchiveError> {
-        let is_its = |name: &String| name.rsplit_once('-').is_some_and(|(owner, _)| owner == organisation.as_str());
+        let is_its = |name: &String| {
+            name.rsplit_once('-').is_some_and(|(owner, _)| owner == organisation.as_str())
+        };
         Ok(file::names(&archive.join("private"))?.iter().any(is_its))
     }
 
@@ -53,7 +56,10 @@ impl<'a> PrivateReader<'a> {
     pub fn organisations(archive: &Path, key: &RecipientKey) -> Result<Vec<Name>, ArchiveError> {
         let is_ours = |name: &String| {
             let organisation = name.rsplit_once('-')?.0.parse().ok()?;
-            Folder::of(archive, &organisation, &key.fingerprint).0.ends_with(name).then_some(organisation)
+            Folder::of(archive, &organisation, &key.fingerprint)
+                .0
+                .ends_with(name)
+                .then_some(organisation)
         };
         Ok(file::names(&archive.join("private"))?.iter().filter_map(is_ours).collect())
     }
@@ -67,21 +73,33 @@ impl<'a> PrivateReader<'a> {
     /// The records whose loss the user has accepted.
     pub fn skipped(&self) -> Result<BTreeSet<Hash>, ArchiveError> {
         let files = Index::files(&self.folder)?;
-        Ok(files.iter().filter_map(|file| Index::read(&self.folder, file)).flat_map(|index| index.skipped).collect())
+        Ok(files
+            .iter()
+            .filter_map(|file| Index::read(&self.folder, file))
+            .flat_map(|index| index.skipped)
+            .collect())
     }
 
-    /// Checks that no file is gone that a run has written. [`super::Inventory::compare`] also finds what was never saved.
+    /// Checks that no file is gone that a run has written. [`super::Inventory::compare`] also finds
+    /// what was never saved.
     pub fn check_whole(&self) -> Result<(), ArchiveError> {
         let mut spans = Vec::new();
         for file in Index::files(&self.folder)? {
-            spans.extend(Index::read(&self.folder, &file).map(|index| (file.span, index.absent_file(&self.folder))));
+            spans.extend(
+                Index::read(&self.folder, &file)
+                    .map(|index| (file.span, index.absent_file(&self.folder))),
+            );
         }
         for file in self.folder.legacy_files()? {
             spans.push((file.span, self.absent_of_legacy(&file)?));
         }
-        let intact = spans.iter().filter(|(_, absent)| absent.is_none()).map(|(span, _)| *span).collect();
-        let Some(&gap) = Span::up_to(self.last_searched()?).without(intact).first() else { return Ok(()) };
-        let absent = spans.into_iter().filter(|(span, _)| span.overlaps(gap)).find_map(|(_, absent)| absent);
+        let intact =
+            spans.iter().filter(|(_, absent)| absent.is_none()).map(|(span, _)| *span).collect();
+        let Some(&gap) = Span::up_to(self.last_searched()?).without(intact).first() else {
+            return Ok(());
+        };
+        let absent =
+            spans.into_iter().filter(|(span, _)| span.overlaps(gap)).find_map(|(_, absent)| absent);
         let unnamed = || self.folder.records(&format!("{:012}*", gap.first.get()));
         Err(ArchiveError::MissingPrivate(absent.unwrap_or_else(unnamed)))
     }
@@ -90,11 +108,18 @@ impl<'a> PrivateReader<'a> {
     fn absent_of_legacy(&self, records: &SpanFile) -> Result<Option<PathBuf>, ArchiveError> {
         let list = self.folder.records(&records.name).with_extension("list");
         let names = if list.exists() { file::read(&list)? } else { Vec::new() };
-        Ok(String::from_utf8_lossy(&names).lines().map(|name| self.folder.0.join(name)).find(|path| !path.exists()))
+        Ok(String::from_utf8_lossy(&names)
+            .lines()
+            .map(|name| self.folder.0.join(name))
+            .find(|path| !path.exists()))
     }
 
     /// The first block that gives the organisation a record after [`Self::last_searched`].
-    pub fn first_unsaved(&self, archive: &Archive, organisation: &Name) -> Result<Option<Height>, ArchiveError> {
+    pub fn first_unsaved(
+        &self,
+        archive: &Archive,
+        organisation: &Name,
+    ) -> Result<Option<Height>, ArchiveError> {
         let organisations = [organisation.clone()].into();
         for entry in archive.blocks(self.last_searched()?.next()) {
             if let Some(object) = Object::of_block(&entry?, &organisations).first() {
@@ -105,7 +130,9 @@ impl<'a> PrivateReader<'a> {
     }
 
     /// The secrets and the records, a file at a time. A record may come twice.
-    pub fn contents(&self) -> Result<impl Iterator<Item = Result<Contents, ArchiveError>>, ArchiveError> {
+    pub fn contents(
+        &self,
+    ) -> Result<impl Iterator<Item = Result<Contents, ArchiveError>>, ArchiveError> {
         let names = file::names(&self.folder.0.join(SECRETS))?;
         let secrets = names.into_iter().filter_map(|name| name.strip_suffix(ENDING)?.parse().ok());
         let files = self.folder.files(RECORDS, ENDING)?;
@@ -142,8 +169,8 @@ impl<'a> PrivateReader<'a> {
         Ok(plain)
     }
 
-    /// Gives the attachment with this index in its record to `take`, in pieces, and then checks its digest. Returns
-    /// whether the archive has it.
+    /// Gives the attachment with this index in its record to `take`, in pieces, and then checks its
+    /// digest. Returns whether the archive has it.
     pub fn attachment<E: From<ArchiveError>>(
         &self,
         (record, index): (&Hash, usize),
@@ -161,7 +188,10 @@ impl<'a> PrivateReader<'a> {
         }
         match hasher.finish() == *attachment.sha256.as_bytes() {
             true => Ok(true),
-            false => Err(ArchiveError::damaged(&path, "it is not the attachment that its record names").into()),
+            false => {
+                Err(ArchiveError::damaged(&path, "it is not the attachment that its record names")
+                    .into())
+            }
         }
     }
 }

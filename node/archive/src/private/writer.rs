@@ -1,5 +1,5 @@
-//! Saves what the inventory has and the archive lacks, for a few blocks at a time. Each run searches the blocks that have
-//! no complete index, so it fills earlier gaps.
+//! Saves what the inventory has and the archive lacks, for a few blocks at a time. Each run
+//! searches the blocks that have no complete index, so it fills earlier gaps.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -105,7 +105,11 @@ impl PrivateWriter {
     }
 
     /// Saves all that the nodes provide, and then fails if something is missing.
-    pub async fn save(&mut self, archive: &mut Archive, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
+    pub async fn save(
+        &mut self,
+        archive: &mut Archive,
+        progress: &mut dyn Progress,
+    ) -> Result<(), ArchiveError> {
         archive.list()?;
         let nodes = OwnNodes::find(&self.session, archive.height()).await?;
         let folder = &self.fetcher.folder.0;
@@ -115,7 +119,8 @@ impl PrivateWriter {
         let began = Instant::now();
         let is_retry = self.plan.retry_at.is_some_and(|time| time <= began);
         self.update_plan(nodes.arrivals, archive.height(), is_retry);
-        let mut pass = Pass { archive, blocks: archive.blocks(Height::GENESIS), nodes, inventory: None };
+        let mut pass =
+            Pass { archive, blocks: archive.blocks(Height::GENESIS), nodes, inventory: None };
         while let Some(span) = self.plan.unsearched.front().copied() {
             let (searched, objects) = pass.search(span, progress).await?;
             self.save_span(&mut pass, searched, objects).await?;
@@ -137,11 +142,17 @@ impl PrivateWriter {
         if self.plan.arrivals != Some(arrivals) {
             let folder = &self.fetcher.folder;
             let is_complete = |index: Index| {
-                index.arrivals == arrivals && index.missing.is_empty() && index.absent_file(folder).is_none()
+                index.arrivals == arrivals
+                    && index.missing.is_empty()
+                    && index.absent_file(folder).is_none()
             };
-            let complete = self.indexes.iter().filter(|file| Index::read(folder, file).is_some_and(is_complete));
+            let complete = self
+                .indexes
+                .iter()
+                .filter(|file| Index::read(folder, file).is_some_and(is_complete));
             let end = self.indexed_end().min(head);
-            let unsearched = Span::up_to(end).without(complete.map(|file| file.span).collect()).into();
+            let unsearched =
+                Span::up_to(end).without(complete.map(|file| file.span).collect()).into();
             self.plan = Plan { arrivals: Some(arrivals), unsearched, end, ..Plan::default() };
         }
         let plan = &mut self.plan;
@@ -176,7 +187,9 @@ impl PrivateWriter {
         if self.skips_missing && pass.nodes.failure.is_none() {
             for object in objects.iter().filter(|object| !denials.refused.contains(&object.id())) {
                 if saved.count_missing(object) > 0 && saved.skip(object.id()) {
-                    self.session.notices.warn(format_args!("part of private record {} is skipped", object.id()));
+                    self.session
+                        .notices
+                        .warn(format_args!("part of private record {} is skipped", object.id()));
                 }
             }
         }
@@ -186,7 +199,8 @@ impl PrivateWriter {
         let is_new = span.last > self.indexed_end();
         let tail = self.plan.empty_tail.take_if(|tail| tail.last.next() == span.first);
         let indexed = Span { first: tail.unwrap_or(span).first, ..span };
-        // An empty index spares the next run the search, which is worth a file once for each segment.
+        // An empty index spares the next run the search, which is worth a file once for each
+        // segment.
         if is_new && !has_objects && indexed.first > pass.archive.segments_end() {
             self.plan.empty_tail = Some(indexed);
         } else if is_new || index.missing.is_empty() || saved.is_changed() {
@@ -199,7 +213,8 @@ impl PrivateWriter {
     }
 
     fn gap(&self, span: Span, objects: &[Object], saved: &SavedObjects, denials: &Denials) -> Gap {
-        let mut gap = Gap { span, lacking: 0, first_lacking: None, skipped: 0, refused: 0, unknown: 0 };
+        let mut gap =
+            Gap { span, lacking: 0, first_lacking: None, skipped: 0, refused: 0, unknown: 0 };
         let legacy = Vec::from_iter(self.legacy.iter().filter(|file| file.span.overlaps(span)));
         for object in objects {
             let count = saved.count_missing(object);
@@ -225,8 +240,14 @@ impl PrivateWriter {
         let mut warnings = BTreeSet::from_iter(self.logins.warning.clone());
         for (count, reason) in [
             (total(|gap| gap.skipped), "that no node has; minidlt verify --private-key lists them"),
-            (total(|gap| gap.unknown), "that no node has; minidlt verify --private-key tells if older files have them"),
-            (total(|gap| gap.refused), "of hosted members; upgrade your nodes, and set their private.archive_to"),
+            (
+                total(|gap| gap.unknown),
+                "that no node has; minidlt verify --private-key tells if older files have them",
+            ),
+            (
+                total(|gap| gap.refused),
+                "of hosted members; upgrade your nodes, and set their private.archive_to",
+            ),
         ] {
             warnings.extend((count > 0).then(|| format!("skipped {} {reason}", objects(count))));
         }
@@ -235,26 +256,42 @@ impl PrivateWriter {
         }
         self.warnings = warnings;
 
-        let Some(first) = self.plan.gaps.iter().find_map(|gap| gap.first_lacking) else { return Ok(()) };
-        let advice = "try again later or, if the loss is permanent, run this once with --skip-missing";
+        let Some(first) = self.plan.gaps.iter().find_map(|gap| gap.first_lacking) else {
+            return Ok(());
+        };
+        let advice =
+            "try again later or, if the loss is permanent, run this once with --skip-missing";
         let reason = io::Error::other(format!(
             "no node provided {}, beginning with record {first}; the rest is saved; {}",
             objects(total(|gap| gap.lacking)),
             failure.map_or_else(|| advice.into(), |failure| failure.to_string())
         ));
-        Err(ClientError::File { path: self.fetcher.folder.0.clone(), action: "be completed", reason }.into())
+        Err(ClientError::File {
+            path: self.fetcher.folder.0.clone(),
+            action: "be completed",
+            reason,
+        }
+        .into())
     }
 }
 
 impl Pass<'_> {
     /// The objects in the first blocks of a span, as many as belong into one index.
-    async fn search(&mut self, span: Span, progress: &mut dyn Progress) -> Result<(Span, Vec<Object>), ArchiveError> {
+    async fn search(
+        &mut self,
+        span: Span,
+        progress: &mut dyn Progress,
+    ) -> Result<(Span, Vec<Object>), ArchiveError> {
         let mut objects = Vec::new();
         self.blocks.skip_to(span.first);
         for entry in self.blocks.by_ref() {
             let entry = entry?;
             let last = entry.0.block.header.height;
-            progress.update(last.get(), self.archive.height().get(), "searched for private records");
+            progress.update(
+                last.get(),
+                self.archive.height().get(),
+                "searched for private records",
+            );
             yield_now().await;
             objects.extend(Object::of_block(&entry, &self.nodes.tenants));
             if last >= span.last || objects.len() >= INDEX_OBJECTS {
@@ -262,6 +299,10 @@ impl Pass<'_> {
             }
         }
         let directory = self.archive.directory.clone();
-        Err(ArchiveError::Missing { directory, first: self.archive.height().next(), last: span.last })
+        Err(ArchiveError::Missing {
+            directory,
+            first: self.archive.height().next(),
+            last: span.last,
+        })
     }
 }

@@ -49,14 +49,20 @@ impl fmt::Display for Audience {
             write!(f, "; read by {}", listed(&self.readers))?;
         }
         self.joining.iter().try_for_each(|name| write!(f, "; {name} joins"))?;
-        self.leaving.iter().try_for_each(|name| write!(f, "; {name} leaves, and still sees this revision"))
+        self.leaving
+            .iter()
+            .try_for_each(|name| write!(f, "; {name} leaves, and still sees this revision"))
     }
 }
 
 impl Audiences {
     pub fn of(operation: &Operation) -> Self {
         let (mut all, rows) = (Self::default(), operation.edits().len()..);
-        operation.private_records().iter().zip(rows).for_each(|(record, row)| all.add(row, record.into()));
+        operation
+            .private_records()
+            .iter()
+            .zip(rows)
+            .for_each(|(record, row)| all.add(row, record.into()));
         all
     }
 
@@ -90,9 +96,13 @@ pub fn listed(names: &[Name]) -> String {
 pub fn outsiders(rules: &KeyRules, changes: &[FieldChange], holders: &[Name]) -> BTreeSet<Name> {
     let before: Value = changes.iter().map(|change| (&change.field, json!(change.from))).collect();
     let after: Value = changes.iter().map(|change| (&change.field, json!(change.to))).collect();
-    let pointers = rules.policies().flat_map(Policy::pointers).chain(rules.private.iter().flat_map(|it| it.pointers()));
+    let pointers = rules
+        .policies()
+        .flat_map(Policy::pointers)
+        .chain(rules.private.iter().flat_map(|it| it.pointers()));
     let changed = pointers.filter(|pointer| before.pointer(pointer) != after.pointer(pointer));
-    let party = |text: &str| if rules.moves.is_empty() { text.parse().ok() } else { organisation_of(text) };
+    let party =
+        |text: &str| if rules.moves.is_empty() { text.parse().ok() } else { organisation_of(text) };
     let named = changed.filter_map(|pointer| party(after.pointer(pointer)?.as_str()?));
     named.filter(|name| !holders.is_empty() && !holders.contains(name)).collect()
 }

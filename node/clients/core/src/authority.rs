@@ -24,7 +24,11 @@ impl BookSigners {
     pub async fn fetch_all<H: Host>(host: &H) -> Result<Vec<Self>, H::Error> {
         let answer = host.get("/v1/books").await?;
         let books = answer["books"].as_array().into_iter().flatten();
-        books.map(|book| Self::deserialize(book).map_err(|_| Error::Node("a book that cannot be read"))).collect()
+        books
+            .map(|book| {
+                Self::deserialize(book).map_err(|_| Error::Node("a book that cannot be read"))
+            })
+            .collect()
     }
 
     pub fn issuer(&self) -> Option<&Policy> {
@@ -46,11 +50,14 @@ impl AuthorityNotices {
         books: impl IntoIterator<Item = Name>,
         own: &Name,
     ) -> Result<Vec<String>, H::Error> {
-        let new = Vec::from_iter(books.into_iter().filter(|book| self.seen.borrow_mut().insert(book.clone())));
+        let new = Vec::from_iter(
+            books.into_iter().filter(|book| self.seen.borrow_mut().insert(book.clone())),
+        );
         if new.is_empty() {
             return Ok(vec![]);
         }
-        let concerned = BookSigners::fetch_all(host).await?.into_iter().filter(|book| new.contains(&book.name));
+        let concerned =
+            BookSigners::fetch_all(host).await?.into_iter().filter(|book| new.contains(&book.name));
         Ok(concerned.filter_map(|book| notice(&book.name, &book.authority?, own)).collect())
     }
 }
@@ -62,7 +69,8 @@ pub fn notice(book: &Name, authority: &Policy, own: &Name) -> Option<String> {
 
 pub fn powers(book: &Name, authority: &Policy) -> String {
     format!(
-        "book {book} has an authority ({}), which can freeze accounts and take from them without their owners' consent",
+        "book {book} has an authority ({}), which can freeze accounts and take from them without \
+         their owners' consent",
         people(authority)
     )
 }

@@ -18,15 +18,23 @@ pub const CONTENT_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 4 * 3;
 const EDIT_BYTES: usize = 64;
 /// Room for the root, the seed and the author of a private record.
 const PRIVATE_BYTES: usize = 160;
-/// Limit: how often the parts of one transaction are halved because its keeper refuses them. Each takes a block.
+/// Limit: how often the parts of one transaction are halved because its keeper refuses them. Each
+/// takes a block.
 const REFUSED_HALVINGS: usize = 64;
 
 pub fn bytes(edit: &Edit) -> usize {
-    EDIT_BYTES + edit.before.iter().chain(&edit.content).map(|content| content.as_bytes().len()).sum::<usize>()
+    EDIT_BYTES
+        + edit
+            .before
+            .iter()
+            .chain(&edit.content)
+            .map(|content| content.as_bytes().len())
+            .sum::<usize>()
 }
 
 fn size(change: &Change) -> usize {
-    bytes(&change.edit) + if change.is_private() { PRIVATE_BYTES + codec::encode(&change.private).len() } else { 0 }
+    bytes(&change.edit)
+        + if change.is_private() { PRIVATE_BYTES + codec::encode(&change.private).len() } else { 0 }
 }
 
 /// The people who must sign any of these changes, in words.
@@ -48,7 +56,10 @@ enum Sharing {
 impl Sharing {
     fn of(change: &Change) -> Self {
         let is_forced = change.funds.iter().any(Funds::is_forced);
-        let may_use_credit = change.funds.iter().any(|funds| funds.limit().is_some() && funds.change < Decimal::ZERO);
+        let may_use_credit = change
+            .funds
+            .iter()
+            .any(|funds| funds.limit().is_some() && funds.change < Decimal::ZERO);
         // Files are uploaded by their transaction and name.
         let has_files = !change.edit.documents.is_empty();
         if change.is_break() || has_files || (is_forced && may_use_credit) {
@@ -61,11 +72,14 @@ impl Sharing {
     }
 }
 
-/// Puts changes with the same holders and signers together, so that no party holds up another's rows. Each change comes
-/// after those that it refers to or that fund it. Each break is alone.
+/// Puts changes with the same holders and signers together, so that no party holds up another's
+/// rows. Each change comes after those that it refers to or that fund it. Each break is alone.
 pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
     let targets: BTreeSet<_> = changes.iter().flat_map(|change| &change.targets).collect();
-    let places = changes.iter().enumerate().filter_map(|(at, one)| Some((*targets.get(one.name.as_ref()?)?, at)));
+    let places = changes
+        .iter()
+        .enumerate()
+        .filter_map(|(at, one)| Some((*targets.get(one.name.as_ref()?)?, at)));
     let places: BTreeMap<_, _> = places.collect();
     let rows = BTreeMap::from_iter(changes.iter().enumerate().map(|(at, change)| (change.row, at)));
     let named = |change: &Change| {
@@ -73,15 +87,23 @@ pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
         targets.chain(change.after.iter().filter_map(|row| rows.get(row))).copied().collect()
     };
     let named: Vec<Vec<usize>> = changes.iter().map(named).collect();
-    let (mut batches, mut batch_of, mut latest) = (Vec::new(), vec![0; changes.len()], BTreeMap::new());
+    let (mut batches, mut batch_of, mut latest) =
+        (Vec::new(), vec![0; changes.len()], BTreeMap::new());
     for group in groups(&named) {
         let signers: BTreeSet<_> = group
             .iter()
             .map(|at| &changes[*at])
-            .map(|change| (&change.private.holders, &change.needs, &change.waits_for, Sharing::of(change)))
+            .map(|change| {
+                (&change.private.holders, &change.needs, &change.waits_for, Sharing::of(change))
+            })
             .collect();
-        let earliest = group.iter().flat_map(|at| &named[*at]).map(|at| batch_of[*at]).max().unwrap_or(0);
-        let batch = latest.get(&signers).copied().filter(|batch| *batch >= earliest).unwrap_or(batches.len());
+        let earliest =
+            group.iter().flat_map(|at| &named[*at]).map(|at| batch_of[*at]).max().unwrap_or(0);
+        let batch = latest
+            .get(&signers)
+            .copied()
+            .filter(|batch| *batch >= earliest)
+            .unwrap_or(batches.len());
         batches.resize(batches.len().max(batch + 1), Vec::new());
         latest.insert(signers, batch);
         group.iter().for_each(|at| batch_of[*at] = batch);
@@ -118,9 +140,9 @@ pub(crate) struct Pace {
     pub may_halve: bool,
 }
 
-/// Sends transactions while it `continues`, and reports each outcome. Those under way are always awaited. Only a node
-/// knows what records cost to check, so a transaction that it finds too large is halved. So is one that its keeper
-/// refuses, which does not tell the row.
+/// Sends transactions while it `continues`, and reports each outcome. Those under way are always
+/// awaited. Only a node knows what records cost to check, so a transaction that it finds too large
+/// is halved. So is one that its keeper refuses, which does not tell the row.
 pub(crate) async fn send_all<T, E>(
     parts: Vec<&[Change]>,
     Pace { at_once, may_halve }: Pace,
@@ -135,7 +157,8 @@ pub(crate) async fn send_all<T, E>(
             let is_refused = outcome.as_ref().is_err_and(|error| error.is(REFUSED_BY_KEEPER));
             refusals += usize::from(is_refused && part.len() > 1);
             let is_oversized = outcome.as_ref().is_err_and(Error::is_oversized);
-            let must_halve = may_halve && (is_oversized || (is_refused && refusals <= REFUSED_HALVINGS));
+            let must_halve =
+                may_halve && (is_oversized || (is_refused && refusals <= REFUSED_HALVINGS));
             let cuts = (1..part.len()).filter(|at| must_halve && !part[at - 1].is_tied);
             match cuts.min_by_key(|at| at.abs_diff(part.len() / 2)) {
                 Some(middle) => open.extend([&part[middle..], &part[..middle]]),

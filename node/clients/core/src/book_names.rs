@@ -14,8 +14,8 @@ use crate::{
     host::{Host, escaped},
 };
 
-/// Limit: most pages of a book's assets, or of an organisation's balances, in which a client looks for similar names.
-/// Names on later pages count as new.
+/// Limit: most pages of a book's assets, or of an organisation's balances, in which a client looks
+/// for similar names. Names on later pages count as new.
 const SEARCHED_PAGES: usize = 100;
 const OUTSTANDING: &str = "outstanding=true";
 
@@ -76,7 +76,9 @@ impl<'a> NameIndex<'a> {
     pub fn like(&self, name: &str) -> impl Iterator<Item = &'a str> {
         let owner = |name: &str| self.scope.split(name).1.map(folded);
         let same_key = self.names.get(&self.scope.plain_key(name)).into_iter().flatten().copied();
-        same_key.filter(move |other| owner(name).zip(owner(other)).is_none_or(|(one, other)| one == other))
+        same_key.filter(move |other| {
+            owner(name).zip(owner(other)).is_none_or(|(one, other)| one == other)
+        })
     }
 }
 
@@ -102,26 +104,39 @@ impl<'a> BookNames<'a> {
     pub async fn open<H: Host>(host: &H, book: &'a Name) -> Result<Self, H::Error> {
         // The route of a single book is one block behind.
         let all = host.get("/v1/books").await?;
-        let entry = all["books"].as_array().into_iter().flatten().find(|entry| entry["name"] == book.as_str());
+        let entry = all["books"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|entry| entry["name"] == book.as_str());
         let entry = entry.ok_or(Error::Node("a list of books that lacks one"))?;
         let mut access = Access::Whole;
         if !entry["keeper"].is_null() {
             access = match host.get(&format!("/v1/books/{book}/balances?zero=true&limit=1")).await {
-                Ok(page) => Name::deserialize(&page["accounts_of"]).map_or(Access::Whole, Access::AccountsOf),
+                Ok(page) => Name::deserialize(&page["accounts_of"])
+                    .map_or(Access::Whole, Access::AccountsOf),
                 // A load does not need the node's copy of a private book.
                 Err(error) if error.is("forbidden") || error.is("not-ready") => Access::None,
                 Err(error) => return Err(error),
             };
         }
-        Ok(Self { book, has_records: !entry["assets"].is_null(), has_authority: !entry["authority"].is_null(), access })
+        Ok(Self {
+            book,
+            has_records: !entry["assets"].is_null(),
+            has_authority: !entry["authority"].is_null(),
+            access,
+        })
     }
 
-    /// What selects the balances that have all names of a scope. `None` if the user may not read them.
+    /// What selects the balances that have all names of a scope. `None` if the user may not read
+    /// them.
     fn filter(&self, scope: &Scope) -> Option<String> {
         match (scope, &self.access) {
             (_, Access::None) => None,
             (Scope::SubAccounts(of), Access::AccountsOf(own)) if of != own => None,
-            (Scope::SubAccounts(of), _) | (_, Access::AccountsOf(of)) => Some(format!("account={of}")),
+            (Scope::SubAccounts(of), _) | (_, Access::AccountsOf(of)) => {
+                Some(format!("account={of}"))
+            }
             (_, Access::Whole) => Some(OUTSTANDING.into()),
         }
     }
@@ -136,7 +151,8 @@ impl<'a> BookNames<'a> {
         let mut unknown = UnknownNames::from_iter(names.iter().map(|name| (*name, None)));
         let Some(filter) = self.filter(scope) else { return Ok(unknown) };
         self.search(host, scope, &format!("&{filter}"), SEARCHED_PAGES, &mut unknown).await?;
-        // Of an asset that is only paid on credit, nothing is outstanding. The first accounts probably have it.
+        // Of an asset that is only paid on credit, nothing is outstanding. The first accounts
+        // probably have it.
         if filter == OUTSTANDING && self.has_authority && !self.has_records && !unknown.is_empty() {
             self.search(host, scope, "", 1, &mut unknown).await?;
         }
@@ -155,7 +171,9 @@ impl<'a> BookNames<'a> {
         unknown.keys().copied().for_each(|name| index.add(name));
         let mut after = String::new();
         for _ in 0..most_pages {
-            let page = host.get(&format!("/v1/books/{}/balances?zero=true{filter}{after}", self.book)).await?;
+            let page = host
+                .get(&format!("/v1/books/{}/balances?zero=true{filter}{after}", self.book))
+                .await?;
             let balances = page["balances"].as_array().ok_or(Error::Node("no list of balances"))?;
             let names = balances.iter().filter_map(|balance| balance[scope.noun()].as_str());
             for known in names.filter(|name| Control::of_asset(name).is_none()) {
@@ -185,10 +203,15 @@ pub async fn misspelling<H: Host>(
 ) -> Result<Option<String>, H::Error> {
     let sub_account = account.and_then(Scope::of_account).zip(account);
     for (scope, name) in sub_account.into_iter().chain(asset.map(|asset| (Scope::Assets, asset))) {
-        let mut unknown = BookNames::open(host, book).await?.unknown(host, &scope, [name].into()).await?;
+        let mut unknown =
+            BookNames::open(host, book).await?.unknown(host, &scope, [name].into()).await?;
         if let Some(known) = unknown.remove(name).flatten() {
             let noun = scope.noun();
-            return Ok(Some(format!("book '{book}' has no {noun} {}; did you mean {}?", quoted(name), quoted(&known))));
+            return Ok(Some(format!(
+                "book '{book}' has no {noun} {}; did you mean {}?",
+                quoted(name),
+                quoted(&known)
+            )));
         }
     }
     Ok(None)

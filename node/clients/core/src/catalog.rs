@@ -1,4 +1,5 @@
-//! The rules of keyed types. A record lives under the version that was signed, which need not be the current one.
+//! The rules of keyed types. A record lives under the version that was signed, which need not be
+//! the current one.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,7 +22,8 @@ use crate::{
     host::{Host, KeyedTypes},
 };
 
-/// It dereferences to the current rules. Use those only for what all versions share, such as the key.
+/// It dereferences to the current rules. Use those only for what all versions share, such as the
+/// key.
 #[derive(Debug, Clone, Default)]
 pub struct TypeCatalog {
     current: KeyedTypes,
@@ -54,8 +56,14 @@ impl TypeCatalog {
 
     pub async fn fetch<H: Host>(host: &H) -> Result<Self, H::Error> {
         let mut answer = host.get("/v1/record-types").await?;
-        answer.get_mut("record_types").and_then(Value::as_array_mut).into_iter().flatten().for_each(restore_moves);
-        let listed = Vec::deserialize(&answer["record_types"]).map_err(|_| Error::Node("no list of record types"))?;
+        answer
+            .get_mut("record_types")
+            .and_then(Value::as_array_mut)
+            .into_iter()
+            .flatten()
+            .for_each(restore_moves);
+        let listed = Vec::deserialize(&answer["record_types"])
+            .map_err(|_| Error::Node("no list of record types"))?;
         let mut catalog = Self::default();
         for ListedType { name, keyed, versions, computed } in listed {
             catalog.with_computed_fields.extend((!computed.is_empty()).then(|| name.clone()));
@@ -93,16 +101,27 @@ impl TypeCatalog {
     }
 
     /// The moves before and after an edit, each by its own version.
-    pub fn moves(&self, edit: &Edit, author: &Name) -> std::result::Result<[Moves; 2], EditRefusal> {
+    pub fn moves(
+        &self,
+        edit: &Edit,
+        author: &Name,
+    ) -> std::result::Result<[Moves; 2], EditRefusal> {
         self.edit_moves(edit, author).map(|moves| [moves.before, moves.after])
     }
 
-    pub(crate) fn edit_moves(&self, edit: &Edit, author: &Name) -> std::result::Result<EditMoves<'_>, EditRefusal> {
+    pub(crate) fn edit_moves(
+        &self,
+        edit: &Edit,
+        author: &Name,
+    ) -> std::result::Result<EditMoves<'_>, EditRefusal> {
         let rules = self.of_edit(edit).ok_or_else(|| EditRefusal::StaleTerms {
             named: terms_of(edit.consent.as_ref().map(|consent| &consent.after)),
             found: self.versions(&edit.record_type).map_or(0, |versions| versions.current),
         })?;
-        let earlier = edit.consent.as_ref().and_then(|consent| self.rules(&edit.record_type, consent.before.as_ref()));
+        let earlier = edit
+            .consent
+            .as_ref()
+            .and_then(|consent| self.rules(&edit.record_type, consent.before.as_ref()));
         let id = edit.id(rules, author)?;
         let moves = |rules, content: Option<&Content>| {
             content.map_or(Ok(Moves::default()), |content| Moves::of(rules, &id, content))
@@ -114,9 +133,12 @@ impl TypeCatalog {
 
     /// The other types that have records of earlier versions which may refer to this one.
     pub fn earlier_referrers(&self, target: &Name) -> impl Iterator<Item = &Name> {
-        let changed = self.versions.iter().filter(|(_, versions)| versions.first < versions.current);
+        let changed =
+            self.versions.iter().filter(|(_, versions)| versions.first < versions.current);
         let refers = move |rules: &KeyRules| rules.references.values().any(|named| named == target);
-        changed.map(|(name, _)| name).filter(move |name| *name != target && self.all_rules(name).any(refers))
+        changed
+            .map(|(name, _)| name)
+            .filter(move |name| *name != target && self.all_rules(name).any(refers))
     }
 
     /// The books that any version of a type moves, with repetitions.
@@ -174,14 +196,16 @@ impl<const N: usize> From<[(Name, KeyRules); N]> for TypeCatalog {
     }
 }
 
-/// Puts the moves of a listed type among its rules. Nodes list them apart if libraries of 0.4.0 cannot read them.
-/// Without the feature `unstable-types`, neither can this one. The type then has no moves, and its rows are refused.
+/// Puts the moves of a listed type among its rules. Nodes list them apart if libraries of 0.4.0
+/// cannot read them. Without the feature `unstable-types`, neither can this one. The type then has
+/// no moves, and its rows are refused.
 pub fn restore_moves(listed: &mut Value) {
     let Some(listed) = listed.as_object_mut() else { return };
     let reads_options = cfg!(feature = "unstable-types");
     let apart = listed.remove("moves");
     let is_unreadable = !reads_options
-        && (apart.is_some() || listed.get("versions").is_some_and(|all| TypeVersions::deserialize(all).is_err()));
+        && (apart.is_some()
+            || listed.get("versions").is_some_and(|all| TypeVersions::deserialize(all).is_err()));
     let Some(Value::Object(rules)) = listed.get_mut("keyed") else { return };
     if is_unreadable {
         rules.remove("moves");
@@ -193,8 +217,10 @@ pub fn restore_moves(listed: &mut Value) {
 
 /// The versions before and after an amendment, if they differ.
 pub fn upgrade_of(edit: &Edit) -> Option<[u64; 2]> {
-    let consent = edit.consent.as_ref().filter(|_| edit.replaces.is_some() && edit.content.is_some())?;
-    Some([terms_of(consent.before.as_ref()), consent.after.terms]).filter(|[before, after]| before != after)
+    let consent =
+        edit.consent.as_ref().filter(|_| edit.replaces.is_some() && edit.content.is_some())?;
+    Some([terms_of(consent.before.as_ref()), consent.after.terms])
+        .filter(|[before, after]| before != after)
 }
 
 /// `None` if a version has the current rules.

@@ -1,5 +1,6 @@
-//! A node computes fields, because it has the referenced records. Its value is signed only if the row leaves the field
-//! open, and the ledger would refuse any other. Only a node of the user's organisation is believed about the latter.
+//! A node computes fields, because it has the referenced records. Its value is signed only if the
+//! row leaves the field open, and the ledger would refuse any other. Only a node of the user's
+//! organisation is believed about the latter.
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -27,7 +28,8 @@ struct Sources {
 /// By computed field.
 type Inputs = BTreeMap<String, Sources>;
 
-/// Checks the computed values of the new and changed rows. The rows are the user's own, not completed by their records.
+/// Checks the computed values of the new and changed rows. The rows are the user's own, not
+/// completed by their records.
 pub(crate) async fn verify<H: Host>(
     host: &H,
     record_type: &Name,
@@ -42,19 +44,27 @@ pub(crate) async fn verify<H: Host>(
         }
         let contents = Contents::of(row, verdict);
         let is_match = takes_step(verdict.matching);
-        if !is_match && verdict.computed().iter().all(|value| contents.has(value, asked.fields.as_deref())) {
+        if !is_match
+            && verdict.computed().iter().all(|value| contents.has(value, asked.fields.as_deref()))
+        {
             continue;
         }
         let inputs = match versions.entry(consented_version(verdict)) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(fetch_inputs(host, record_type, consented_version(verdict)).await?),
+            Entry::Vacant(new) => {
+                new.insert(fetch_inputs(host, record_type, consented_version(verdict)).await?)
+            }
         };
-        let is_open = |field| inputs.contains_key(field) && compute.is_open(field, &contents.row, &contents.record);
+        let is_open = |field| {
+            inputs.contains_key(field) && compute.is_open(field, &contents.row, &contents.record)
+        };
         if !verdict.computed().iter().all(|value| is_open(&value.field)) {
             return Err(Error::Node("a value for a field that is not to be computed"));
         }
         if contents.is_repriced(verdict, inputs, asked.fields.as_deref()) {
-            return Err(Error::Node("a new value for a computed field whose inputs have not changed"));
+            return Err(Error::Node(
+                "a new value for a computed field whose inputs have not changed",
+            ));
         }
         if is_match && let Some(reason) = contents.unstated_input(verdict, inputs) {
             verdict.status = RowStatus::Refused;
@@ -78,20 +88,47 @@ impl Contents {
     }
 
     /// Whether the edit has this value even without the node.
-    fn has(&self, ComputedValue { field, value, .. }: &ComputedValue, columns: Option<&[String]>) -> bool {
-        let kept = self.record.get(field).filter(|_| columns.is_some_and(|columns| !columns.contains(field)));
+    fn has(
+        &self,
+        ComputedValue { field, value, .. }: &ComputedValue,
+        columns: Option<&[String]>,
+    ) -> bool {
+        let kept = self
+            .record
+            .get(field)
+            .filter(|_| columns.is_some_and(|columns| !columns.contains(field)));
         self.row.get(field).or(kept) == value.as_ref()
     }
 
-    /// Once a referenced record has changed, the ledger takes both the stored value and a new one. The node must not choose.
-    fn is_repriced(&self, verdict: &ComparedRow, inputs: &Inputs, columns: Option<&[String]>) -> bool {
-        let Some(current) = verdict.current.as_ref().filter(|_| !self.record.is_null()) else { return false };
-        if consented_version(verdict).is_some_and(|version| version != terms_of(current.consent.as_deref())) {
+    /// Once a referenced record has changed, the ledger takes both the stored value and a new one.
+    /// The node must not choose.
+    fn is_repriced(
+        &self,
+        verdict: &ComparedRow,
+        inputs: &Inputs,
+        columns: Option<&[String]>,
+    ) -> bool {
+        let Some(current) = verdict.current.as_ref().filter(|_| !self.record.is_null()) else {
+            return false;
+        };
+        if consented_version(verdict)
+            .is_some_and(|version| version != terms_of(current.consent.as_deref()))
+        {
             return false;
         }
-        let changes = |field: &String| match verdict.computed().iter().find(|computed| computed.field == *field) {
-            Some(computed) => computed.value.as_ref().unwrap_or(&Value::Null) != &self.record[field],
-            None if self.row[field].is_null() && columns.is_some_and(|columns| !columns.contains(field)) => false,
+        let changes = |field: &String| match verdict
+            .computed()
+            .iter()
+            .find(|computed| computed.field == *field)
+        {
+            Some(computed) => {
+                computed.value.as_ref().unwrap_or(&Value::Null) != &self.record[field]
+            }
+            None if self.row[field].is_null()
+                && columns.is_some_and(|columns| !columns.contains(field)) =>
+            {
+                false
+            }
             None => self.row[field] != self.record[field],
         };
         verdict.computed().iter().any(|ComputedValue { field, .. }| {
@@ -101,11 +138,15 @@ impl Contents {
 
     /// A match must not consent to an amount whose inputs only the other party wrote.
     fn unstated_input(&self, verdict: &ComparedRow, inputs: &Inputs) -> Option<Reason> {
-        let is_computed = |input: &String| verdict.computed().iter().any(|value| value.field == *input);
-        let is_unstated = |input: &&String| !is_computed(input) && !states(&self.row[input], &self.record[input]);
+        let is_computed =
+            |input: &String| verdict.computed().iter().any(|value| value.field == *input);
+        let is_unstated =
+            |input: &&String| !is_computed(input) && !states(&self.row[input], &self.record[input]);
         verdict.computed().iter().find_map(|ComputedValue { field, .. }| {
             let input = inputs.get(field)?.fields.iter().find(is_unstated)?;
-            let detail = format!("{field} is computed from {input}, which the row does not state; add either field");
+            let detail = format!(
+                "{field} is computed from {input}, which the row does not state; add either field"
+            );
             Some(Reason::refused("bad-move", detail))
         })
     }
@@ -124,9 +165,15 @@ fn states(given: &Value, stored: &Value) -> bool {
 }
 
 /// An edit that names no version is judged by the current one.
-async fn fetch_inputs<H: Host>(host: &H, name: &Name, version: Option<u64>) -> Result<Inputs, H::Error> {
+async fn fetch_inputs<H: Host>(
+    host: &H,
+    name: &Name,
+    version: Option<u64>,
+) -> Result<Inputs, H::Error> {
     let definition = match version {
-        Some(version) => host.get_from_own_node(&format!("/v1/record-types/{name}/versions/{version}")).await?,
+        Some(version) => {
+            host.get_from_own_node(&format!("/v1/record-types/{name}/versions/{version}")).await?
+        }
         None => {
             let list = host.get_from_own_node("/v1/record-types").await?;
             let mut types = list["record_types"].as_array().into_iter().flatten();
@@ -136,7 +183,10 @@ async fn fetch_inputs<H: Host>(host: &H, name: &Name, version: Option<u64>) -> R
     let checks = Vec::<Check>::deserialize(&definition["checks"]).unwrap_or_default();
     let entry = |field: ComputedField<'_>| {
         let inputs = field.inputs().ok()?;
-        Some((field.name.into(), Sources { has_refs: !inputs.refs.is_empty(), fields: Vec::from_iter(inputs.fields) }))
+        Some((
+            field.name.into(),
+            Sources { has_refs: !inputs.refs.is_empty(), fields: Vec::from_iter(inputs.fields) },
+        ))
     };
     Ok(ComputedField::all(&checks).filter_map(entry).collect())
 }

@@ -1,7 +1,8 @@
-//! Keeps a run over a filter from agreeing to pay or issue, or from signing as an authority. Any member can write a
-//! record that the filter selects, and the user has seen none of them.
+//! Keeps a run over a filter from agreeing to pay or issue, or from signing as an authority. Any
+//! member can write a record that the filter selects, and the user has seen none of them.
 //!
-//! Agreeing only to receive loses nothing, and neither does a step after which the moves can never count.
+//! Agreeing only to receive loses nothing, and neither does a step after which the moves can never
+//! count.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +39,11 @@ pub struct ConsentGuard {
 
 impl ConsentGuard {
     /// Endorsers may belong to any organisation.
-    pub async fn read<H: Host>(host: &H, own: &Name, has_endorsers: bool) -> Result<Self, H::Error> {
+    pub async fn read<H: Host>(
+        host: &H,
+        own: &Name,
+        has_endorsers: bool,
+    ) -> Result<Self, H::Error> {
         let books = BookSigners::fetch_all(host).await?;
         let may_meet = |policy: &Policy| has_endorsers || may_ask(policy, &Value::Null, own);
         let issued = books.iter().filter(|book| book.issuer().is_some_and(may_meet));
@@ -51,35 +56,64 @@ impl ConsentGuard {
     }
 
     /// Why an edit of this record must not be signed unasked.
-    pub(crate) fn objection(&self, edit: &Edit, moves: &EditMoves<'_>, record: &Record) -> Option<Reason> {
+    pub(crate) fn objection(
+        &self,
+        edit: &Edit,
+        moves: &EditMoves<'_>,
+        record: &Record,
+    ) -> Option<Reason> {
         let transfers = self.new_obligations(edit, moves, record);
         let obligations =
-            Vec::from_iter(transfers.into_iter().map(|transfer| describe(transfer, &self.own))).join(", ");
-        let detail = || format!("you have not agreed that {obligations}; to agree, give the option consent");
+            Vec::from_iter(transfers.into_iter().map(|transfer| describe(transfer, &self.own)))
+                .join(", ");
+        let detail =
+            || format!("you have not agreed that {obligations}; to agree, give the option consent");
         (!obligations.is_empty()).then(|| Reason::refused(CONSENT_REQUIRED, detail()))
     }
 
     /// The transfers to which the signers of an edit would agree for the first time.
-    fn new_obligations<'a>(&self, edit: &Edit, moves: &'a EditMoves<'_>, record: &Record) -> Vec<&'a Transfer> {
+    fn new_obligations<'a>(
+        &self,
+        edit: &Edit,
+        moves: &'a EditMoves<'_>,
+        record: &Record,
+    ) -> Vec<&'a Transfer> {
         let Some(consent) = &edit.consent else { return vec![] };
         let EditMoves { rules, before, after, .. } = moves;
-        let counts = |state: &String| rules.states.as_ref().is_some_and(|states| states.phase(state) != Phase::Idle);
+        let counts = |state: &String| {
+            rules.states.as_ref().is_some_and(|states| states.phase(state) != Phase::Idle)
+        };
         if after.phase == Phase::Idle && !later_states(rules, edit).into_iter().any(counts) {
             return vec![];
         }
-        let earlier = consent.before.as_ref().filter(|earlier| earlier.terms == consent.after.terms);
-        let has_consented = |party: &Name| earlier.is_some_and(|earlier| earlier.parties.contains(party));
-        // A record's consent lists only the owners of accounts, so an issuer or authority needs other evidence.
-        let knows_record =
-            before.phase == Phase::Posted || record.author.organisation == self.own || has_consented(&self.own);
+        let earlier =
+            consent.before.as_ref().filter(|earlier| earlier.terms == consent.after.terms);
+        let has_consented =
+            |party: &Name| earlier.is_some_and(|earlier| earlier.parties.contains(party));
+        // A record's consent lists only the owners of accounts, so an issuer or authority needs
+        // other evidence.
+        let knows_record = before.phase == Phase::Posted
+            || record.author.organisation == self.own
+            || has_consented(&self.own);
         let has_same_moves = before.transfers == after.transfers;
-        let is_new = |transfer: &Transfer| match transfer.consenting_payer().and_then(organisation_of) {
-            Some(payer) => consent.after.parties.contains(&payer) && !(has_same_moves && has_consented(&payer)),
+        let is_new = |transfer: &Transfer| match transfer
+            .consenting_payer()
+            .and_then(organisation_of)
+        {
+            Some(payer) => {
+                consent.after.parties.contains(&payer) && !(has_same_moves && has_consented(&payer))
+            }
             // The authority has signed for the reservation.
-            None if transfer.is_forced() && before.phase == Phase::Pending && has_same_moves => false,
+            None if transfer.is_forced() && before.phase == Phase::Pending && has_same_moves => {
+                false
+            }
             None => self.may_authorise(transfer) && !(has_same_moves && knows_record),
         };
-        after.transfers.iter().filter(|transfer| transfer.amount > Decimal::ZERO && is_new(transfer)).collect()
+        after
+            .transfers
+            .iter()
+            .filter(|transfer| transfer.amount > Decimal::ZERO && is_new(transfer))
+            .collect()
     }
 
     /// Whether the signers may be the issuer or the authority that a transfer needs.
@@ -98,7 +132,9 @@ fn describe(transfer: &Transfer, own: &Name) -> String {
     let amount = format!("{} of {asset} (book {book})", currency::shown(*amount, asset));
     let receiver = to.as_ref().map(|to| format!(" to {to}")).unwrap_or_default();
     match from {
-        Some(payer) if transfer.is_forced() => format!("{payer} is forced to pay {amount}{receiver}"),
+        Some(payer) if transfer.is_forced() => {
+            format!("{payer} is forced to pay {amount}{receiver}")
+        }
         Some(payer) => format!("{payer} pays {amount}{receiver}"),
         None => format!("{amount} is issued{receiver}"),
     }
@@ -108,9 +144,16 @@ fn describe(transfer: &Transfer, own: &Name) -> String {
 pub(crate) fn may_ask(policy: &Policy, content: &Value, own: &Name) -> bool {
     match policy {
         Policy::Majority { .. } => true,
-        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => organisation == own,
+        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => {
+            organisation == own
+        }
         Policy::Named { organisation_in, .. } | Policy::SeveralNamed { organisation_in, .. } => {
-            content.pointer(organisation_in).and_then(Value::as_str).and_then(organisation_of).as_ref() == Some(own)
+            content
+                .pointer(organisation_in)
+                .and_then(Value::as_str)
+                .and_then(organisation_of)
+                .as_ref()
+                == Some(own)
         }
         _ => policy.parts().iter().any(|part| may_ask(part, content, own)),
     }

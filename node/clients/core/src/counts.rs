@@ -61,11 +61,29 @@ impl Counts {
 
 impl std::fmt::Display for Counts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let any = |count: u64, what: &str| if count == 0 { String::new() } else { format!(", {count} {what}") };
-        write!(f, "{} new{}, {} unchanged", self.new, any(self.amended, "amended"), self.unchanged)?;
-        write!(f, "{}{}", any(self.outdated, "amended since the export"), any(self.cancelled, "cancelled before"))?;
+        let any = |count: u64, what: &str| {
+            if count == 0 { String::new() } else { format!(", {count} {what}") }
+        };
+        write!(
+            f,
+            "{} new{}, {} unchanged",
+            self.new,
+            any(self.amended, "amended"),
+            self.unchanged
+        )?;
+        write!(
+            f,
+            "{}{}",
+            any(self.outdated, "amended since the export"),
+            any(self.cancelled, "cancelled before")
+        )?;
         let breaks = any(self.breaks, if self.breaks == 1 { "break" } else { "breaks" });
         let unmatched = any(self.unmatched, "unmatched").replace(',', ";");
-        write!(f, "{}{breaks}{}{unmatched}", any(self.matched, "matched"), any(self.signed, "signed"))
+        write!(
+            f,
+            "{}{breaks}{}{unmatched}",
+            any(self.matched, "matched"),
+            any(self.signed, "signed")
+        )
     }
 }

@@ -1,5 +1,5 @@
-//! Makes a change of a row and its verdict, and says whether it may be signed. All new values come from the row, except
-//! for [computed](crate::computed) ones.
+//! Makes a change of a row and its verdict, and says whether it may be signed. All new values come
+//! from the row, except for [computed](crate::computed) ones.
 
 use std::cell::OnceCell;
 
@@ -47,11 +47,16 @@ impl<'a> DerivedChange<'a> {
             }
             _ => return Err(Error::Node("a changed row without its record")),
         };
-        edit.content = edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
+        edit.content =
+            edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
         let private = sheet.fields_of::<E>(verdict)?;
         let change = Change {
             row: row.number,
-            edit: Edit { documents: sheet.files_of(row.number, &private), consent: verdict.consent.clone(), ..edit },
+            edit: Edit {
+                documents: sheet.files_of(row.number, &private),
+                consent: verdict.consent.clone(),
+                ..edit
+            },
             name: verdict.name.clone(),
             fields: verdict.changes.clone(),
             needs: verdict.needs.clone(),
@@ -74,9 +79,13 @@ impl<'a> DerivedChange<'a> {
         self.moves.get_or_init(|| self.types.edit_moves(&self.change.edit, author)).as_ref()
     }
 
-    /// A match must not consent to amounts that only the other party wrote, in fields that the table lacks.
+    /// A match must not consent to amounts that only the other party wrote, in fields that the
+    /// table lacks.
     fn has_only_moves_of(&self, row: &InputRow, verdict: &ComparedRow) -> bool {
-        let Some(Ok(signed)) = self.change.edit.owner.as_ref().map(|owner| self.moves(owner)) else { return false };
+        let Some(Ok(signed)) = self.change.edit.owner.as_ref().map(|owner| self.moves(owner))
+        else {
+            return false;
+        };
         let given = Moves::of(signed.rules, &signed.id, &row.with_computed(verdict));
         given.is_ok_and(|given| given.transfers == signed.after.transfers)
     }
@@ -87,8 +96,11 @@ impl<'a> DerivedChange<'a> {
         let moves = &self.moves(edit.owner.as_ref()?).ok()?.rules.moves;
         let record = edit.content.as_ref()?.to_json().ok()?;
         let given = row.with_computed(verdict).to_json().ok()?;
-        let is_unstated = |field: &&String| given[field].is_null() && moves.iter().any(|one| one.reads(field));
-        let fields = Vec::from_iter(record.as_object()?.keys().filter(is_unstated).map(|field| format!("'{field}'")));
+        let is_unstated =
+            |field: &&String| given[field].is_null() && moves.iter().any(|one| one.reads(field));
+        let fields = Vec::from_iter(
+            record.as_object()?.keys().filter(is_unstated).map(|field| format!("'{field}'")),
+        );
         (!fields.is_empty()).then(|| fields.join(", "))
     }
 }
@@ -101,24 +113,35 @@ pub(crate) fn objection(
     derived: Option<&DerivedChange<'_>>,
 ) -> Option<Reason> {
     let options = &sheet.options;
-    let may_amend = options.amend == Amend::All || (options.amend == Amend::Named && row.given.revision.is_some());
-    let is_report = verdict.matching == Some(Matching::Match) || waits_for_party(verdict.matching, &verdict.waits_for);
+    let may_amend = options.amend == Amend::All
+        || (options.amend == Amend::Named && row.given.revision.is_some());
+    let is_report = verdict.matching == Some(Matching::Match)
+        || waits_for_party(verdict.matching, &verdict.waits_for);
     let lacks_moves = options.rules.moves.is_empty() && options.versions.is_none();
     match verdict.status {
         RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
         _ if verdict.name.is_none() => Some(Reason::NoKey {}),
         // See `restore_moves`.
         _ if !cfg!(feature = "unstable-types") && verdict.consent.is_some() && lacks_moves => {
-            Some(Reason::refused("bad-move", "the moves of its type need the client's Cargo feature unstable-types"))
+            Some(Reason::refused(
+                "bad-move",
+                "the moves of its type need the client's Cargo feature unstable-types",
+            ))
         }
         RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
-        RowStatus::Changed if takes_step(verdict.matching) && !derived?.has_only_moves_of(row, verdict) => {
+        RowStatus::Changed
+            if takes_step(verdict.matching) && !derived?.has_only_moves_of(row, verdict) =>
+        {
             let fields = derived?.unstated_fields(row, verdict).unwrap_or("their fields".into());
-            Some(Reason::refused("bad-move", format!("the record has moves that the row does not state; add {fields}")))
+            Some(Reason::refused(
+                "bad-move",
+                format!("the record has moves that the row does not state; add {fields}"),
+            ))
         }
         _ if options.is_alone && !verdict.waits_for.is_empty() => {
             let who = &verdict.waits_for;
-            let detail = format!("it needs {who}; have them take the step, or propose it as an amendment");
+            let detail =
+                format!("it needs {who}; have them take the step, or propose it as an amendment");
             Some(Reason::refused("policy-not-met", detail))
         }
         RowStatus::Changed => {
@@ -146,7 +169,12 @@ fn creation<E>(sheet: &Sheet, row: &SheetRow) -> Result<Edit, E> {
     Ok(Edit::create(sheet.record_type.clone(), content))
 }
 
-fn amendment<E>(sheet: &Sheet, row: &SheetRow, current: &Record, verdict: &ComparedRow) -> Result<Edit, E> {
+fn amendment<E>(
+    sheet: &Sheet,
+    row: &SheetRow,
+    current: &Record,
+    verdict: &ComparedRow,
+) -> Result<Edit, E> {
     let unreadable = |_| Error::<E>::Node("a record that cannot be read");
     let before = current.content.to_json().map_err(unreadable)?;
     let given = row.content.to_json().map_err(unreadable)?;
@@ -176,7 +204,9 @@ fn is_respelled(old: &Value, new: &Value) -> bool {
         }
         (Value::Object(old), Value::Object(new)) => {
             old.len() == new.len()
-                && old.iter().all(|(name, old)| new.get(name).is_some_and(|new| is_respelled(old, new)))
+                && old
+                    .iter()
+                    .all(|(name, old)| new.get(name).is_some_and(|new| is_respelled(old, new)))
         }
         _ => ["decimal", "date-time"]
             .iter()

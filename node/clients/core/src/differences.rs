@@ -41,28 +41,44 @@ pub struct RecordDifference {
 impl Differences {
     /// The rows of a type in `keys` are paired by key, and others with the most similar row.
     pub fn of(before: &Draft, after: &Draft, keys: &KeyFields) -> Self {
-        let by_row = [before, after].iter().any(|draft| matches!(draft.body.operation, Operation::Batch(_)));
-        let ((old, old_files, old_rest), (new, files, rest)) = (parts(before, by_row), parts(after, by_row));
+        let by_row =
+            [before, after].iter().any(|draft| matches!(draft.body.operation, Operation::Batch(_)));
+        let ((old, old_files, old_rest), (new, files, rest)) =
+            (parts(before, by_row), parts(after, by_row));
         let record = |(from, to): (Option<usize>, Option<usize>)| {
             let (before, after) = (from.map(|at| old[at].clone()), to.map(|at| new[at].clone()));
-            let [mut one, mut other] = [&before, &after].map(|edit| edit.clone().unwrap_or_else(|| json!({})));
+            let [mut one, mut other] =
+                [&before, &after].map(|edit| edit.clone().unwrap_or_else(|| json!({})));
             let [was, is] = [&mut one, &mut other].map(|edit| match remove(edit, "content") {
-                Some(content) if content.as_object().is_none_or(Map::is_empty) => json!({ "": content }),
+                Some(content) if content.as_object().is_none_or(Map::is_empty) => {
+                    json!({ "": content })
+                }
                 content => content.unwrap_or_default(),
             });
             let (fields, terms) = (changes(&was, &is), nested_changes("", &one, &other));
             RecordDifference { row: to.or(from).unwrap_or(0), before, after, fields, terms }
         };
         let records = pairs(&old, &new, keys).into_iter().map(record).collect();
-        Self { records, files: changes(&old_files, &files), terms: nested_changes("", &old_rest, &rest) }
+        Self {
+            records,
+            files: changes(&old_files, &files),
+            terms: nested_changes("", &old_rest, &rest),
+        }
     }
 
     /// As one list, in the form that the client libraries return.
     pub fn to_json(&self) -> Value {
-        let rows = self.records.iter().map(|one| (Some(one.row), [("record", &one.fields), ("operation", &one.terms)]));
+        let rows = self
+            .records
+            .iter()
+            .map(|one| (Some(one.row), [("record", &one.fields), ("operation", &one.terms)]));
         let mut all = Vec::new();
-        for (row, parts) in rows.chain([(None, [("attachment", &self.files), ("operation", &self.terms)])]) {
-            for (part, change) in parts.iter().flat_map(|(part, changes)| changes.iter().map(move |one| (part, one))) {
+        for (row, parts) in
+            rows.chain([(None, [("attachment", &self.files), ("operation", &self.terms)])])
+        {
+            for (part, change) in
+                parts.iter().flat_map(|(part, changes)| changes.iter().map(move |one| (part, one)))
+            {
                 let mut change = json!(change);
                 change["part"] = json!(part);
                 row.into_iter().for_each(|row| change["row"] = row.into());
@@ -74,30 +90,43 @@ impl Differences {
 }
 
 /// The files that belong to an operation: the attachments of its private record, or its documents.
-pub fn files<'a>(operation: &Operation, contents: impl IntoIterator<Item = &'a PrivateContent>) -> Vec<Attachment> {
-    contents.into_iter().flat_map(|content| content.attachments.clone()).chain(operation.documents()).collect()
+pub fn files<'a>(
+    operation: &Operation,
+    contents: impl IntoIterator<Item = &'a PrivateContent>,
+) -> Vec<Attachment> {
+    contents
+        .into_iter()
+        .flat_map(|content| content.attachments.clone())
+        .chain(operation.documents())
+        .collect()
 }
 
-/// The records, each as an edit; the files; and the rest. `by_row`: whether each private record has its own terms.
+/// The records, each as an edit; the files; and the rest. `by_row`: whether each private record has
+/// its own terms.
 fn parts(draft: &Draft, by_row: bool) -> (Vec<Value>, Value, Value) {
     let mut rest = draft.operation();
     let mut take = |kind: &str, name| remove(rest.get_mut(kind)?, name);
     // Roots always differ, because their seeds do.
-    let [contents, ..] = [take("record", "contents"), take("record", "documents"), take("private", "root")];
+    let [contents, ..] =
+        [take("record", "contents"), take("record", "documents"), take("private", "root")];
     let items = |list| if let Some(Value::Array(items)) = list { items } else { Vec::new() };
     let records = items(contents).into_iter().map(|content| json!({ "content": content }));
-    let edits = remove(&mut rest, "revise").or_else(|| remove(&mut remove(&mut rest, "batch")?, "edits"));
-    let private = draft.body.operation.private_records().iter().zip(draft.contents()).map(|(record, content)| {
-        let mut row = if by_row { json!(record) } else { json!({}) };
-        remove(&mut row, "root");
-        row["content"] = content.record.to_json().unwrap_or_default();
-        row
-    });
+    let edits =
+        remove(&mut rest, "revise").or_else(|| remove(&mut remove(&mut rest, "batch")?, "edits"));
+    let private = draft.body.operation.private_records().iter().zip(draft.contents()).map(
+        |(record, content)| {
+            let mut row = if by_row { json!(record) } else { json!({}) };
+            remove(&mut row, "root");
+            row["content"] = content.record.to_json().unwrap_or_default();
+            row
+        },
+    );
     let rows = records.chain(items(edits)).chain(private).collect();
     if by_row {
         remove(&mut rest, "private");
     }
-    let file = |Attachment { name, bytes, sha256 }| (name, json!({ "bytes": bytes, "sha256": sha256 }));
+    let file =
+        |Attachment { name, bytes, sha256 }| (name, json!({ "bytes": bytes, "sha256": sha256 }));
     (rows, files(&draft.body.operation, draft.contents()).into_iter().map(file).collect(), rest)
 }
 
@@ -109,41 +138,54 @@ fn nested_changes(path: &str, before: &Value, after: &Value) -> Vec<FieldChange>
     let within = |FieldChange { field, from, to }| {
         let field = format!("{path}{field}");
         let are_objects = from.iter().chain(&to).all(Value::is_object);
-        let [one, other] = [&from, &to].map(|side| side.as_ref().filter(|_| are_objects).unwrap_or(&Value::Null));
+        let [one, other] =
+            [&from, &to].map(|side| side.as_ref().filter(|_| are_objects).unwrap_or(&Value::Null));
         let inner = nested_changes(&format!("{field}."), one, other);
         if inner.is_empty() { vec![FieldChange { field, from, to }] } else { inner }
     };
     changes(before, after).into_iter().flat_map(within).collect()
 }
 
-/// The old and new position of each row that differs. Equal rows are paired first, and then the most similar ones, so an
-/// added or removed row does not shift the others.
+/// The old and new position of each row that differs. Equal rows are paired first, and then the
+/// most similar ones, so an added or removed row does not shift the others.
 fn pairs(old: &[Value], new: &[Value], keys: &KeyFields) -> Vec<(Option<usize>, Option<usize>)> {
     let mut unpaired = BTreeMap::<_, VecDeque<usize>>::new();
     (0..old.len()).for_each(|at| unpaired.entry(fingerprint(&old[at])).or_default().push_back(at));
-    let is_new = |at: &usize| unpaired.get_mut(&fingerprint(&new[*at])).and_then(VecDeque::pop_front).is_none();
+    let is_new = |at: &usize| {
+        unpaired.get_mut(&fingerprint(&new[*at])).and_then(VecDeque::pop_front).is_none()
+    };
     let added: Vec<usize> = (0..new.len()).filter(is_new).collect();
     let mut removed: BTreeSet<usize> = unpaired.into_values().flatten().collect();
     let identity = |edit: &Value| {
         let fields = edit["type"].as_str().and_then(|name| keys.get(name)).into_iter().flatten();
-        let key: Vec<_> = fields.map(|field| &edit.get("before").unwrap_or(&edit["content"])[field]).collect();
+        let key: Vec<_> =
+            fields.map(|field| &edit.get("before").unwrap_or(&edit["content"])[field]).collect();
         fingerprint(&json!([edit["type"], edit["owner"], edit.get("content").is_some(), key]))
     };
     let (mut candidates, mut ranked) = (BTreeMap::<_, Vec<usize>>::new(), BTreeSet::new());
     removed.iter().for_each(|at| candidates.entry(identity(&old[*at])).or_default().push(*at));
     for &to in &added {
-        let (alike, most) = (candidates.entry(identity(&new[to])).or_default(), COMPARED_PAIRS / added.len());
-        let nearby = alike.iter().skip(alike.partition_point(|from| *from < to).saturating_sub(most / 2)).take(most);
+        let (alike, most) =
+            (candidates.entry(identity(&new[to])).or_default(), COMPARED_PAIRS / added.len());
+        let nearby = alike
+            .iter()
+            .skip(alike.partition_point(|from| *from < to).saturating_sub(most / 2))
+            .take(most);
         ranked.extend(nearby.filter_map(|&from| Some((distance(&old[from], &new[to])?, to, from))));
     }
     let mut origins = vec![None; new.len()];
     for (_, to, from) in ranked {
         origins[to] = origins[to].or_else(|| removed.take(&from));
     }
-    added.iter().map(|to| (origins[*to], Some(*to))).chain(removed.iter().map(|from| (Some(*from), None))).collect()
+    added
+        .iter()
+        .map(|to| (origins[*to], Some(*to)))
+        .chain(removed.iter().map(|from| (Some(*from), None)))
+        .collect()
 }
 
-/// In how many fields two edits differ. `None` if they cannot be of one record: a revision has only one content.
+/// In how many fields two edits differ. `None` if they cannot be of one record: a revision has only
+/// one content.
 fn distance(one: &Value, other: &Value) -> Option<usize> {
     let count = |part: &str| changes(&one[part], &other[part]).len();
     let before = count("before");
@@ -155,10 +197,13 @@ pub(crate) fn fingerprint(value: &Value) -> [u8; 32] {
     fn normal(value: &Value) -> Value {
         match value {
             Value::Array(items) => items.iter().map(normal).collect(),
-            Value::Object(members) => members.iter().map(|(name, value)| (name, normal(value))).collect(),
-            Value::Number(number) => {
-                whole(number).and_then(serde_json::Number::from_i128).unwrap_or(number.clone()).into()
+            Value::Object(members) => {
+                members.iter().map(|(name, value)| (name, normal(value))).collect()
             }
+            Value::Number(number) => whole(number)
+                .and_then(serde_json::Number::from_i128)
+                .unwrap_or(number.clone())
+                .into(),
             value => value.clone(),
         }
     }

@@ -47,7 +47,8 @@ impl HeldEdit {
 
     /// Whether a comparison may add to it.
     fn is_incomplete(&self, types: &TypeCatalog) -> bool {
-        self.lacks_consent(types) || (types.computes(&self.edit.record_type) && self.edit.content != self.edit.before)
+        self.lacks_consent(types)
+            || (types.computes(&self.edit.record_type) && self.edit.content != self.edit.before)
     }
 
     /// The version that its own consent chooses for a new or upgraded record.
@@ -62,11 +63,17 @@ impl HeldEdit {
     }
 
     /// Has the node check it.
-    pub async fn check<H: Host>(&self, host: &H, types: &KeyedTypes, accept_keys: bool) -> Result<Change, H::Error> {
+    pub async fn check<H: Host>(
+        &self,
+        host: &H,
+        types: &KeyedTypes,
+        accept_keys: bool,
+    ) -> Result<Change, H::Error> {
         self.compare(host, &types.clone().into(), accept_keys, &[]).await
     }
 
-    /// Checks with `refs` are left to the gateway if one of `all` edits of its transaction may change what they read.
+    /// Checks with `refs` are left to the gateway if one of `all` edits of its transaction may
+    /// change what they read.
     async fn compare<H: Host>(
         &self,
         host: &H,
@@ -75,22 +82,34 @@ impl HeldEdit {
         all: &[Self],
     ) -> Result<Change, H::Error> {
         let (Self { edit, holders }, private) = (self.clone(), self.has_private_type(types));
-        let content = content_of(&edit).ok_or_else(|| Error::refused("bad-request", "it has no content"))?;
+        let content =
+            content_of(&edit).ok_or_else(|| Error::refused("bad-request", "it has no content"))?;
         let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
         let (insist, cancel) = (accept_keys || edit.replaces.is_some(), edit.content.is_none());
-        let asked = Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
+        let asked =
+            Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
         // An edit repeats the fields that its author has not touched.
         #[cfg(feature = "unstable-types")]
-        let asked = Rows { compute: types.computes(&edit.record_type).then_some(Compute::Unchanged), ..asked };
-        let ask = |asked| compare_all_under(host, &self.edit.record_type, self.chosen_version(), asked);
+        let asked = Rows {
+            compute: types.computes(&edit.record_type).then_some(Compute::Unchanged),
+            ..asked
+        };
+        let ask =
+            |asked| compare_all_under(host, &self.edit.record_type, self.chosen_version(), asked);
         let mut verdict = ask(asked.clone()).await?.remove(0);
-        let reads_refs = |error: &ErrorDetail| error.values.get("rule").is_some_and(|rule| rule.contains("refs"));
+        let reads_refs = |error: &ErrorDetail| {
+            error.values.get("rule").is_some_and(|rule| rule.contains("refs"))
+        };
         if let Some(refusal) = &verdict.refusal
-            && (((private || (all.len() > 1 && self.is_incomplete(types))) && refusal.kind == "bad-reference")
+            && (((private || (all.len() > 1 && self.is_incomplete(types)))
+                && refusal.kind == "bad-reference")
                 || (all.len() > 1 && refusal.errors.iter().any(reads_refs)))
         {
             verdict = ask(Rows { skip_references: true, ..asked.clone() }).await?.remove(0);
-        } else if verdict.status == RowStatus::Unchanged && edit.replaces.is_some() && !edit.documents.is_empty() {
+        } else if verdict.status == RowStatus::Unchanged
+            && edit.replaces.is_some()
+            && !edit.documents.is_empty()
+        {
             match ask(Rows { attach: true, ..asked.clone() }).await {
                 // Nodes of release 0.3 need a change of the content.
                 Err(error) if error.is("bad-request") => {}
@@ -100,8 +119,11 @@ impl HeldEdit {
         computed::verify(host, &edit.record_type, &asked, slice::from_mut(&mut verdict)).await?;
         if replaced(&verdict) == Some(edit.replaces.unwrap_or(0)) {
             let mut private = fields_of::<H::Error>(&verdict, &holders, private)?;
-            private.consent = private.consent.map(|found| edit.consent.as_ref().map_or(found, |it| it.after.clone()));
-            let content = edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
+            private.consent = private
+                .consent
+                .map(|found| edit.consent.as_ref().map_or(found, |it| it.after.clone()));
+            let content =
+                edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
             return Ok(Change { private, ..Change::new(0, Edit { content, ..edit }, verdict) });
         }
         if let Some(refusal) = &mut verdict.refusal
@@ -120,7 +142,8 @@ impl HeldEdit {
     }
 }
 
-/// The changes of one transaction. The node checks private ones and those with moves. `commit` gets missing secrets.
+/// The changes of one transaction. The node checks private ones and those with moves. `commit` gets
+/// missing secrets.
 pub async fn prepare<H: Host, T>(
     (host, types): (&H, &TypeCatalog),
     edits: &[HeldEdit],
@@ -134,10 +157,11 @@ pub async fn prepare<H: Host, T>(
             && one.edit.before == one.edit.content
             && !one.edit.documents.is_empty()
             && types.get(&one.edit.record_type).is_none_or(|rules| !rules.is_all_private());
-        let mut checked = match (one.may_be_private(types) && !only_attaches) || one.is_incomplete(types) {
-            true => one.compare(host, types, accept_keys, edits).await,
-            false => Ok(Change::new(row, one.edit.clone(), ComparedRow::default())),
-        };
+        let mut checked =
+            match (one.may_be_private(types) && !only_attaches) || one.is_incomplete(types) {
+                true => one.compare(host, types, accept_keys, edits).await,
+                false => Ok(Change::new(row, one.edit.clone(), ComparedRow::default())),
+            };
         if let (Err(Error::Refused(refusal)), 2..) = (&mut checked, edits.len()) {
             refusal.detail = format!("record {row}: {}", refusal.detail);
             refusal.errors.iter_mut().for_each(|error| error.index = Some(row));
@@ -163,28 +187,40 @@ pub async fn prepare<H: Host, T>(
     Ok(changes)
 }
 
-/// What an edit with its own consent pays is not known, nor what a credit limit lets the other edits pay.
+/// What an edit with its own consent pays is not known, nor what a credit limit lets the other
+/// edits pay.
 fn are_funds_known(types: &TypeCatalog, edits: &[HeldEdit]) -> bool {
     let rules = edits.iter().flat_map(|held| types.all_rules(&held.edit.record_type));
-    let has_limits = rules.flat_map(|rules| &rules.moves).any(|stated| stated.control() == Some(Control::Limit));
+    let has_limits =
+        rules.flat_map(|rules| &rules.moves).any(|stated| stated.control() == Some(Control::Limit));
     edits.iter().all(|held| held.edit.consent.is_none()) && (edits.len() == 1 || !has_limits)
 }
 
 fn check_kept<E>(types: &TypeCatalog, changes: &[Change]) -> Result<(), E> {
-    let is_kept = |change: &&Change| change.is_private() && types.has_moves(&change.edit.record_type);
+    let is_kept =
+        |change: &&Change| change.is_private() && types.has_moves(&change.edit.record_type);
     let Some(kept) = changes.iter().find(is_kept) else { return Ok(()) };
     let Some(other) = changes.iter().find(|change| !is_kept(change)) else { return Ok(()) };
     let [kept, other] = [kept, other].map(|change| &change.edit.record_type);
-    let detail = format!("type {kept} moves a private book, and type {other} does not; send them separately");
+    let detail = format!(
+        "type {kept} moves a private book, and type {other} does not; send them separately"
+    );
     Err(Error::refused("bad-move", detail))
 }
 
-async fn check_names<H: Host>(host: &H, types: &TypeCatalog, changes: &[Change]) -> Result<(), H::Error> {
+async fn check_names<H: Host>(
+    host: &H,
+    types: &TypeCatalog,
+    changes: &[Change],
+) -> Result<(), H::Error> {
     let mut names = NewNames::default();
     for Change { row, edit, name, funds, .. } in changes {
         if let Some((rules, content)) = types.of_edit(edit).zip(edit.content.as_ref()) {
             let before = edit.before.as_ref();
-            names.add(rules, &NamingRow { number: *row, record: name.as_deref(), content, before, funds });
+            names.add(
+                rules,
+                &NamingRow { number: *row, record: name.as_deref(), content, before, funds },
+            );
         }
     }
     names.errors(host).await?.into_values().next().map_or(Ok(()), |error| Err(refused(error)))

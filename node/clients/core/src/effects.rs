@@ -56,8 +56,12 @@ impl EffectKind {
     }
 }
 
-/// The effects on the accounts of `own`, and all issues and acts of an authority: any signer may be needed for those.
-pub(crate) fn effects<'a>(transfer: &'a Transfer, own: &Name) -> impl Iterator<Item = Effect<'a>> + use<'a> {
+/// The effects on the accounts of `own`, and all issues and acts of an authority: any signer may be
+/// needed for those.
+pub(crate) fn effects<'a>(
+    transfer: &'a Transfer,
+    own: &Name,
+) -> impl Iterator<Item = Effect<'a>> + use<'a> {
     use EffectKind as Kind;
 
     let Transfer { ref book, ref from, ref to, amount, reserved, .. } = *transfer;
@@ -84,10 +88,16 @@ pub(crate) fn effects<'a>(transfer: &'a Transfer, own: &Name) -> impl Iterator<I
         (receiver, Kind::Pay, -amount),
         (to.as_deref().filter(|_| transfer.is_issue()), Kind::Issue, amount),
     ];
-    let asset =
-        Control::of_asset(&transfer.asset).map_or(transfer.asset.as_str(), |(_, real)| real.unwrap_or_default());
+    let asset = Control::of_asset(&transfer.asset)
+        .map_or(transfer.asset.as_str(), |(_, real)| real.unwrap_or_default());
     candidates.into_iter().filter_map(move |(account, kind, amount)| {
-        account.filter(|_| amount > Decimal::ZERO).map(|account| Effect { kind, book, account, asset, amount })
+        account.filter(|_| amount > Decimal::ZERO).map(|account| Effect {
+            kind,
+            book,
+            account,
+            asset,
+            amount,
+        })
     })
 }
 
@@ -101,8 +111,12 @@ impl Effect<'_> {
             EffectKind::RaiseLimit => format!("the credit limit of {account} rises by {amount}"),
             EffectKind::LowerLimit => format!("the credit limit of {account} falls by {amount}"),
             EffectKind::ForcedPay => format!("{account} is forced to pay {amount}"),
-            EffectKind::ForcedRefund => format!("{account} gets back {amount} that it was forced to pay"),
-            EffectKind::ForcedRelease => format!("{account} gets back {amount} that it was forced to reserve"),
+            EffectKind::ForcedRefund => {
+                format!("{account} gets back {amount} that it was forced to pay")
+            }
+            EffectKind::ForcedRelease => {
+                format!("{account} gets back {amount} that it was forced to reserve")
+            }
             EffectKind::ForcedReserve => format!("{account} is forced to reserve {amount}"),
             EffectKind::Issue => format!("{account} is issued {amount}"),
             EffectKind::Pay | EffectKind::Receive | EffectKind::Release | EffectKind::Reserve => {

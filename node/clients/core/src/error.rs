@@ -8,13 +8,21 @@ use serde::Serialize;
 
 /// The kind that a host gives a transaction that was committed as failed.
 pub const FAILED: &str = "failed";
-/// The kind that a host gives instead if that is the code of its error. Comparing again does not help.
+/// The kind that a host gives instead if that is the code of its error. Comparing again does not
+/// help.
 pub const REFUSED_BY_KEEPER: &str = "refused-by-keeper";
 /// The kind of a refusal because the node lacks a private content.
 pub const NOT_HERE: &str = "private-not-here";
 /// The kinds of errors after which rows are compared again.
-const CONFLICTS: [&str; 7] =
-    [FAILED, "record-exists", "stale-revision", "record-cancelled", "not-there", "bad-reference", "shortfall"];
+const CONFLICTS: [&str; 7] = [
+    FAILED,
+    "record-exists",
+    "stale-revision",
+    "record-cancelled",
+    "not-there",
+    "bad-reference",
+    "shortfall",
+];
 
 pub type Result<T, E> = std::result::Result<T, Error<E>>;
 
@@ -32,7 +40,11 @@ pub enum Error<E> {
 
 impl<E> Error<E> {
     pub(crate) fn refused(kind: &str, detail: impl ToString) -> Self {
-        Self::Refused(Objection { kind: kind.into(), detail: detail.to_string(), ..Objection::default() })
+        Self::Refused(Objection {
+            kind: kind.into(),
+            detail: detail.to_string(),
+            ..Objection::default()
+        })
     }
 
     pub(crate) fn unfit(detail: impl ToString) -> Self {
@@ -114,9 +126,13 @@ impl Reason {
             Self::MissingReference { target } => {
                 format!("it names {target}, which is neither on the ledger nor in a row")
             }
-            Self::LongCycle { rows, .. } => format!("{rows} rows form a cycle; load them without references first"),
+            Self::LongCycle { rows, .. } => {
+                format!("{rows} rows form a cycle; load them without references first")
+            }
             Self::Differs {} => "the record differs; to amend it, give amend".into(),
-            Self::NeedsSignatures { people } => format!("it needs {people}; give propose or endorsers"),
+            Self::NeedsSignatures { people } => {
+                format!("it needs {people}; give propose or endorsers")
+            }
             Self::NoKey {} => "its type has no key; use submit".into(),
             Self::Overtaken { .. } => "somebody has changed it meanwhile".into(),
         };

@@ -30,7 +30,8 @@ pub(crate) struct Funding {
     /// The rows that are not covered yet, with the names of their records.
     open: BTreeMap<usize, Option<String>>,
     legs: BTreeMap<usize, Vec<Leg>>,
-    /// The rows that pay an account from itself, each with that account. Such a credit funds only later transactions.
+    /// The rows that pay an account from itself, each with that account. Such a credit funds only
+    /// later transactions.
     self_transfers: BTreeSet<(usize, usize)>,
     /// The rows of each set of holders. Only these can share a transaction.
     sets: BTreeMap<Vec<Name>, Vec<usize>>,
@@ -46,8 +47,8 @@ pub(crate) struct Coverage {
     pub shortfalls: Vec<RowError>,
     /// Each row with one that it must not precede.
     pub links: Vec<(usize, usize)>,
-    /// The rows that must be judged together, each with its wave. Only earlier waves fund it, so all transactions of
-    /// one wave can be sent at once.
+    /// The rows that must be judged together, each with its wave. Only earlier waves fund it, so
+    /// all transactions of one wave can be sent at once.
     pub groups: Vec<(Vec<usize>, usize)>,
 }
 
@@ -63,7 +64,8 @@ struct Budget {
     /// What the account has moved before these rows.
     earlier: Decimal,
     moved: Decimal,
-    /// The least opening amount of its debits so far. Cover is judged at the end, so that binds the later ones, too.
+    /// The least opening amount of its debits so far. Cover is judged at the end, so that binds the
+    /// later ones, too.
     opening: Option<Decimal>,
 }
 
@@ -85,7 +87,8 @@ impl Budget {
 }
 
 impl Funding {
-    /// `funds` lack the accounts of a private book that the node does not have. Those are left to the keeper.
+    /// `funds` lack the accounts of a private book that the node does not have. Those are left to
+    /// the keeper.
     pub fn add(&mut self, row: usize, name: &Option<String>, funds: &[Funds], holders: &[Name]) {
         if funds.is_empty() {
             return;
@@ -105,7 +108,8 @@ impl Funding {
         }
     }
 
-    /// Lets an added row net with those of other holders, unless its moves [prevent that](BalanceId::prevents_netting).
+    /// Lets an added row net with those of other holders, unless its moves [prevent
+    /// that](BalanceId::prevents_netting).
     pub fn allow_in_rings(&mut self, row: usize, transfers: &[Transfer], holders: &[Name]) {
         let mut moves = BTreeMap::<_, usize>::new();
         for transfer in transfers {
@@ -115,7 +119,10 @@ impl Funding {
             *moves.entry(&transfer.book).or_default() += 1;
         }
         if let Some(rows) = self.sets.get(holders) {
-            self.ring_rows.insert(row, RingRow { set: rows[0], moves: moves.into_values().max().unwrap_or(1) });
+            self.ring_rows.insert(
+                row,
+                RingRow { set: rows[0], moves: moves.into_values().max().unwrap_or(1) },
+            );
         }
     }
 
@@ -141,9 +148,19 @@ impl Funding {
         let shortfall = |(&row, name): (&usize, &Option<String>)| {
             let leg = self.lack(row)?;
             let refusal = self.accounts[leg.account].shortfall(&leg);
-            let errors = refusal.details().into_iter().map(|error| ErrorDetail { index: Some(row), ..error }).collect();
-            let refusal = Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
-            Some(RowError { row, name: name.clone(), changes: vec![], reason: Reason::Refused(refusal) })
+            let errors = refusal
+                .details()
+                .into_iter()
+                .map(|error| ErrorDetail { index: Some(row), ..error })
+                .collect();
+            let refusal =
+                Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
+            Some(RowError {
+                row,
+                name: name.clone(),
+                changes: vec![],
+                reason: Reason::Refused(refusal),
+            })
         };
         Coverage { shortfalls: self.open.iter().filter_map(shortfall).collect(), ..self.covered }
     }
@@ -182,9 +199,15 @@ impl Funding {
     /// The same for the first rows that net in any other way.
     fn take_any_netted(&mut self, sets: &[Vec<usize>]) -> bool {
         let ring_rows = Vec::from_iter(self.ring_rows.keys().copied());
-        let within = sets.iter().flat_map(|rows| rows.chunks(COMPARED_ROWS)).map(|rows| self.netted(rows));
-        let across = self.cut_for_keeper(&ring_rows, usize::MAX).into_iter().map(|rows| self.netted_by_keeper(rows));
-        let Some(group) = within.chain(across).find(|group| !group.is_empty()) else { return false };
+        let within =
+            sets.iter().flat_map(|rows| rows.chunks(COMPARED_ROWS)).map(|rows| self.netted(rows));
+        let across = self
+            .cut_for_keeper(&ring_rows, usize::MAX)
+            .into_iter()
+            .map(|rows| self.netted_by_keeper(rows));
+        let Some(group) = within.chain(across).find(|group| !group.is_empty()) else {
+            return false;
+        };
         self.take(&group);
         true
     }
@@ -203,7 +226,9 @@ impl Funding {
             for leg in &self.legs[&row] {
                 let account = &mut self.accounts[leg.account];
                 add(&mut account.moved, leg.change);
-                if let Some(last) = account.last_row.replace(row).filter(|last| *last != row && account.is_tight()) {
+                if let Some(last) =
+                    account.last_row.replace(row).filter(|last| *last != row && account.is_tight())
+                {
                     self.covered.links.push((row, last));
                 }
                 if leg.change > Decimal::ZERO {
@@ -239,7 +264,8 @@ impl Funding {
         sums.into_values().chain(returned).collect()
     }
 
-    /// The sets of rows that wait for each other's credits. In the graph, the accounts follow the rows.
+    /// The sets of rows that wait for each other's credits. In the graph, the accounts follow the
+    /// rows.
     fn cycles(&self, rows: &[usize]) -> Vec<Vec<usize>> {
         if rows.is_empty() {
             return vec![];
@@ -254,8 +280,14 @@ impl Funding {
                 }
             }
         }
-        let sorted = |group: Vec<usize>| BTreeSet::from_iter(group).into_iter().filter_map(|at| rows.get(at)).copied();
-        groups(&named).into_iter().filter(|group| group.len() > 1).map(|group| sorted(group).collect()).collect()
+        let sorted = |group: Vec<usize>| {
+            BTreeSet::from_iter(group).into_iter().filter_map(|at| rows.get(at)).copied()
+        };
+        groups(&named)
+            .into_iter()
+            .filter(|group| group.len() > 1)
+            .map(|group| sorted(group).collect())
+            .collect()
     }
 
     /// Parts whose moves fit into one decision, each with at most so many sets of holders.
@@ -280,14 +312,23 @@ impl Funding {
     fn netted_by_keeper(&self, rows: &[usize]) -> Vec<usize> {
         let netted = self.netted(rows);
         let parts = self.cut_for_keeper(&netted, MAX_GROUP_TRANSACTIONS);
-        parts.into_iter().map(|part| self.netted(part)).find(|group| !group.is_empty()).unwrap_or_default()
+        parts
+            .into_iter()
+            .map(|part| self.netted(part))
+            .find(|group| !group.is_empty())
+            .unwrap_or_default()
     }
 
-    /// Those of these rows that are covered if they are judged together. Finding such a set is as hard as subset sum,
-    /// so only two orders are tried: an early row may claim the credit that later ones need to net.
+    /// Those of these rows that are covered if they are judged together. Finding such a set is as
+    /// hard as subset sum, so only two orders are tried: an early row may claim the credit that
+    /// later ones need to net.
     fn netted(&self, rows: &[usize]) -> Vec<usize> {
         let group = self.netted_in_order(rows.to_vec());
-        if group.is_empty() { self.netted_in_order(rows.iter().rev().copied().collect()) } else { group }
+        if group.is_empty() {
+            self.netted_in_order(rows.iter().rev().copied().collect())
+        } else {
+            group
+        }
     }
 
     fn netted_in_order(&self, mut rows: Vec<usize>) -> Vec<usize> {
@@ -312,7 +353,11 @@ impl Funding {
         for &row in rows {
             for leg in &self.legs[&row] {
                 let moved = self.accounts[leg.account].moved;
-                let budget = budgets.entry(leg.account).or_insert(Budget { earlier: moved, moved, opening: None });
+                let budget = budgets.entry(leg.account).or_insert(Budget {
+                    earlier: moved,
+                    moved,
+                    opening: None,
+                });
                 if !self.self_transfers.contains(&(row, leg.account)) {
                     add(&mut budget.moved, leg.change.max(Decimal::ZERO));
                 }

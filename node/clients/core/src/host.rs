@@ -1,4 +1,5 @@
-//! What a front end does for the core. Functions that send transactions also take a closure that signs and sends.
+//! What a front end does for the core. Functions that send transactions also take a closure that
+//! signs and sends.
 
 use std::{collections::BTreeMap, mem};
 
@@ -34,9 +35,16 @@ pub trait Host {
     }
     /// The same for a list. It is faster to parse the answer directly.
     fn get_page(&self, path: &str) -> impl Future<Output = Result<ListPage, Self::Error>> {
-        async { ListPage::deserialize(self.get(path).await?).map_err(|_| Error::Node("a list that cannot be read")) }
+        async {
+            ListPage::deserialize(self.get(path).await?)
+                .map_err(|_| Error::Node("a list that cannot be read"))
+        }
     }
-    fn compare(&self, record_type: &Name, rows: &Rows) -> impl Future<Output = Result<ComparedRows, Self::Error>>;
+    fn compare(
+        &self,
+        record_type: &Name,
+        rows: &Rows,
+    ) -> impl Future<Output = Result<ComparedRows, Self::Error>>;
     /// The same for rows that are to get this version of their type.
     fn compare_under(
         &self,
@@ -44,11 +52,14 @@ pub trait Host {
         _version: u64,
         _rows: &Rows,
     ) -> impl Future<Output = Result<ComparedRows, Self::Error>> {
-        async { Err(Error::refused("bad-request", "this client cannot choose the version of a type")) }
+        async {
+            Err(Error::refused("bad-request", "this client cannot choose the version of a type"))
+        }
     }
     /// Waits for [`PAUSE_MILLIS`].
     fn pause(&self) -> impl Future<Output = ()>;
-    /// New random bytes for a secret. Without them, the signer chooses it, and the core cannot compute its tags.
+    /// New random bytes for a secret. Without them, the signer chooses it, and the core cannot
+    /// compute its tags.
     fn secret_seed(&self) -> Option<Hash> {
         None
     }
@@ -56,7 +67,8 @@ pub trait Host {
 
 pub type KeyedTypes = BTreeMap<Name, KeyRules>;
 
-/// Where rows are compared. Under version 3 of the rules, nodes look for suspicious keys only if asked.
+/// Where rows are compared. Under version 3 of the rules, nodes look for suspicious keys only if
+/// asked.
 pub fn compare_path(record_type: &Name, checks_keys: bool) -> String {
     let query = if checks_keys { "?check_keys=true&knows_versions=true" } else { "" };
     format!("/v1/record-types/{record_type}/compare{query}")
@@ -67,7 +79,11 @@ pub fn version_path(record_type: &Name, version: u64) -> String {
 }
 
 /// The verdict on each row, in as many requests as it takes.
-pub async fn compare_all<H: Host>(host: &H, record_type: &Name, asked: Rows) -> Result<Vec<ComparedRow>, H::Error> {
+pub async fn compare_all<H: Host>(
+    host: &H,
+    record_type: &Name,
+    asked: Rows,
+) -> Result<Vec<ComparedRow>, H::Error> {
     compare_all_under(host, record_type, None, asked).await
 }
 
@@ -88,7 +104,9 @@ pub(crate) async fn compare_all_under<H: Host>(
             None => host.compare(record_type, &asked).await,
         };
         match answer {
-            Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
+            Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => {
+                verdicts.extend(answer.rows)
+            }
             Ok(_) => return Err(Error::Node("a comparison of other rows")),
             Err(error) if error.is_oversized() && most > 1 => most /= 2,
             Err(error) => return Err(error),
@@ -120,7 +138,10 @@ pub(crate) async fn for_each_page<H: Host>(
     let mut after = String::new();
     for _ in 0..MAX_PAGES {
         let mut page = host.get_page(&format!("{path}{after}")).await?;
-        gaps.merge(Gaps::deserialize(&page.gaps).unwrap_or_else(|_| Gaps::unnamed(page.lacking.unwrap_or(0))));
+        gaps.merge(
+            Gaps::deserialize(&page.gaps)
+                .unwrap_or_else(|_| Gaps::unnamed(page.lacking.unwrap_or(0))),
+        );
         let next = page.next.take();
         each(page)?;
         let Some(next) = next else { return Ok(gaps) };
@@ -134,7 +155,10 @@ pub(crate) async fn for_each_proposal<H: Host>(
     path: &str,
     mut each: impl FnMut(&Value) -> Result<(), H::Error>,
 ) -> Result<Gaps, H::Error> {
-    for_each_page(host, path, |page| page.proposals.ok_or(Error::Node("no list"))?.iter().try_for_each(&mut each)).await
+    for_each_page(host, path, |page| {
+        page.proposals.ok_or(Error::Node("no list"))?.iter().try_for_each(&mut each)
+    })
+    .await
 }
 
 pub(crate) fn escaped(text: &str) -> String {

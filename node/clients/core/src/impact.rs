@@ -1,5 +1,5 @@
-//! Counts the open records that would no longer fit after a change of their type. The caller fetches the pages: this
-//! needs the schema engine, so it cannot be among the verifier's tasks.
+//! Counts the open records that would no longer fit after a change of their type. The caller
+//! fetches the pages: this needs the schema engine, so it cannot be among the verifier's tasks.
 
 use minidlt_core::types::{Name, Timestamp};
 use minidlt_rules::{
@@ -45,7 +45,11 @@ pub struct Impact {
 
 impl Impact {
     /// `None` if the change cannot affect existing records. The error is that of an invalid check.
-    pub fn new(before: &RecordType, after: &RecordType, now: Timestamp) -> Result<Option<Self>, String> {
+    pub fn new(
+        before: &RecordType,
+        after: &RecordType,
+        now: Timestamp,
+    ) -> Result<Option<Self>, String> {
         Self::of_change(before, after, false, now)
     }
 
@@ -61,20 +65,42 @@ impl Impact {
             return Ok(None);
         }
         let ((old, known), (new, skipped)) = (without_context(before)?, without_context(after)?);
-        let added = skipped.into_iter().filter(|(_, rule)| known.iter().all(|(_, other)| other != rule));
-        let notes = added.map(|(name, _)| format!("check {name} was not run: it depends on more than the record"));
-        let (report, deadline) = (Report { notes: notes.collect(), ..Report::default() }, now.plus_millis(MAX_MILLIS));
-        Ok(Some(Self { types: [old, new], deadline, already_unfit: 0, is_lacking: false, is_new_version, report }))
+        let added =
+            skipped.into_iter().filter(|(_, rule)| known.iter().all(|(_, other)| other != rule));
+        let notes = added.map(|(name, _)| {
+            format!("check {name} was not run: it depends on more than the record")
+        });
+        let (report, deadline) =
+            (Report { notes: notes.collect(), ..Report::default() }, now.plus_millis(MAX_MILLIS));
+        Ok(Some(Self {
+            types: [old, new],
+            deadline,
+            already_unfit: 0,
+            is_lacking: false,
+            is_new_version,
+            report,
+        }))
     }
 
     /// Examines a page of records. Returns whether to fetch the next one.
-    pub fn add(&mut self, records: &[Record], has_next: bool, lacking: Option<usize>, now: Timestamp) -> bool {
+    pub fn add(
+        &mut self,
+        records: &[Record],
+        has_next: bool,
+        lacking: Option<usize>,
+        now: Timestamp,
+    ) -> bool {
         self.report.read += records.len() as u64;
         self.is_lacking |= lacking > Some(0);
-        records.iter().filter(|one| !one.cancelled && one.superseded_by.is_none()).for_each(|one| self.examine(one));
+        records
+            .iter()
+            .filter(|one| !one.cancelled && one.superseded_by.is_none())
+            .for_each(|one| self.examine(one));
         let is_within_limits = self.report.read < MAX_RECORDS && now < self.deadline;
         if has_next && !is_within_limits {
-            self.report.notes.push(format!("only the first {} records were examined", self.report.read));
+            self.report
+                .notes
+                .push(format!("only the first {} records were examined", self.report.read));
         }
         has_next && is_within_limits
     }
@@ -82,21 +108,29 @@ impl Impact {
     pub fn report(&self) -> Report {
         let (mut report, already) = (self.report.clone(), self.already_unfit);
         let records = if report.open == 1 { "record" } else { "records" };
-        report.summary =
-            format!("{} of {} open {records} that you can see would no longer fit", report.unfit, report.open);
+        report.summary = format!(
+            "{} of {} open {records} that you can see would no longer fit",
+            report.unfit, report.open
+        );
         if self.is_new_version && report.open > 0 {
             let keep = if report.open == 1 { "keeps its" } else { "keep their" };
-            report
-                .notes
-                .push(format!("{} open {records} {keep} version, and must fit only to be upgraded", report.open));
+            report.notes.push(format!(
+                "{} open {records} {keep} version, and must fit only to be upgraded",
+                report.open
+            ));
         }
-        report.notes.extend((already > 0).then(|| format!("{already} more did not fit before this change either")));
-        report.notes.extend(self.is_lacking.then(|| "the node is still fetching some private records".into()));
+        report.notes.extend(
+            (already > 0).then(|| format!("{already} more did not fit before this change either")),
+        );
+        report.notes.extend(
+            self.is_lacking.then(|| "the node is still fetching some private records".into()),
+        );
         report
     }
 
     fn examine(&mut self, record: &Record) {
-        let (content, [before, after]) = (record.content.to_json().unwrap_or_default(), &self.types);
+        let (content, [before, after]) =
+            (record.content.to_json().unwrap_or_default(), &self.types);
         let [was, is] = [before, after].map(|of| dead_end(of.states()?, &content));
         let is_closed = match before.states() {
             Some(_) => matches!(was, Some((true, _))) && (is.is_some() || after.states().is_none()),
@@ -106,10 +140,13 @@ impl Impact {
             return;
         }
         self.report.open += 1;
-        let mismatch = |of: &RecordType| of.check_content(None, &record.content, record.created).err();
+        let mismatch =
+            |of: &RecordType| of.check_content(None, &record.content, record.created).err();
         let reason = match (is, mismatch(after)) {
             (None, None) => return,
-            (Some((_, state)), _) if was.is_none() => format!("no step would lead on from its state {state}"),
+            (Some((_, state)), _) if was.is_none() => {
+                format!("no step would lead on from its state {state}")
+            }
             (_, Some(reason)) if mismatch(before).is_none() => reason.to_string(),
             _ => {
                 self.already_unfit += 1;
@@ -118,18 +155,26 @@ impl Impact {
         };
         self.report.unfit += 1;
         if self.report.examples.len() < MAX_EXAMPLES {
-            self.report.examples.push(Example { name: record.name.clone(), holders: record.holders.clone(), reason });
+            self.report.examples.push(Example {
+                name: record.name.clone(),
+                holders: record.holders.clone(),
+                reason,
+            });
         }
     }
 }
 
 /// If no step leaves a record's state: whether the type knows that state, and the state.
-fn dead_end<'a>(States { field, first, steps, .. }: &States, content: &'a Value) -> Option<(bool, &'a Value)> {
+fn dead_end<'a>(
+    States { field, first, steps, .. }: &States,
+    content: &'a Value,
+) -> Option<(bool, &'a Value)> {
     let state = content.get(field).filter(|state| steps.iter().all(|step| **state != step.from))?;
     Some((first.iter().chain(steps.iter().map(|step| &step.to)).any(|known| state == known), state))
 }
 
-/// The type with only the checks that a content alone decides, and the name and rule of each other check.
+/// The type with only the checks that a content alone decides, and the name and rule of each other
+/// check.
 fn without_context(of: &RecordType) -> Result<(RecordType, Vec<(String, String)>), String> {
     let (mut checks, mut skipped) = (of.checks.clone(), Vec::new());
     for (at, one) in of.compiled_checks().map_err(|error| error.to_string())?.iter().enumerate() {
@@ -142,7 +187,10 @@ fn without_context(of: &RecordType) -> Result<(RecordType, Vec<(String, String)>
             }
         }
     }
-    Ok((RecordType { checks, keyed: of.keyed.clone(), ..RecordType::new(of.schema.clone()) }, skipped))
+    Ok((
+        RecordType { checks, keyed: of.keyed.clone(), ..RecordType::new(of.schema.clone()) },
+        skipped,
+    ))
 }
 
 #[cfg(test)]
@@ -158,15 +206,28 @@ mod tests {
     fn definition(required: &[&str], rules: &[&str], payable: &[&str]) -> RecordType {
         let steps: Value = payable.iter().map(|from| json!({"from": from, "to": "paid"})).collect();
         let checks: Value = [LATE].iter().chain(rules).map(|rule| json!({"rule": rule})).collect();
-        let keyed = json!({"key": ["id"], "states": {"field": "status", "first": ["issued"], "steps": steps}});
-        let schema = json!({"properties": {"total": {"type": "number"}, "due": {}}, "required": required});
-        from_value(json!({"schema": schema, "keyed": keyed, "checks": checks, "revision": 0})).unwrap()
+        let keyed = json!({
+            "key": ["id"],
+            "states": {"field": "status", "first": ["issued"], "steps": steps},
+        });
+        let schema =
+            json!({"properties": {"total": {"type": "number"}, "due": {}}, "required": required});
+        from_value(json!({"schema": schema, "keyed": keyed, "checks": checks, "revision": 0}))
+            .unwrap()
     }
 
     fn record(content: Value) -> Record {
         from_value(json!({
-            "type": "invoice", "key": "", "name": content["id"], "owner": "A", "revision": 1, "cancelled": false,
-            "content": content, "links": [], "author": {"name": "a", "organisation": "A"}, "transaction": Hash::ZERO,
+            "type": "invoice",
+            "key": "",
+            "name": content["id"],
+            "owner": "A",
+            "revision": 1,
+            "cancelled": false,
+            "content": content, "links": [], "author": {
+                "name": "a",
+                "organisation": "A",
+            }, "transaction": Hash::ZERO,
             "height": 1, "created": 1_000_000_000,
         }))
         .unwrap()
@@ -176,7 +237,11 @@ mod tests {
     fn impact_counts_open_records_that_the_change_breaks() {
         let before = definition(&["total"], &[], &["issued", "held"]);
         assert!(Impact::new(&before, &before, START).unwrap().is_none());
-        let after = definition(&["total", "due"], &["self.total > 0", "self.total == oldSelf.total"], &["issued"]);
+        let after = definition(
+            &["total", "due"],
+            &["self.total > 0", "self.total == oldSelf.total"],
+            &["issued"],
+        );
         let mut impact = Impact::new(&before, &after, START).unwrap().unwrap();
         let records = [
             json!({"id": "fits", "status": "issued", "total": 1, "due": 1}),
@@ -189,7 +254,10 @@ mod tests {
         assert!(!impact.add(&records.map(record), false, None, START));
         let Report { summary, examples, notes, .. } = impact.report();
         assert_eq!(summary, "3 of 5 open records that you can see would no longer fit");
-        assert_eq!(Vec::from_iter(examples.iter().map(|one| one.name.as_str())), ["schema", "check", "state"]);
+        assert_eq!(
+            Vec::from_iter(examples.iter().map(|one| one.name.as_str())),
+            ["schema", "check", "state"]
+        );
         assert!(examples[1].reason.starts_with("check 2 "), "{examples:?}");
         let skipped = "check 3 was not run: it depends on more than the record";
         assert_eq!(notes, [skipped, "1 more did not fit before this change either"]);
@@ -197,7 +265,8 @@ mod tests {
 
     #[test]
     fn impact_is_bounded_and_says_so() {
-        let (before, after) = (definition(&[], &[], &["issued"]), definition(&["due"], &[], &["issued"]));
+        let (before, after) =
+            (definition(&[], &[], &["issued"]), definition(&["due"], &[], &["issued"]));
         let mut impact = Impact::new(&before, &after, START).unwrap().unwrap();
         let page = vec![record(json!({"id": "1", "status": "issued"})); 4];
         assert!(impact.add(&page, true, Some(1), START));
@@ -206,7 +275,10 @@ mod tests {
         assert_eq!((unfit, examples.len()), (8, MAX_EXAMPLES));
         assert_eq!(
             notes,
-            ["only the first 8 records were examined", "the node is still fetching some private records"]
+            [
+                "only the first 8 records were examined",
+                "the node is still fetching some private records"
+            ]
         );
     }
 }

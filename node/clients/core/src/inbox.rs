@@ -1,4 +1,5 @@
-//! Finds the waiting proposals that do what the user's own rows do, and breaks. Only their signed bytes count.
+//! Finds the waiting proposals that do what the user's own rows do, and breaks. Only their signed
+//! bytes count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,7 +47,8 @@ pub struct Offer {
     pub rows: Vec<usize>,
     /// If not, the user's organisation has signed it already.
     pub asks_you: bool,
-    /// Its edits that take a match step, by row. Such an edit may pay at once, where the row alone would not.
+    /// Its edits that take a match step, by row. Such an edit may pay at once, where the row alone
+    /// would not.
     #[serde(skip)]
     pub matches: BTreeMap<usize, Edit>,
 }
@@ -60,17 +62,21 @@ struct Definitions<'a> {
 }
 
 impl Definitions<'_> {
-    /// Something that equal edits share: the tag of a private one, or the texts in the key of a public amendment.
+    /// Something that equal edits share: the tag of a private one, or the texts in the key of a
+    /// public amendment.
     fn subject(&self, keyed: Option<PrivateEdit>, before: Option<&Content>) -> Vec<u8> {
         let fields = self.types.get(&self.of).into_iter().flat_map(|rules| &rules.key);
-        let texts = fields.filter_map(|field| Some(scalar_of(before?, field))).filter(Value::is_string);
+        let texts =
+            fields.filter_map(|field| Some(scalar_of(before?, field))).filter(Value::is_string);
         codec::encode(&(keyed, Vec::from_iter(texts)))
     }
 
     fn subjects(&self, operation: &Operation) -> Vec<Vec<u8>> {
         let public = operation.edits().iter().map(|edit| self.subject(None, edit.before.as_ref()));
-        let private = operation.private_records().iter().map(|record| self.subject(record.keyed, None));
-        let unkeyed = matches!(operation, Operation::Record { .. }).then(|| self.subject(None, None));
+        let private =
+            operation.private_records().iter().map(|record| self.subject(record.keyed, None));
+        let unkeyed =
+            matches!(operation, Operation::Record { .. }).then(|| self.subject(None, None));
         public.chain(private).chain(unkeyed).collect()
     }
 
@@ -95,52 +101,82 @@ pub(crate) struct Inbox<'a> {
 }
 
 impl<'a> Inbox<'a> {
-    pub async fn read<H: Host>(host: &H, of: &Name, types: &'a TypeCatalog, own: &'a Name) -> Result<Self, H::Error> {
+    pub async fn read<H: Host>(
+        host: &H,
+        of: &Name,
+        types: &'a TypeCatalog,
+        own: &'a Name,
+    ) -> Result<Self, H::Error> {
         let is_own = |user: &Value| user["organisation"] == own.as_str();
         let is_wanted = |one: &Value| {
-            (one["asks_you"] == true || (!is_own(&one["author"]) && items(&one["endorsers"]).any(is_own)))
+            (one["asks_you"] == true
+                || (!is_own(&one["author"]) && items(&one["endorsers"]).any(is_own)))
                 && (one["refusal"].is_null() || one["refusal"]["kind"] == "shortfall")
         };
         let listed = match waiting(host, of, is_wanted).await {
             Err(error) if error.is("not-found") || error.is("forbidden") => Vec::new(),
             found => found?,
         };
-        let found = if listed.is_empty() { Ok(Value::Null) } else { host.get(&format!("/v1/record-types/{of}")).await };
+        let found = if listed.is_empty() {
+            Ok(Value::Null)
+        } else {
+            host.get(&format!("/v1/record-types/{of}")).await
+        };
         let found = match found {
             // No header certifies a new type yet.
             Err(error) if error.is("not-found") || error.is("nothing-certified") => Value::Null,
             found => found?,
         };
-        let known = Definitions { types, of: of.clone(), formats: Formats::of(&found["value"]["schema"]) };
-        let is_match = |edit: &Edit| types.of_edit(edit).is_some_and(|it| takes_step(matching_of(it, edit)));
+        let known =
+            Definitions { types, of: of.clone(), formats: Formats::of(&found["value"]["schema"]) };
+        let is_match =
+            |edit: &Edit| types.of_edit(edit).is_some_and(|it| takes_step(matching_of(it, edit)));
         let read = |draft: Draft, edits: Vec<Option<Edit>>, asks_you| {
             let forms = forms(&draft, &edits, &known);
             // By their positions, until the rows are known.
-            let matches = edits.into_iter().enumerate().filter_map(|(at, edit)| Some((at, edit.filter(is_match)?)));
-            let offer = Offer { proposal: draft.id, rows: vec![], asks_you, matches: matches.collect() };
+            let matches = edits
+                .into_iter()
+                .enumerate()
+                .filter_map(|(at, edit)| Some((at, edit.filter(is_match)?)));
+            let offer =
+                Offer { proposal: draft.id, rows: vec![], asks_you, matches: matches.collect() };
             ((offer, forms), known.subjects(&draft.body.operation))
         };
-        let (proposals, subjects): (Vec<_>, Vec<_>) = drafts((host, types), listed, read).await?.into_iter().unzip();
-        let rows = proposals.iter().flat_map(|(_, edits)| edits).flatten().map(|form| (*form, vec![])).collect();
+        let (proposals, subjects): (Vec<_>, Vec<_>) =
+            drafts((host, types), listed, read).await?.into_iter().unzip();
+        let rows = proposals
+            .iter()
+            .flat_map(|(_, edits)| edits)
+            .flatten()
+            .map(|form| (*form, vec![]))
+            .collect();
         Ok(Self { known, own, proposals, rows, subjects: subjects.into_iter().flatten().collect() })
     }
 
-    /// Notes one of the user's changes, and returns whether any proposal has it. With `only_matches`, the proposed edit
-    /// must take a match step: an old file must not sign an amendment that restores its terms.
-    pub fn add(&mut self, Change { row, edit, private, matching, .. }: &Change, only_matches: bool) -> bool {
+    /// Notes one of the user's changes, and returns whether any proposal has it. With
+    /// `only_matches`, the proposed edit must take a match step: an old file must not sign an
+    /// amendment that restores its terms.
+    pub fn add(
+        &mut self,
+        Change { row, edit, private, matching, .. }: &Change,
+        only_matches: bool,
+    ) -> bool {
         if !self.may_have(edit, private) {
             return false;
         }
-        let record = (!private.holders.is_empty()).then(|| private.record(&edit.record_type, Hash::ZERO));
+        let record =
+            (!private.holders.is_empty()).then(|| private.record(&edit.record_type, Hash::ZERO));
         let files = attachments(private, &edit.documents);
-        let mut forms = vec![agreed(edit, json!(edit.content), (record.as_ref(), &files), &self.known)];
+        let mut forms =
+            vec![agreed(edit, json!(edit.content), (record.as_ref(), &files), &self.known)];
         if !only_matches || takes_step(*matching) {
             forms.push(match record {
                 None => public(edit, self.own, &self.known),
                 Some(record) => held(record, content_of(edit).as_ref(), &files, &self.known),
             });
         }
-        forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count() > 0
+        forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count()
+            > 0
     }
 
     /// Fingerprints are costly, and few rows of a large sheet have a proposal for their record.
@@ -186,12 +222,19 @@ pub async fn offers<'a, H: Host>(
 }
 
 /// The proposal that asks for the user's signature and makes exactly these changes.
-pub async fn equal<H: Host>(of: (&H, &TypeCatalog, &Name), changes: &[Change]) -> Result<Option<Offer>, H::Error> {
-    Ok(offers(of, changes).await?.into_iter().find(|offer| offer.asks_you && offer.rows.len() == changes.len()))
+pub async fn equal<H: Host>(
+    of: (&H, &TypeCatalog, &Name),
+    changes: &[Change],
+) -> Result<Option<Offer>, H::Error> {
+    Ok(offers(of, changes)
+        .await?
+        .into_iter()
+        .find(|offer| offer.asks_you && offer.rows.len() == changes.len()))
 }
 
-/// Takes out the records without a key that sign a proposal. Their changes do not tell holders, retention and files,
-/// so a sheet with those signs nothing. `with_signed` includes the proposals that were signed before.
+/// Takes out the records without a key that sign a proposal. Their changes do not tell holders,
+/// retention and files, so a sheet with those signs nothing. `with_signed` includes the proposals
+/// that were signed before.
 pub async fn take_offered<H: Host>(
     (host, sheet, own): (&H, &Sheet, &Name),
     changes: &mut Vec<Change>,
@@ -206,16 +249,21 @@ pub async fn take_offered<H: Host>(
     Ok(found)
 }
 
-/// Signs what others proposed at the same moment as these keyed changes. If both sides do, only one takes effect.
+/// Signs what others proposed at the same moment as these keyed changes. If both sides do, only one
+/// takes effect.
 pub async fn sign_crossed<H: Host>(
     of @ (host, types, _): (&H, &TypeCatalog, &Name),
     proposed: &[Vec<Change>],
     sign: impl AsyncFn(&Offer) -> Result<(), H::Error>,
 ) -> Result<(), H::Error> {
-    let is_shared = |edit: &Edit| edit.replaces.is_some() || types.get(&edit.record_type).is_some_and(|it| it.common);
+    let is_shared = |edit: &Edit| {
+        edit.replaces.is_some() || types.get(&edit.record_type).is_some_and(|it| it.common)
+    };
     if proposed.iter().flatten().any(|change| is_shared(&change.edit) && !change.is_break()) {
         host.pause().await;
-        for offer in offers(of, proposed.iter().flatten()).await?.iter().filter(|offer| offer.asks_you) {
+        for offer in
+            offers(of, proposed.iter().flatten()).await?.iter().filter(|offer| offer.asks_you)
+        {
             // The other proposal may have ended by now. The user's own stands anyway.
             let _signed = sign(offer).await;
         }
@@ -224,38 +272,68 @@ pub async fn sign_crossed<H: Host>(
 }
 
 /// Those of each edit of a proposal. Empty if it does anything that rows cannot.
-fn forms(draft: &Draft, edits: &[Option<Edit>], known @ Definitions { types, .. }: &Definitions<'_>) -> Vec<Forms> {
+fn forms(
+    draft: &Draft,
+    edits: &[Option<Edit>],
+    known @ Definitions { types, .. }: &Definitions<'_>,
+) -> Vec<Forms> {
     let (operation, author) = (&draft.body.operation, &draft.body.author.organisation);
     let of_match = |edit: &Edit, kept: (Option<&PrivateRecord>, &[Attachment])| {
-        let as_row =
-            |rules: &KeyRules, steps| matching_row(rules, Some(&json!(edit.before)), json!(edit.content), steps);
+        let as_row = |rules: &KeyRules, steps| {
+            matching_row(rules, Some(&json!(edit.before)), json!(edit.content), steps)
+        };
         let rules = types.of_edit(edit).filter(|rules| matching_of(rules, edit).is_some());
         // The fields of other steps are not compared, so a break must leave them as they are.
-        let row = rules.filter(|rules| as_row(rules, true) == json!(edit.content)).map(|rules| as_row(rules, false));
+        let row = rules
+            .filter(|rules| as_row(rules, true) == json!(edit.content))
+            .map(|rules| as_row(rules, false));
         row.map(|row| agreed(edit, row, kept, known))
     };
     let of_edit = |edit: &Edit| {
-        Forms::from_iter(of_match(edit, (None, &edit.documents)).into_iter().chain([public(edit, author, known)]))
+        Forms::from_iter(
+            of_match(edit, (None, &edit.documents))
+                .into_iter()
+                .chain([public(edit, author, known)]),
+        )
     };
     match operation {
-        Operation::Record { record_type: Some(name), contents, documents } if documents.is_empty() => {
+        Operation::Record { record_type: Some(name), contents, documents }
+            if documents.is_empty() =>
+        {
             let is_keyed = types.contains_key(name);
-            contents.iter().filter(|_| !is_keyed).map(|it| of_edit(&Edit::create(name.clone(), it.clone()))).collect()
+            contents
+                .iter()
+                .filter(|_| !is_keyed)
+                .map(|it| of_edit(&Edit::create(name.clone(), it.clone())))
+                .collect()
         }
         _ if operation.private_records().len() != draft.contents().len() => vec![],
         _ => {
             let private = operation.private_records().iter().zip(draft.contents());
-            let private = private.zip(&edits[operation.edits().len()..]).map(|((record, it), edit)| {
-                let matched = edit.as_ref().and_then(|edit| of_match(edit, (Some(record), &it.attachments)));
-                matched.into_iter().chain([held(record.clone(), Some(&it.record), &it.attachments, known)]).collect()
-            });
+            let private =
+                private.zip(&edits[operation.edits().len()..]).map(|((record, it), edit)| {
+                    let matched = edit
+                        .as_ref()
+                        .and_then(|edit| of_match(edit, (Some(record), &it.attachments)));
+                    matched
+                        .into_iter()
+                        .chain([held(record.clone(), Some(&it.record), &it.attachments, known)])
+                        .collect()
+                });
             operation.edits().iter().map(of_edit).chain(private).collect()
         }
     }
 }
 
-fn public(edit: &Edit, author: &Name, known @ Definitions { types, .. }: &Definitions<'_>) -> [u8; 32] {
-    let owner = types.get(&edit.record_type).filter(|it| !it.common).map(|_| edit.owner.as_ref().unwrap_or(author));
+fn public(
+    edit: &Edit,
+    author: &Name,
+    known @ Definitions { types, .. }: &Definitions<'_>,
+) -> [u8; 32] {
+    let owner = types
+        .get(&edit.record_type)
+        .filter(|it| !it.common)
+        .map(|_| edit.owner.as_ref().unwrap_or(author));
     let rest = Edit { owner: owner.cloned(), content: None, ..edit.clone() };
     fingerprint(&json!([rest, known.normal(&edit.record_type, json!(edit.content))]))
 }
@@ -269,19 +347,29 @@ fn agreed(
 ) -> [u8; 32] {
     let row = known.normal(&edit.record_type, row);
     let terms = edit.consent.as_ref().map(|consent| consent.after.terms);
-    let private = private.map(|record| held(PrivateRecord { consent: None, ..record.clone() }, None, &[], known));
+    let private = private
+        .map(|record| held(PrivateRecord { consent: None, ..record.clone() }, None, &[], known));
     fingerprint(&json!([edit.record_type, edit.replaces, edit.before, files, terms, row, private]))
 }
 
 /// The holders check `needs` and `deadline`, which depend on the author and the time.
-fn held(record: PrivateRecord, content: Option<&Content>, files: &[Attachment], known: &Definitions<'_>) -> [u8; 32] {
+fn held(
+    record: PrivateRecord,
+    content: Option<&Content>,
+    files: &[Attachment],
+    known: &Definitions<'_>,
+) -> [u8; 32] {
     let content = record.record_type.as_ref().map(|of| known.normal(of, json!(content)));
     let record = PrivateRecord { root: Hash::ZERO, needs: None, deadline: None, ..record };
     fingerprint(&json!([record, content, files]))
 }
 
 /// Lists the wanted proposals that may have records of a type.
-async fn waiting<H: Host>(host: &H, of: &Name, is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<Value>, H::Error> {
+async fn waiting<H: Host>(
+    host: &H,
+    of: &Name,
+    is_wanted: impl Fn(&Value) -> bool,
+) -> Result<Vec<Value>, H::Error> {
     list(host, "/v1/proposals", |proposal| is_wanted(proposal) && may_have(proposal, of)).await
 }
 
@@ -290,8 +378,8 @@ fn may_have(proposal: &Value, record_type: &Name) -> bool {
     operation.is_null() || operation.to_string().contains(&format!("\"{record_type}\""))
 }
 
-/// Reads the signed bytes of listed proposals. `read` also gets the edits, and whether the user is asked. The private
-/// edits come last, and are `None` unless they may take a match step.
+/// Reads the signed bytes of listed proposals. `read` also gets the edits, and whether the user is
+/// asked. The private edits come last, and are `None` unless they may take a match step.
 async fn drafts<H: Host, T>(
     (host, types): (&H, &TypeCatalog),
     listed: Vec<Value>,
@@ -299,7 +387,8 @@ async fn drafts<H: Host, T>(
 ) -> Result<Vec<T>, H::Error> {
     let matching = types.with_only(|name| types.all_rules(name).any(has_match));
     let fetch = async |listed: Value| -> Result<Option<T>, H::Error> {
-        let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
+        let id = Hash::deserialize(&listed["id"])
+            .map_err(|_| Error::Node("a proposal without an id"))?;
         let whole = match host.get(&format!("/v1/proposals/{id}")).await {
             Err(error) if error.is("not-found") => return Ok(None),
             whole => whole?,
@@ -317,7 +406,9 @@ async fn drafts<H: Host, T>(
 fn draft_of(whole: &Value) -> Option<Draft> {
     let bytes = STANDARD.decode(whole["transaction"]["body"].as_str()?).ok()?;
     let body: Body = codec::decode(&bytes, bytes.len()).ok()?;
-    let contents = private_rows(whole).map(|(_, it)| PrivateContent::deserialize(it).ok()).collect::<Option<_>>()?;
+    let contents = private_rows(whole)
+        .map(|(_, it)| PrivateContent::deserialize(it).ok())
+        .collect::<Option<_>>()?;
     Draft::from_json(whole["transaction"].clone(), &body.network).ok()?.with_contents(contents).ok()
 }
 
@@ -332,13 +423,20 @@ pub struct Break {
     pub changes: Vec<FieldChange>,
 }
 
-pub async fn breaks<H: Host>(host: &H, of: &Name, types: &TypeCatalog) -> Result<Vec<Break>, H::Error> {
+pub async fn breaks<H: Host>(
+    host: &H,
+    of: &Name,
+    types: &TypeCatalog,
+) -> Result<Vec<Break>, H::Error> {
     let read = |Draft { id: proposal, body, .. }: Draft, edits: Vec<Option<Edit>>, asks_you| {
         let describe = |edit: &Edit| {
             let rules = types.of_edit(edit)?;
-            matching_of(rules, edit).filter(|kind| *kind == Matching::Break && edit.record_type == *of)?;
-            let (name, before) = (edit.id(rules, &body.author.organisation).ok()?.name(), json!(edit.before));
-            let changes = changes(&before, &matching_row(rules, Some(&before), json!(edit.content), false));
+            matching_of(rules, edit)
+                .filter(|kind| *kind == Matching::Break && edit.record_type == *of)?;
+            let (name, before) =
+                (edit.id(rules, &body.author.organisation).ok()?.name(), json!(edit.before));
+            let changes =
+                changes(&before, &matching_row(rules, Some(&before), json!(edit.content), false));
             Some(Break { proposal, name, author: body.author.clone(), asks_you, changes })
         };
         Vec::from_iter(edits.iter().flatten().filter_map(describe))
@@ -351,14 +449,16 @@ pub async fn breaks<H: Host>(host: &H, of: &Name, types: &TypeCatalog) -> Result
     };
     let gaps = for_each_proposal(host, "/v1/proposals", add).await?;
     let has_unnamed = gaps.awaited().count() < gaps.missing;
-    if gaps.awaited().any(|gap| gap.record_type.as_ref() == Some(of)) || (is_private && (gaps.hidden || has_unnamed)) {
+    if gaps.awaited().any(|gap| gap.record_type.as_ref() == Some(of))
+        || (is_private && (gaps.hidden || has_unnamed))
+    {
         return Err(Error::refused(NOT_HERE, gaps));
     }
     Ok(drafts((host, &types.with_only(|name| name == of)), listed, read).await?.concat())
 }
 
-/// The earlier breaks of the user's organisation that these changes correct. Until they are withdrawn, the other party
-/// can sign them.
+/// The earlier breaks of the user's organisation that these changes correct. Until they are
+/// withdrawn, the other party can sign them.
 pub async fn outdated_breaks<H: Host>(
     (host, types, user): (&H, &TypeCatalog, &Identity),
     changes: &[Change],
@@ -366,13 +466,19 @@ pub async fn outdated_breaks<H: Host>(
     let record = |edit: &Edit| fingerprint(&json!([edit.record_type, edit.replaces, edit.before]));
     let content = |edit: &Edit| fingerprint(&json!(edit.content));
     let reports = changes.iter().filter(|change| takes_step(change.matching));
-    // By its tag, a private break is found even while the node refuses its terms, as during a suspension.
-    let tagged =
-        BTreeMap::from_iter(reports.clone().filter_map(|change| Some((*change.private.keyed?.tag()?, &change.edit))));
+    // By its tag, a private break is found even while the node refuses its terms, as during a
+    // suspension.
+    let tagged = BTreeMap::from_iter(
+        reports.clone().filter_map(|change| Some((*change.private.keyed?.tag()?, &change.edit))),
+    );
     let private_edit = |draft: &Draft| {
         let keyed = draft.body.operation.private_records().first()?.keyed?;
-        let report = tagged.get(keyed.tag()?).filter(|report| report.replaces == keyed.replaces())?;
-        Some(Edit { content: Some(draft.contents().first()?.record.clone()), ..Edit::clone(report) })
+        let report =
+            tagged.get(keyed.tag()?).filter(|report| report.replaces == keyed.replaces())?;
+        Some(Edit {
+            content: Some(draft.contents().first()?.record.clone()),
+            ..Edit::clone(report)
+        })
     };
     let reports = BTreeMap::from_iter(reports.map(|change| (record(&change.edit), &change.edit)));
     let Some(first) = reports.values().next() else { return Ok(vec![]) };
@@ -381,31 +487,41 @@ pub async fn outdated_breaks<H: Host>(
         let edit = &edit.clone().or_else(|| private_edit(&draft))?;
         let Draft { id: proposal, body, .. } = draft;
         matching_of(types.of_edit(edit)?, edit)?;
-        let is_outdated =
-            body.author.organisation == user.organisation && content(reports.get(&record(edit))?) != content(edit);
+        let is_outdated = body.author.organisation == user.organisation
+            && content(reports.get(&record(edit))?) != content(edit);
         // Only as a replacement can a submitter withdraw a colleague's offer.
-        is_outdated.then(|| Withdrawal { proposal, replaced: body.author != *user, user: body.author })
+        is_outdated.then(|| Withdrawal {
+            proposal,
+            replaced: body.author != *user,
+            user: body.author,
+        })
     };
-    let is_own = |proposal: &Value| proposal["author"]["organisation"] == user.organisation.as_str();
+    let is_own =
+        |proposal: &Value| proposal["author"]["organisation"] == user.organisation.as_str();
     let listed = waiting(host, &first.record_type, is_own).await?;
     Ok(drafts((host, types), listed, read).await?.into_iter().flatten().collect())
 }
 
 /// Says what to do if the user may not withdraw an outdated break, as under version 4 of the rules.
-pub fn explain_withdrawal<E>(Withdrawal { proposal, user, .. }: &Withdrawal, error: Error<E>) -> Error<E> {
+pub fn explain_withdrawal<E>(
+    Withdrawal { proposal, user, .. }: &Withdrawal,
+    error: Error<E>,
+) -> Error<E> {
     const NOT_PERMITTED: &str = "withdrawal-not-permitted";
     if !error.is(NOT_PERMITTED) {
         return error;
     }
     let detail = format!(
-        "a row corrects a break of {user}, which the other party can still accept; have that user or an admin withdraw \
-         proposal {proposal}, and load the rows again"
+        "a row corrects a break of {user}, which the other party can still accept; have that user \
+         or an admin withdraw proposal {proposal}, and load the rows again"
     );
     Error::refused(NOT_PERMITTED, detail)
 }
 
 /// A condition for each state in which records wait for a match.
 pub fn unmatched(rules: &KeyRules) -> Vec<String> {
-    let all = rules.match_steps().filter_map(|step| Some(format!("{}:eq:{}", rules.states.as_ref()?.field, step.from)));
+    let all = rules
+        .match_steps()
+        .filter_map(|step| Some(format!("{}:eq:{}", rules.states.as_ref()?.field, step.from)));
     BTreeSet::from_iter(all).into_iter().collect()
 }

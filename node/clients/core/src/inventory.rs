@@ -1,6 +1,7 @@
 //! Applies the [inventory](minidlt_rules::inventory) to transactions as the API shows them.
 //!
-//! Only the members that decide who gets a content are read, so that the transactions of later releases count, too.
+//! Only the members that decide who gets a content are read, so that the transactions of later
+//! releases count, too.
 
 use minidlt_core::types::{Hash, Name};
 use minidlt_rules::{
@@ -12,7 +13,8 @@ use serde_json::Value;
 
 use crate::proposals::items;
 
-/// The records that one transaction gives to an organisation. Secrets do not count, because nobody is shown them.
+/// The records that one transaction gives to an organisation. Secrets do not count, because nobody
+/// is shown them.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct Entitlement {
     /// Whether it gets one of the transaction's own records.
@@ -26,10 +28,18 @@ pub fn entitlement(transaction: &Value, organisation: &Name) -> Entitlement {
     let operation = &transaction["operation"];
     let is_ok = transaction["result"]["status"] != "failed";
     let gives = |changes: Vec<InventoryChange<'_>>| {
-        changes.iter().filter_map(|change| change.gives_to(organisation)).any(|held| held.kind == ContentKind::Record)
+        changes
+            .iter()
+            .filter_map(|change| change.gives_to(organisation))
+            .any(|held| held.kind == ContentKind::Record)
     };
-    let records = Vec::from_iter(items(&operation["batch"]["private"]).chain(operation.get("private")).map(record));
-    let receives = gives(InventoryChange::of_records(records.iter().map(|record| (Hash::ZERO, record)), is_ok));
+    let records = Vec::from_iter(
+        items(&operation["batch"]["private"]).chain(operation.get("private")).map(record),
+    );
+    let receives = gives(InventoryChange::of_records(
+        records.iter().map(|record| (Hash::ZERO, record)),
+        is_ok,
+    ));
     let share = &operation["custody"]["share"];
     let is_shared = Name::deserialize(&share["with"]).is_ok_and(|with| {
         let change = CustodyChange::Share(Share { record: Hash::ZERO, root: Hash::ZERO, with });
@@ -39,9 +49,14 @@ pub fn entitlement(transaction: &Value, organisation: &Name) -> Entitlement {
 }
 
 fn record(shown: &Value) -> PrivateRecord {
-    let names = |list: &str| items(&shown[list]).filter_map(|name| Name::deserialize(name).ok()).collect();
+    let names =
+        |list: &str| items(&shown[list]).filter_map(|name| Name::deserialize(name).ok()).collect();
     let keyed = PrivateEdit::deserialize(&shown["keyed"]).ok();
-    PrivateRecord { readers: names("readers"), keyed, ..PrivateRecord::new(Hash::ZERO, names("holders")) }
+    PrivateRecord {
+        readers: names("readers"),
+        keyed,
+        ..PrivateRecord::new(Hash::ZERO, names("holders"))
+    }
 }
 
 #[cfg(test)]
@@ -53,14 +68,25 @@ mod tests {
     #[test]
     fn entitlement_follows_the_inventory() {
         let of = |operation: &Value, status: &str| {
-            entitlement(&json!({"operation": operation, "result": {"status": status}}), &"B".parse().unwrap())
+            entitlement(
+                &json!({"operation": operation, "result": {"status": status}}),
+                &"B".parse().unwrap(),
+            )
         };
-        let revision = json!({"holders": ["A"], "readers": ["B"], "keyed": {"create": {"tag": Hash::ZERO}}, "new": 1});
+        let revision = json!({
+            "holders": ["A"],
+            "readers": ["B"],
+            "keyed": {"create": {"tag": Hash::ZERO}},
+            "new": 1,
+        });
         let batch = json!({"batch": {"private": [revision]}});
         assert!(of(&batch, "ok").receives && !of(&batch, "failed").receives);
         assert!(!of(&json!({"private": {"holders": ["A"]}}), "ok").receives);
         assert!(!of(&json!({"private": {"holders": ["B"], "keyed": "secret"}}), "ok").receives);
         let share = json!({"custody": {"share": {"record": "ab", "with": "B"}}});
-        assert_eq!([of(&share, "ok").shared, of(&share, "failed").shared], [Some("ab".into()), None]);
+        assert_eq!(
+            [of(&share, "ok").shared, of(&share, "failed").shared],
+            [Some("ab".into()), None]
+        );
     }
 }

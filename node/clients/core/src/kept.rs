@@ -1,5 +1,5 @@
-//! The changes that a survey has derived, so that the load need not compare their rows again. They are encoded, which
-//! takes far less memory, and makes the limit exact.
+//! The changes that a survey has derived, so that the load need not compare their rows again. They
+//! are encoded, which takes far less memory, and makes the limit exact.
 
 use std::fmt;
 
@@ -13,8 +13,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::sheet::{Change, InputRow};
 
-/// Limit: bytes of the changes that a load keeps from its comparison, enough for 200,000 private trades. Further rows are
-/// compared a second time.
+/// Limit: bytes of the changes that a load keeps from its comparison, enough for 200,000 private
+/// trades. Further rows are compared a second time.
 const KEPT_BYTES: usize = 192 << 20;
 /// Most changes fit, so the buffer rarely grows.
 const USUAL_BYTES: usize = 1_024;
@@ -115,17 +115,37 @@ impl fmt::Debug for KeptChanges {
 impl PackedChange {
     fn new(row: &InputRow, change: Change) -> Self {
         let is_private = change.is_private();
-        let Change { mut edit, name, fields, needs, waits_for, private, matching, targets, .. } = change;
+        let Change { mut edit, name, fields, needs, waits_for, private, matching, targets, .. } =
+            change;
         edit.content.take_if(|content| *content == row.given.content);
-        let fields = (!fields.is_empty()).then(|| serde_json::to_string(&fields).expect("JSON values always encode"));
-        Self { edit, name, fields, needs, waits_for, private: is_private.then_some(private), matching, targets }
+        let fields = (!fields.is_empty())
+            .then(|| serde_json::to_string(&fields).expect("JSON values always encode"));
+        Self {
+            edit,
+            name,
+            fields,
+            needs,
+            waits_for,
+            private: is_private.then_some(private),
+            matching,
+            targets,
+        }
     }
 
     fn unpack(self, row: &InputRow) -> Option<Change> {
         let Self { mut edit, name, fields, needs, waits_for, private, matching, targets } = self;
         edit.content.get_or_insert_with(|| row.given.content.clone());
-        let changes = fields.map_or(Ok(Vec::new()), |text| serde_json::from_slice(text.as_bytes())).ok()?;
-        let verdict = ComparedRow { name, changes, needs, waits_for, private, matching, ..ComparedRow::default() };
+        let changes =
+            fields.map_or(Ok(Vec::new()), |text| serde_json::from_slice(text.as_bytes())).ok()?;
+        let verdict = ComparedRow {
+            name,
+            changes,
+            needs,
+            waits_for,
+            private,
+            matching,
+            ..ComparedRow::default()
+        };
         Some(Change { targets, ..Change::new(row.number, edit, verdict) })
     }
 }

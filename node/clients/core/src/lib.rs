@@ -1,4 +1,5 @@
-//! How all clients load sheets and describe changes. There is no I/O, clock or randomness here: see the README.
+//! How all clients load sheets and describe changes. There is no I/O, clock or randomness here: see
+//! the README.
 
 #![forbid(unsafe_code)]
 

@@ -1,5 +1,5 @@
-//! Commits the rows of a sheet that are new or changed. The ledger itself says what is left to do, so a load needs no
-//! journal, and can be repeated from any machine.
+//! Commits the rows of a sheet that are new or changed. The ledger itself says what is left to do,
+//! so a load needs no journal, and can be repeated from any machine.
 //!
 //! ```text
 //!                            ┌─ kept by the survey ─┐
@@ -9,8 +9,9 @@
 //!            └───────────────── conflict: forget what is kept ──────────┘
 //! ```
 //!
-//! A kept change may be out of date. That is safe: it names the revision, version, readers and deadline that the survey
-//! found, and nodes refuse it if these no longer hold. Rows are compared again in these cases:
+//! A kept change may be out of date. That is safe: it names the revision, version, readers and
+//! deadline that the survey found, and nodes refuse it if these no longer hold. Rows are compared
+//! again in these cases:
 //!
 //! | case | rows |
 //! |---|---|
@@ -76,15 +77,27 @@ pub struct Load<'a, H: Host> {
 pub struct Sending {
     /// Most rows of a transaction.
     pub most: usize,
-    /// Whether each transaction waits for the one before. It always does if rows refer to each other.
+    /// Whether each transaction waits for the one before. It always does if rows refer to each
+    /// other.
     pub in_order: bool,
     /// Whether to commit only what must be on the ledger before the waiting rows are proposed.
     pub before_proposals: bool,
 }
 
 impl<'a, H: Host> Load<'a, H> {
-    pub fn new(host: &'a H, sheet: Sheet, rows: impl Fn() -> InputRows<'a, H::Error> + 'a, plan: Plan) -> Self {
-        Self { host, types: sheet.types(), sheet, rows: Box::new(rows), backlog: Backlog::new(plan).into() }
+    pub fn new(
+        host: &'a H,
+        sheet: Sheet,
+        rows: impl Fn() -> InputRows<'a, H::Error> + 'a,
+        plan: Plan,
+    ) -> Self {
+        Self {
+            host,
+            types: sheet.types(),
+            sheet,
+            rows: Box::new(rows),
+            backlog: Backlog::new(plan).into(),
+        }
     }
 
     /// The rows that are committed or skipped.
@@ -97,7 +110,8 @@ impl<'a, H: Host> Load<'a, H> {
         self.backlog.borrow().plan.open.iter().flatten().count() as u64
     }
 
-    /// The breaks, and the matches that need more people. The caller must propose these after a run.
+    /// The breaks, and the matches that need more people. The caller must propose these after a
+    /// run.
     pub fn take_breaks(&self) -> Vec<Change> {
         mem::take(&mut self.backlog.borrow_mut().breaks)
     }
@@ -118,7 +132,10 @@ impl<'a, H: Host> Load<'a, H> {
     }
 
     /// Has the proposals signed that equal rows, which are then done.
-    pub async fn sign_waiting<T>(&self, sign: impl AsyncFn(&Offer) -> Result<T, H::Error>) -> Result<Vec<T>, H::Error> {
+    pub async fn sign_waiting<T>(
+        &self,
+        sign: impl AsyncFn(&Offer) -> Result<T, H::Error>,
+    ) -> Result<Vec<T>, H::Error> {
         let offers = mem::take(&mut self.backlog.borrow_mut().plan.offers);
         let mut signed = Vec::new();
         for offer in offers {
@@ -134,23 +151,33 @@ impl<'a, H: Host> Load<'a, H> {
         commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
     ) -> Result<(), H::Error> {
         let sets = mem::take(&mut self.backlog.borrow_mut().plan.without_secret);
-        let agree =
-            async |holders: Vec<Name>| match agree_on_secret(self.host, (&self.sheet.record_type, &holders), &commit)
-                .await
-            {
-                Ok(sent) => Ok(sent.map(|secret| (holders, secret))),
-                Err(error) => self.set_aside(&holders, error).map(|()| None),
-            };
-        let outcomes: Vec<_> = stream::iter(sets).map(&agree).buffer_unordered(H::PRIVATE_AT_ONCE).collect().await;
+        let agree = async |holders: Vec<Name>| match agree_on_secret(
+            self.host,
+            (&self.sheet.record_type, &holders),
+            &commit,
+        )
+        .await
+        {
+            Ok(sent) => Ok(sent.map(|secret| (holders, secret))),
+            Err(error) => self.set_aside(&holders, error).map(|()| None),
+        };
+        let outcomes: Vec<_> =
+            stream::iter(sets).map(&agree).buffer_unordered(H::PRIVATE_AT_ONCE).collect().await;
         let sent = outcomes.into_iter().collect::<Result<Vec<_>, H::Error>>()?;
         self.adopt_secrets(sent.into_iter().flatten()).await
     }
 
-    /// Uses a secret for the kept changes of its holders if the node gives one of their rows the same tag and fields.
-    async fn adopt_secrets(&self, sent: impl Iterator<Item = (Vec<Name>, TagSecret)>) -> Result<(), H::Error> {
+    /// Uses a secret for the kept changes of its holders if the node gives one of their rows the
+    /// same tag and fields.
+    async fn adopt_secrets(
+        &self,
+        sent: impl Iterator<Item = (Vec<Name>, TagSecret)>,
+    ) -> Result<(), H::Error> {
         let mut samples = BTreeMap::new();
         for (holders, secret) in sent {
-            samples.extend(self.backlog.borrow().first_kept_creation(&holders).map(|row| (row, secret)));
+            samples.extend(
+                self.backlog.borrow().first_kept_creation(&holders).map(|row| (row, secret)),
+            );
         }
         if samples.is_empty() {
             return Ok(());
@@ -160,7 +187,8 @@ impl<'a, H: Host> Load<'a, H> {
             let mut backlog = self.backlog.borrow_mut();
             if let Some(secret) = samples.remove(&row.number)
                 && let Some(kept) = backlog.plan.kept.get(row)
-                && let Some(Change { private, .. }) = with_tag(kept, &secret, &self.sheet.options.rules)
+                && let Some(Change { private, .. }) =
+                    with_tag(kept, &secret, &self.sheet.options.rules)
                 && verdict.private.as_ref() == Some(&private)
             {
                 backlog.secrets.insert(private.holders, secret);
@@ -170,7 +198,8 @@ impl<'a, H: Host> Load<'a, H> {
     }
 
     fn rows_among<T>(&self, wanted: &BTreeMap<usize, T>) -> Result<Vec<InputRow>, H::Error> {
-        let rows = (self.rows)().filter(|row| row.as_ref().map_or(true, |row| wanted.contains_key(&row.number)));
+        let rows = (self.rows)()
+            .filter(|row| row.as_ref().map_or(true, |row| wanted.contains_key(&row.number)));
         rows.take(wanted.len()).collect()
     }
 
@@ -180,8 +209,15 @@ impl<'a, H: Host> Load<'a, H> {
         let mut backlog = self.backlog.borrow_mut();
         let rows = backlog.open_rows_of(holders);
         match error {
-            Error::Host { kind, cause } if kind == "private-not-held" && may_have_others && !rows.is_empty() => {
-                backlog.set_aside(Unsent { holders: holders.to_vec(), rows, cause, is_refused: false });
+            Error::Host { kind, cause }
+                if kind == "private-not-held" && may_have_others && !rows.is_empty() =>
+            {
+                backlog.set_aside(Unsent {
+                    holders: holders.to_vec(),
+                    rows,
+                    cause,
+                    is_refused: false,
+                });
                 Ok(())
             }
             error => Err(error),
@@ -191,16 +227,25 @@ impl<'a, H: Host> Load<'a, H> {
     /// The open rows, each after those that it refers to.
     pub fn pages(&self, most: usize) -> impl Iterator<Item = Result<Vec<InputRow>, H::Error>> {
         let rows: InputRows<'_, H::Error> = match paging::sections(&self.backlog.borrow()) {
-            Some(sections) => Box::new(sections.into_iter().flat_map(move |section| section.pick((self.rows)()))),
+            Some(sections) => {
+                Box::new(sections.into_iter().flat_map(move |section| section.pick((self.rows)())))
+            }
             None => (self.rows)(),
         };
-        pages(rows.filter(move |row| row.as_ref().map_or(true, |row| self.backlog.borrow().is_due(row.number))), most)
+        pages(
+            rows.filter(move |row| {
+                row.as_ref().map_or(true, |row| self.backlog.borrow().is_due(row.number))
+            }),
+            most,
+        )
     }
 
     /// The changes of a page. Rows that no longer need one are skipped.
     pub async fn changes(&self, rows: Vec<InputRow>) -> Result<Vec<Change>, H::Error> {
-        let mut changes =
-            Vec::from_iter(rows.iter().map(|row| self.backlog.borrow().kept_change(row, &self.sheet.options.rules)));
+        let mut changes = Vec::from_iter(
+            rows.iter()
+                .map(|row| self.backlog.borrow().kept_change(row, &self.sheet.options.rules)),
+        );
         let (places, unknown): (Vec<_>, Vec<_>) =
             rows.into_iter().enumerate().filter(|(at, _)| changes[*at].is_none()).unzip();
         let verdicts = self.sheet.compare(self.host, &unknown).await?;
@@ -219,7 +264,8 @@ impl<'a, H: Host> Load<'a, H> {
         Ok(changes.into_iter().flatten().map(complete).collect())
     }
 
-    /// The change of a row that was compared again. It must not do more than the user has seen in the survey.
+    /// The change of a row that was compared again. It must not do more than the user has seen in
+    /// the survey.
     fn change_of(&self, row: &InputRow, verdict: &ComparedRow) -> Result<Option<Change>, H::Error> {
         let refuse = |reason: Reason| Err(Error::Row(reason.at(row.number, verdict).into()));
         let derived = DerivedChange::of::<H::Error>(&self.sheet, &self.types, row, verdict)?;
@@ -228,30 +274,46 @@ impl<'a, H: Host> Load<'a, H> {
         }
         let Some((derived, revision)) = derived.zip(replaced(verdict)) else { return Ok(None) };
         let plan = &self.backlog.borrow().plan;
-        // The row would undo that revision. But if both parties report at once, the slower one matches.
+        // The row would undo that revision. But if both parties report at once, the slower one
+        // matches.
         if plan.open[row.number] != Some(revision) && !takes_step(verdict.matching) {
             return refuse(Reason::Overtaken { revision });
         }
-        if plan.versions[row.number].zip(consented_version(verdict)).is_some_and(|(seen, now)| seen != now) {
-            let detail = "its type got a new version during the load; review the type, and load it again";
+        if plan.versions[row.number]
+            .zip(consented_version(verdict))
+            .is_some_and(|(seen, now)| seen != now)
+        {
+            let detail =
+                "its type got a new version during the load; review the type, and load it again";
             return refuse(Reason::refused("stale-revision", detail));
         }
         if plan.computed.get(&row.number).copied() != computed_digest(verdict) {
-            let detail = "its computed values changed during the load; review them, and load it again";
+            let detail =
+                "its computed values changed during the load; review them, and load it again";
             return refuse(Reason::refused("stale-revision", detail));
         }
         if !plan.has_audience(row.number, &derived.change.private.clone().into()) {
-            let detail = "its holders or readers changed during the load; review them, and load it again";
+            let detail =
+                "its holders or readers changed during the load; review them, and load it again";
             return refuse(Reason::refused("wrong-holders", detail));
         }
         Ok(Some(derived.change))
     }
 
-    /// Takes those rows of a page out of the load that people must sign, or `all` rows, so that they can be proposed.
-    pub async fn take_waiting(&self, page: Vec<InputRow>, all: bool) -> Result<Vec<Change>, H::Error> {
+    /// Takes those rows of a page out of the load that people must sign, or `all` rows, so that
+    /// they can be proposed.
+    pub async fn take_waiting(
+        &self,
+        page: Vec<InputRow>,
+        all: bool,
+    ) -> Result<Vec<Change>, H::Error> {
         let changes = self.changes(page).await?;
         let waits = |batch: &Vec<Change>| waits_for(batch).is_some();
-        let taken = if all { changes } else { by_parties(changes).into_iter().filter(waits).flatten().collect() };
+        let taken = if all {
+            changes
+        } else {
+            by_parties(changes).into_iter().filter(waits).flatten().collect()
+        };
         taken.iter().for_each(|change| self.backlog.borrow_mut().take_out(change));
         Ok(taken)
     }
@@ -291,7 +353,8 @@ impl<'a, H: Host> Load<'a, H> {
             self.host.pause().await;
             return Ok(());
         }
-        let is_refusal = !sent.is_empty() && matches!(&error, Error::Host { kind, .. } if !kind.is_empty());
+        let is_refusal =
+            !sent.is_empty() && matches!(&error, Error::Host { kind, .. } if !kind.is_empty());
         if !is_refusal {
             return Err(error);
         }

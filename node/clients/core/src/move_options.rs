@@ -1,4 +1,5 @@
-//! Describes the moves of a type that have an option of rules 5, for those who write or sign that type.
+//! Describes the moves of a type that have an option of rules 5, for those who write or sign that
+//! type.
 
 use minidlt_rules::registry::{Control, Move};
 
@@ -17,13 +18,18 @@ fn describe_move(stated: &Move) -> String {
 }
 
 fn action(stated: &Move) -> String {
-    let amount = format!("{} of {}", stated.amount, stated.asset.as_deref().unwrap_or("the record"));
+    let amount =
+        format!("{} of {}", stated.amount, stated.asset.as_deref().unwrap_or("the record"));
     let account = stated.to.as_deref().unwrap_or_default();
     let receiver = stated.to.as_ref().map(|to| format!(" to {to}")).unwrap_or_default();
     match (stated.control(), &stated.from) {
-        (Some(Control::Limit), _) => format!("the authority gives {account} a credit limit of {amount}"),
+        (Some(Control::Limit), _) => {
+            format!("the authority gives {account} a credit limit of {amount}")
+        }
         (Some(Control::Freeze), _) => format!("the authority freezes {account}"),
-        (_, Some(payer)) if stated.is_forced() => format!("the authority forces {payer} to pay {amount}{receiver}"),
+        (_, Some(payer)) if stated.is_forced() => {
+            format!("the authority forces {payer} to pay {amount}{receiver}")
+        }
         (_, Some(payer)) => format!("{payer} pays {amount}{receiver}"),
         (_, None) => format!("{amount} is issued{receiver}"),
     }

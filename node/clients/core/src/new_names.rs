@@ -1,10 +1,13 @@
-//! Finds new assets and sub-accounts that are probably old ones in another form. The ledger compares names byte for byte,
-//! so each would open a second balance. Names that a book already has are never suspicious.
+//! Finds new assets and sub-accounts that are probably old ones in another form. The ledger
+//! compares names byte for byte, so each would open a second balance. Names that a book already has
+//! are never suspicious.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, decimal::Decimal, types::Name};
-use minidlt_rules::{books::Funds, detail::ErrorDetail, lookalikes::damage, registry::KeyRules, rows::Objection};
+use minidlt_rules::{
+    books::Funds, detail::ErrorDetail, lookalikes::damage, registry::KeyRules, rows::Objection,
+};
 
 use crate::{
     book_names::{BookNames, NameIndex, Scope, UnknownNames, quoted},
@@ -46,8 +49,9 @@ impl NewNames {
         // What the record already says is not news, and neither is a balance that has an amount.
         let before = row.before.and_then(|before| before.to_json().ok()).unwrap_or_default();
         let stated = move_fields(rules, &before).into_iter();
-        let mut known =
-            BTreeSet::from_iter(stated.filter_map(|field| Some((&field.of.book, field.part, field.text()?))));
+        let mut known = BTreeSet::from_iter(
+            stated.filter_map(|field| Some((&field.of.book, field.part, field.text()?))),
+        );
         for funds in row.funds.iter().filter(|funds| funds.available != Decimal::ZERO) {
             known.insert((&funds.book, Part::Asset, funds.asset.clone()));
             known.insert((&funds.book, Part::Account, funds.account.clone()));
@@ -59,8 +63,13 @@ impl NewNames {
                 && let Some(scope) = scope_of(rules, &field, &name)
                 && known.insert((&field.of.book, field.part, name.clone()))
             {
-                let mentions = self.0.entry(field.of.book.clone()).or_default().entry(scope).or_default();
-                let mention = Mention { row: row.number, record: row.record.map(Into::into), pointer: field.pointer };
+                let mentions =
+                    self.0.entry(field.of.book.clone()).or_default().entry(scope).or_default();
+                let mention = Mention {
+                    row: row.number,
+                    record: row.record.map(Into::into),
+                    pointer: field.pointer,
+                };
                 mentions.entry(name).or_default().push(mention);
             }
         }
@@ -75,9 +84,15 @@ impl NewNames {
                 if names.has_records && !matches!(scope, Scope::SubAccounts(_)) {
                     continue;
                 }
-                let unknown = names.unknown(host, scope, mentions.keys().map(String::as_str).collect()).await?;
+                let unknown = names
+                    .unknown(host, scope, mentions.keys().map(String::as_str).collect())
+                    .await?;
                 for (name, why) in suspicions(book, scope, unknown, mentions) {
-                    let detail = format!("its {} {} {why}, or confirm it (accept_keys)", scope.noun(), quoted(name));
+                    let detail = format!(
+                        "its {} {} {why}, or confirm it (accept_keys)",
+                        scope.noun(),
+                        quoted(name)
+                    );
                     for mention in &mentions[name] {
                         errors.entry(mention.row).or_insert_with(|| mention.error(&detail));
                     }
@@ -89,7 +104,8 @@ impl NewNames {
 }
 
 fn scope_of(rules: &KeyRules, field: &MoveField<'_>, name: &str) -> Option<Scope> {
-    let is_reference = || field.of.fields(field.source).iter().any(|path| rules.references.contains_key(path));
+    let is_reference =
+        || field.of.fields(field.source).iter().any(|path| rules.references.contains_key(path));
     match field.part {
         Part::Asset if is_reference() => Some(Scope::References),
         Part::Asset => Some(Scope::Assets),
@@ -110,8 +126,9 @@ fn suspicions<'a>(
     let mut accepted = NameIndex::new(scope);
     let mut found = Vec::new();
     for (name, known) in unknown {
-        let like =
-            |other: &str, whose: &str| format!("looks like {}, which {whose} has; write them alike", quoted(other));
+        let like = |other: &str, whose: &str| {
+            format!("looks like {}, which {whose} has; write them alike", quoted(other))
+        };
         let why = known
             .map(|known| like(&known, &format!("book '{book}'")))
             .or_else(|| damage_of(scope, name).map(Into::into))
@@ -134,9 +151,17 @@ fn damage_of(scope: &Scope, name: &str) -> Option<&'static str> {
 
 impl Mention {
     fn error(&self, detail: &str) -> RowError {
-        let errors =
-            vec![ErrorDetail::new(SUSPICIOUS, &detail).with("index", &self.row).with("pointer", &self.pointer)];
+        let errors = vec![
+            ErrorDetail::new(SUSPICIOUS, &detail)
+                .with("index", &self.row)
+                .with("pointer", &self.pointer),
+        ];
         let refusal = Objection { kind: SUSPICIOUS.into(), detail: detail.into(), errors };
-        RowError { row: self.row, name: self.record.clone(), changes: vec![], reason: Reason::Refused(refusal) }
+        RowError {
+            row: self.row,
+            name: self.record.clone(),
+            changes: vec![],
+            reason: Reason::Refused(refusal),
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! Tells a signer what edits make their organisation pay and receive, and what they do as an authority.
+//! Tells a signer what edits make their organisation pay and receive, and what they do as an
+//! authority.
 
 use std::collections::BTreeMap;
 
@@ -20,8 +21,9 @@ use crate::{
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Payment {
-    /// `pay`, `receive`, `reserve`, `release`, or `issue`. For the acts of an authority: `raise-limit`, `lower-limit`,
-    /// `freeze`, `unfreeze`, `forced-pay`, `forced-refund`, `forced-reserve`, or `forced-release`.
+    /// `pay`, `receive`, `reserve`, `release`, or `issue`. For the acts of an authority:
+    /// `raise-limit`, `lower-limit`, `freeze`, `unfreeze`, `forced-pay`, `forced-refund`,
+    /// `forced-reserve`, or `forced-release`.
     pub kind: &'static str,
     pub book: Name,
     pub account: String,
@@ -61,7 +63,13 @@ struct SumKey {
 pub(crate) struct RowPayments(BTreeMap<SumKey, Vec<(usize, Decimal)>>);
 
 impl RowPayments {
-    pub fn add(&mut self, row: usize, edit: &Edit, moves: &EditMoves<'_>, own: &Name) -> Result<(), EditRefusal> {
+    pub fn add(
+        &mut self,
+        row: usize,
+        edit: &Edit,
+        moves: &EditMoves<'_>,
+        own: &Name,
+    ) -> Result<(), EditRefusal> {
         for (key, amount) in amounts(edit, moves, own)? {
             self.0.entry(key).or_default().push((row, amount));
         }
@@ -83,11 +91,22 @@ impl PaymentSums {
         self.add_moves(edit, &types.edit_moves(edit, author)?, organisation)
     }
 
-    pub fn add_moves(&mut self, edit: &Edit, moves: &EditMoves<'_>, organisation: &Name) -> Result<(), EditRefusal> {
-        amounts(edit, moves, organisation)?.iter().try_for_each(|(key, amount)| self.add_amount(key, *amount))
+    pub fn add_moves(
+        &mut self,
+        edit: &Edit,
+        moves: &EditMoves<'_>,
+        organisation: &Name,
+    ) -> Result<(), EditRefusal> {
+        amounts(edit, moves, organisation)?
+            .iter()
+            .try_for_each(|(key, amount)| self.add_amount(key, *amount))
     }
 
-    pub fn add_rows(&mut self, rows: &RowPayments, is_counted: impl Fn(usize) -> bool) -> Result<(), EditRefusal> {
+    pub fn add_rows(
+        &mut self,
+        rows: &RowPayments,
+        is_counted: impl Fn(usize) -> bool,
+    ) -> Result<(), EditRefusal> {
         for (key, amounts) in &rows.0 {
             let mut counted = amounts.iter().filter(|(row, _)| is_counted(*row));
             counted.try_for_each(|(_, amount)| self.add_amount(key, *amount))?;
@@ -97,24 +116,29 @@ impl PaymentSums {
 
     fn add_amount(&mut self, key: &SumKey, amount: Decimal) -> Result<(), EditRefusal> {
         match self.0.get_mut(key) {
-            Some(sum) => *sum = sum.checked_add(amount).map_err(|_| EditRefusal::Overflow(key.book.clone()))?,
+            Some(sum) => {
+                *sum =
+                    sum.checked_add(amount).map_err(|_| EditRefusal::Overflow(key.book.clone()))?
+            }
             None => _ = self.0.insert(key.clone(), amount),
         }
         Ok(())
     }
 
     pub fn into_payments(self) -> Vec<Payment> {
-        let all = self.0.into_iter().map(|(SumKey { upon, kind, book, account, asset }, amount)| {
-            let effect = Effect { kind, book: &book, account: &account, asset: &asset, amount };
-            let when = upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
-            let text = format!("{} {when}", effect.text());
-            Payment { kind: kind.name(), book, account, asset, amount, upon, text }
-        });
+        let all =
+            self.0.into_iter().map(|(SumKey { upon, kind, book, account, asset }, amount)| {
+                let effect = Effect { kind, book: &book, account: &account, asset: &asset, amount };
+                let when = upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
+                let text = format!("{} {when}", effect.text());
+                Payment { kind: kind.name(), book, account, asset, amount, upon, text }
+            });
         all.collect()
     }
 }
 
-/// Right only for records at the current version of their types. Prefer [`TypeCatalog::payments_of`].
+/// Right only for records at the current version of their types. Prefer
+/// [`TypeCatalog::payments_of`].
 pub fn payments_of(
     draft: &Draft,
     private: &[Option<Edit>],
@@ -138,7 +162,8 @@ impl TypeCatalog {
         Ok(sums.into_payments())
     }
 
-    /// Those of a transaction. `private` comes from [`crate::private::edits_of`], or is empty if no node was asked.
+    /// Those of a transaction. `private` comes from [`crate::private::edits_of`], or is empty if no
+    /// node was asked.
     pub fn payments_of(
         &self,
         draft: &Draft,
@@ -151,21 +176,34 @@ impl TypeCatalog {
         let mut moving = Vec::new();
         for (at, record) in operation.private_records().iter().enumerate() {
             if record.consent.is_some() && record.record_type.as_ref().is_none_or(may_move) {
-                let edit = private.get(at).cloned().flatten().or_else(|| creation(record, draft.contents().get(at)?));
-                moving.push(edit.ok_or("no node of your organisation provided the private revision that it replaces")?);
+                let edit = private
+                    .get(at)
+                    .cloned()
+                    .flatten()
+                    .or_else(|| creation(record, draft.contents().get(at)?));
+                moving.push(edit.ok_or(
+                    "no node of your organisation provided the private revision that it replaces",
+                )?);
             }
         }
-        let edits = operation.edits().iter().chain(&moving).filter(|edit| may_move(&edit.record_type));
-        let is_known = |edit: &Edit| self.of_edit(edit).is_some_and(|rules| !rules.moves.is_empty());
+        let edits =
+            operation.edits().iter().chain(&moving).filter(|edit| may_move(&edit.record_type));
+        let is_known =
+            |edit: &Edit| self.of_edit(edit).is_some_and(|rules| !rules.moves.is_empty());
         if let Some(edit) = edits.clone().find(|edit| edit.consent.is_some() && !is_known(edit)) {
             return Err(format!("no node provided type {}", edit.record_type));
         }
-        self.payments(edits, &draft.body.author.organisation, organisation).map_err(|error| error.to_string())
+        self.payments(edits, &draft.body.author.organisation, organisation)
+            .map_err(|error| error.to_string())
     }
 }
 
 /// What an edit adds to the sums of an organisation.
-fn amounts(edit: &Edit, moves: &EditMoves<'_>, organisation: &Name) -> Result<Vec<(SumKey, Decimal)>, EditRefusal> {
+fn amounts(
+    edit: &Edit,
+    moves: &EditMoves<'_>,
+    organisation: &Name,
+) -> Result<Vec<(SumKey, Decimal)>, EditRefusal> {
     let EditMoves { rules, before, after, .. } = moves;
     let upon = if after.phase == Phase::Posted { None } else { posting_state(rules, edit) };
     let changed = after.since(before)?;
@@ -175,8 +213,13 @@ fn amounts(edit: &Edit, moves: &EditMoves<'_>, organisation: &Name) -> Result<Ve
     let mut amounts = Vec::new();
     for (upon, transfer) in now.chain(later) {
         for Effect { kind, book, account, asset, amount } in effects(transfer, organisation) {
-            let key =
-                SumKey { upon: upon.cloned(), kind, book: book.clone(), account: account.into(), asset: asset.into() };
+            let key = SumKey {
+                upon: upon.cloned(),
+                kind,
+                book: book.clone(),
+                account: account.into(),
+                asset: asset.into(),
+            };
             amounts.push((key, amount));
         }
     }

@@ -16,7 +16,8 @@ use crate::{
     payments::Payment,
 };
 
-/// What loading a sheet would do. It holds contents only up to a limit, so a sheet may be larger than the memory.
+/// What loading a sheet would do. It holds contents only up to a limit, so a sheet may be larger
+/// than the memory.
 #[derive(Debug, Default)]
 pub struct Plan {
     pub counts: Counts,
@@ -32,7 +33,8 @@ pub struct Plan {
     pub audiences: Audiences,
     /// The parties that private rows newly name, and that will not hold them.
     pub outsiders: BTreeSet<Name>,
-    /// The rows that need a private content which the node lacks. A load sends the others, and then fails.
+    /// The rows that need a private content which the node lacks. A load sends the others, and then
+    /// fails.
     pub deferred: BTreeMap<usize, RowError>,
     /// The sets of holders that have no secret yet.
     pub(crate) without_secret: BTreeSet<Vec<Name>>,
@@ -46,7 +48,8 @@ pub struct Plan {
     pub(crate) kept: KeptChanges,
     /// The rows that each row refers to, or follows for its funds. Empty if there are none.
     pub(crate) links: Vec<Vec<usize>>,
-    /// The wave of each row, if rows of different holders fund each other. `links` then only tie rows together.
+    /// The wave of each row, if rows of different holders fund each other. `links` then only tie
+    /// rows together.
     pub(crate) waves: Vec<usize>,
 }
 
@@ -62,9 +65,14 @@ impl Plan {
         }
         for group in groups(&self.links) {
             let mut targets = group.iter().flat_map(|row| &self.links[*row]);
-            let Some(reason) = targets.find_map(|to| Some(self.deferred.get(to)?.reason.clone())) else { continue };
+            let Some(reason) = targets.find_map(|to| Some(self.deferred.get(to)?.reason.clone()))
+            else {
+                continue;
+            };
             for row in group.into_iter().filter(|row| self.open[*row].is_some()) {
-                self.deferred.entry(row).or_insert_with(|| reason.clone().at(row, &ComparedRow::default()));
+                self.deferred
+                    .entry(row)
+                    .or_insert_with(|| reason.clone().at(row, &ComparedRow::default()));
             }
         }
     }
@@ -83,9 +91,18 @@ impl Plan {
         self.links[row].push(to);
     }
 
-    /// Rows of different holders need a transaction each. One after the other, these would take a block each.
-    pub(crate) fn order_by_funds(&mut self, Coverage { links, groups, .. }: Coverage, has_references: bool) {
-        if links.is_empty() || self.audiences.0.len() < 2 || has_references || self.waits_for.is_some() {
+    /// Rows of different holders need a transaction each. One after the other, these would take a
+    /// block each.
+    pub(crate) fn order_by_funds(
+        &mut self,
+        Coverage { links, groups, .. }: Coverage,
+        has_references: bool,
+    ) {
+        if links.is_empty()
+            || self.audiences.0.len() < 2
+            || has_references
+            || self.waits_for.is_some()
+        {
             return links.into_iter().for_each(|(row, to)| self.link(row, to));
         }
         self.waves = vec![0; self.open.len()];
@@ -116,7 +133,8 @@ impl Plan {
         }
     }
 
-    /// Takes the rows of these errors out of the plan, so that the others can be loaded. Adds the deferred rows to them.
+    /// Takes the rows of these errors out of the plan, so that the others can be loaded. Adds the
+    /// deferred rows to them.
     pub(crate) fn skip_failed(&mut self, errors: &mut Vec<RowError>) {
         errors.extend(self.deferred.values().cloned());
         errors.iter().for_each(|error| self.close(error.row));

@@ -5,8 +5,9 @@
 //! verify:  page ─▶ its proof ─ render ─▶ the same bytes?
 //! ```
 //!
-//! Nothing but the proof goes into the page, so no word or style of it can be altered. For the same reason, the wording
-//! in these modules is a format: a change needs a new number in [`BEGINNING`], beside the code for the old one.
+//! Nothing but the proof goes into the page, so no word or style of it can be altered. For the same
+//! reason, the wording in these modules is a format: a change needs a new number in [`BEGINNING`],
+//! beside the code for the old one.
 
 mod page;
 mod record;
@@ -24,8 +25,10 @@ const BEGINNING: &str = "<template id=\"minidlt-proof\" data-version=\"1\">\n";
 const END: &str = "</template>\n";
 /// These make a line that mail leaves alone.
 const LINE_BYTES: usize = 57;
-const TOO_LARGE: &str = "it is too large to print; choose a shorter period, or hand over the plain proof";
-const ADVICE: &str = "ask for the file as it was downloaded, and do not save it from a browser or an editor";
+const TOO_LARGE: &str =
+    "it is too large to print; choose a shorter period, or hand over the plain proof";
+const ADVICE: &str =
+    "ask for the file as it was downloaded, and do not save it from a browser or an editor";
 
 /// Verifies the proof of a record, or any statement, and returns its page.
 pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
@@ -33,7 +36,11 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
         return Err(TOO_LARGE.into());
     }
     let is_statement = proof.starts_with(&MAGIC[..MAGIC.len() - "1\n".len()]);
-    let mut html = if is_statement { statement::render(proof, genesis)? } else { record::render(proof, genesis)? };
+    let mut html = if is_statement {
+        statement::render(proof, genesis)?
+    } else {
+        record::render(proof, genesis)?
+    };
     html.push_str(BEGINNING);
     for line in proof.chunks(LINE_BYTES) {
         STANDARD.encode_string(line, &mut html);
@@ -49,11 +56,16 @@ pub fn verify(html: &str, genesis: &Genesis) -> Result<Vec<u8>, String> {
     let html = html.replace("\r\n", "\n");
     let encoded = html.rsplit_once(BEGINNING).and_then(|(_, rest)| rest.split('<').next());
     let proof = encoded.and_then(|encoded| STANDARD.decode(encoded.replace('\n', "")).ok());
-    let proof = proof.ok_or_else(|| format!("its proof is missing, damaged or of a later release; {ADVICE}"))?;
+    let proof = proof
+        .ok_or_else(|| format!("its proof is missing, damaged or of a later release; {ADVICE}"))?;
     let genuine = render(&proof, genesis)?;
     if genuine == html {
         return Ok(proof);
     }
-    let line = 1 + genuine.lines().zip(html.lines()).take_while(|(expected, found)| expected == found).count();
+    let line = 1 + genuine
+        .lines()
+        .zip(html.lines())
+        .take_while(|(expected, found)| expected == found)
+        .count();
     Err(format!("it was altered: line {line} is not what its proof says; {ADVICE}"))
 }

@@ -1,4 +1,5 @@
-//! Whether a type is private, if another organisation's node denies it. Such a node could lie to get rows and keys.
+//! Whether a type is private, if another organisation's node denies it. Such a node could lie to
+//! get rows and keys.
 
 use minidlt_core::{codec, types::Name};
 use minidlt_proofs::{
@@ -14,17 +15,24 @@ struct Definition {
     keyed: Option<KeyRules>,
 }
 
-/// Decides by the genesis, or else by the type's state proof. Neither rules out that a public type has become private
-/// since. `None` asks for a proof, or for a later one: the absence of a type says nothing about it.
-pub fn is_private(name: &Name, genesis: &Genesis, proof: Option<&str>) -> Result<Option<bool>, String> {
-    let has_privacy = |keyed: &Option<KeyRules>| keyed.as_ref().is_some_and(|rules| rules.private.is_some());
+/// Decides by the genesis, or else by the type's state proof. Neither rules out that a public type
+/// has become private since. `None` asks for a proof, or for a later one: the absence of a type
+/// says nothing about it.
+pub fn is_private(
+    name: &Name,
+    genesis: &Genesis,
+    proof: Option<&str>,
+) -> Result<Option<bool>, String> {
+    let has_privacy =
+        |keyed: &Option<KeyRules>| keyed.as_ref().is_some_and(|rules| rules.private.is_some());
     let key = EntryKey::RecordType(name.clone()).to_string();
     let mut value = match (genesis.restarted(), genesis.record_types.get(name)) {
         (Some(predecessor), _) => predecessor.initial_state().remove(key.as_bytes()),
         (None, Some(found)) => return Ok(Some(has_privacy(&found.keyed))),
         (None, None) => None,
     };
-    let bad = |why: &dyn ToString| format!("no proof that type {name} is public: {}", why.to_string());
+    let bad =
+        |why: &dyn ToString| format!("no proof that type {name} is public: {}", why.to_string());
     if let (None, Some(text)) = (&value, proof) {
         let proof = StateProof::from_text(text).map_err(|error| bad(&error))?;
         proof.verify(genesis).map_err(|error| bad(&error))?;
@@ -53,13 +61,23 @@ mod tests {
         let name = "lot".parse().unwrap();
         assert_eq!(is_private(&name, &genesis, None), Ok(None));
         let other = &vectors["state proof of presence, policy/orderers"];
-        assert!(is_private(&name, &genesis, Some(other)).unwrap_err().ends_with("it is about policy/orderers"));
-        let forged = other.replace("policy/orderers", &EntryKey::RecordType(name.clone()).to_string());
-        assert!(is_private(&name, &genesis, Some(&forged)).unwrap_err().contains("public: proven."));
-        for (keyed, expected) in
-            [(json!(null), false), (json!({"key": ["id"], "private": {"holders": ["Org01"]}}), true)]
-        {
-            genesis.record_types.insert(name.clone(), from_value(json!({"schema": true, "keyed": keyed})).unwrap());
+        assert!(
+            is_private(&name, &genesis, Some(other))
+                .unwrap_err()
+                .ends_with("it is about policy/orderers")
+        );
+        let forged =
+            other.replace("policy/orderers", &EntryKey::RecordType(name.clone()).to_string());
+        assert!(
+            is_private(&name, &genesis, Some(&forged)).unwrap_err().contains("public: proven.")
+        );
+        for (keyed, expected) in [
+            (json!(null), false),
+            (json!({"key": ["id"], "private": {"holders": ["Org01"]}}), true),
+        ] {
+            genesis
+                .record_types
+                .insert(name.clone(), from_value(json!({"schema": true, "keyed": keyed})).unwrap());
             assert_eq!(is_private(&name, &genesis, None), Ok(Some(expected)));
         }
     }

@@ -1,4 +1,5 @@
-//! Private keyed records. A node of the user's own organisation provides their tags, and says who must sign.
+//! Private keyed records. A node of the user's own organisation provides their tags, and says who
+//! must sign.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,8 +34,8 @@ pub fn holders(own: &Name, others: &[Name]) -> Vec<Name> {
     BTreeSet::from_iter(others.iter().chain([own])).into_iter().cloned().collect()
 }
 
-/// Commits a secret for the tags of a type, unless the holders have one. Of several at once, the first counts.
-/// Returns the one that it has sent, unless that is known to have lost.
+/// Commits a secret for the tags of a type, unless the holders have one. Of several at once, the
+/// first counts. Returns the one that it has sent, unless that is known to have lost.
 pub async fn agree_on_secret<H: Host, T>(
     host: &H,
     (record_type, holders): (&Name, &[Name]),
@@ -46,12 +47,18 @@ pub async fn agree_on_secret<H: Host, T>(
         return Ok(None);
     }
     let needs = compared.secret_needs().cloned();
-    let private =
-        PrivateFields { keyed: Some(PrivateEdit::Secret), needs, holders: holders.to_vec(), ..Default::default() };
+    let private = PrivateFields {
+        keyed: Some(PrivateEdit::Secret),
+        needs,
+        holders: holders.to_vec(),
+        ..Default::default()
+    };
     let edit = Edit::create(record_type.clone(), secret());
     let seed = host.secret_seed();
-    let outcome = commit(&[Change { private, seed, ..Change::new(0, edit, ComparedRow::default()) }]).await;
-    let sent = seed.filter(|_| outcome.is_ok()).and_then(|seed| tag_secret(&seed, holders.first()?));
+    let outcome =
+        commit(&[Change { private, seed, ..Change::new(0, edit, ComparedRow::default()) }]).await;
+    let sent =
+        seed.filter(|_| outcome.is_ok()).and_then(|seed| tag_secret(&seed, holders.first()?));
     outcome.err().filter(|error| !error.is_conflict()).map_or(Ok(()), Err)?;
     for _ in 0..TRIES {
         if !host.compare(record_type, &no_rows).await?.secret_missing {
@@ -89,16 +96,24 @@ fn id_of(change: &Change, rules: &KeyRules) -> Option<RecordId> {
 }
 
 pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
-    let mut all = changes.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
+    let mut all =
+        changes.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
     let Some(first) = all.next() else { return Ok(()) };
     let Some(other) = all.find(|other| *other != first) else { return Ok(()) };
     let (first, other) = (listed(first), listed(other));
-    let detail = format!("records for {first} and for {other} cannot share a transaction; send them separately");
+    let detail = format!(
+        "records for {first} and for {other} cannot share a transaction; send them separately"
+    );
     Err(Error::refused("wrong-holders", detail))
 }
 
-/// The operation that makes these changes, and the contents of its private records. Use a random `seed` only once.
-pub fn build<E>(changes: &[Change], author: &Identity, seed: &Hash) -> Result<(Operation, Vec<PrivateContent>), E> {
+/// The operation that makes these changes, and the contents of its private records. Use a random
+/// `seed` only once.
+pub fn build<E>(
+    changes: &[Change],
+    author: &Identity,
+    seed: &Hash,
+) -> Result<(Operation, Vec<PrivateContent>), E> {
     check_holders::<E>(changes)?;
     let (mut records, mut contents) = (Vec::new(), Vec::new());
     for (change, at) in changes.iter().filter(|change| change.is_private()).zip(0..) {
@@ -114,12 +129,14 @@ pub fn build<E>(changes: &[Change], author: &Identity, seed: &Hash) -> Result<(O
         records.push(PrivateRecord { deadline: deadline(private, changes), ..record });
         contents.push(content);
     }
-    let edits = changes.iter().filter(|change| !change.is_private()).map(|change| change.edit.clone());
+    let edits =
+        changes.iter().filter(|change| !change.is_private()).map(|change| change.edit.clone());
     Ok((Operation::revising(edits.collect(), records), contents))
 }
 
-/// Each private record of an operation as an edit, with the content that it replaces. `None` if it has no key or no
-/// content, or the node cannot compare it. The node gets the contents, so it must be the user's own.
+/// Each private record of an operation as an edit, with the content that it replaces. `None` if it
+/// has no key or no content, or the node cannot compare it. The node gets the contents, so it must
+/// be the user's own.
 pub async fn edits_of<'a, H: Host>(
     (host, types): (&H, &KeyedTypes),
     operation: &Operation,
@@ -131,14 +148,27 @@ pub async fn edits_of<'a, H: Host>(
     for (at, (private, content)) in records.iter().zip(&contents).enumerate() {
         edits[at] = creation(private, content);
         let Some((name, keyed)) = private.record_type.as_ref().zip(private.keyed) else { continue };
-        let (Some(rules), revision @ Some(_)) = (types.get(name), keyed.replaces()) else { continue };
+        let (Some(rules), revision @ Some(_)) = (types.get(name), keyed.replaces()) else {
+            continue;
+        };
         // The tag does not tell whose record it is, so each holder is tried.
-        let owners = if private.first_holders.is_empty() { &private.holders } else { &private.first_holders };
-        let owners = [None].into_iter().chain(owners.iter().filter(|_| !rules.common).cloned().map(Some));
-        let rows = owners.map(|owner| (at, SheetRow { content: content.record.clone(), revision, owner }));
+        let owners = if private.first_holders.is_empty() {
+            &private.holders
+        } else {
+            &private.first_holders
+        };
+        let owners =
+            [None].into_iter().chain(owners.iter().filter(|_| !rules.common).cloned().map(Some));
+        let rows =
+            owners.map(|owner| (at, SheetRow { content: content.record.clone(), revision, owner }));
         let cancel = matches!(keyed, PrivateEdit::Cancel { .. });
-        // Nor does it tell the version before. If the record's own one refuses the content, it may be an upgrade.
-        let named = private.consent.as_ref().map(|consent| consent.terms).filter(|version| *version > 0 && !cancel);
+        // Nor does it tell the version before. If the record's own one refuses the content, it may
+        // be an upgrade.
+        let named = private
+            .consent
+            .as_ref()
+            .map(|consent| consent.terms)
+            .filter(|version| *version > 0 && !cancel);
         for version in BTreeSet::from([None, named]) {
             let group = (version, name, private.holders_before(), cancel, rules.private.is_some());
             groups.entry(group).or_default().extend(rows.clone());
@@ -148,13 +178,23 @@ pub async fn edits_of<'a, H: Host>(
         tried.retain(|(at, _)| edits[*at].is_none());
         let rows = Vec::from_iter(tried.iter().map(|(_, row)| row.clone()));
         let (skip_references, attach) = (private, private && !cancel);
-        let asked = Rows { rows, insist: true, cancel, holders, private, skip_references, attach, ..Rows::default() };
+        let asked = Rows {
+            rows,
+            insist: true,
+            cancel,
+            holders,
+            private,
+            skip_references,
+            attach,
+            ..Rows::default()
+        };
         let verdicts = compare_all_under(host, name, version, asked).await?;
         for (verdict, (at, row)) in verdicts.into_iter().zip(tried) {
             let is_it = verdict.private.is_some_and(|fields| fields.keyed == records[at].keyed);
             let Some(current) = verdict.current.filter(|_| is_it) else { continue };
             let before = current.consent.as_deref().cloned();
-            let consent = records[at].consent.clone().map(|after| EditConsent { before, after }.into());
+            let consent =
+                records[at].consent.clone().map(|after| EditConsent { before, after }.into());
             let documents = contents[at].attachments.clone();
             edits[at] = Some(Edit {
                 content: (!cancel).then_some(row.content),
@@ -169,13 +209,16 @@ pub async fn edits_of<'a, H: Host>(
 
 /// A private record as an edit, if it is a creation. That needs no node.
 pub fn creation(private: &PrivateRecord, content: &PrivateContent) -> Option<Edit> {
-    let name = private.record_type.clone().filter(|_| matches!(private.keyed, Some(PrivateEdit::Create { .. })))?;
+    let name = private
+        .record_type
+        .clone()
+        .filter(|_| matches!(private.keyed, Some(PrivateEdit::Create { .. })))?;
     let consent = private.consent.clone().map(|after| EditConsent { before: None, after }.into());
     Some(Edit { consent, ..Edit::create(name, content.record.clone()) })
 }
 
-/// All members see a deadline, so a far one is signed only if the transaction may wait for people. That is not known of
-/// public edits.
+/// All members see a deadline, so a far one is signed only if the transaction may wait for people.
+/// That is not known of public edits.
 pub(crate) fn deadline(fields: &PrivateFields, changes: &[Change]) -> Option<Timestamp> {
     let may_wait = |change: &Change| !change.waits_for.is_empty() || !change.is_private();
     fields.proposal_deadline.filter(|_| changes.iter().any(may_wait)).or(fields.deadline)
@@ -192,11 +235,15 @@ pub(crate) fn attachments(fields: &PrivateFields, new: &[Attachment]) -> Vec<Att
     kept.chain(new).cloned().collect()
 }
 
-/// The record to sign for an edit. `None` unless the fields, which come from a node, do the same as the edit.
+/// The record to sign for an edit. `None` unless the fields, which come from a node, do the same as
+/// the edit.
 fn record_of(edit: &Edit, fields: &PrivateFields) -> Option<Content> {
-    let keyed = fields.keyed.filter(|keyed| *keyed != PrivateEdit::Secret || edit.content == Some(secret()));
+    let keyed = fields
+        .keyed
+        .filter(|keyed| *keyed != PrivateEdit::Secret || edit.content == Some(secret()));
     let keyed = keyed.filter(|keyed| keyed.replaces() == edit.replaces)?;
-    content_of(edit).filter(|_| matches!(keyed, PrivateEdit::Cancel { .. }) == edit.content.is_none())
+    content_of(edit)
+        .filter(|_| matches!(keyed, PrivateEdit::Cancel { .. }) == edit.content.is_none())
 }
 
 /// A cancellation repeats the content that it replaces.

@@ -16,24 +16,33 @@ pub enum PrivateMatches {
     Compare,
     /// It is a public row. Nodes refuse it, except by force.
     Ignore,
-    /// For `insist`. Release 0.3.0 published such a row, and 0.4.0 amended the private record. Neither can be undone.
+    /// For `insist`. Release 0.3.0 published such a row, and 0.4.0 amended the private record.
+    /// Neither can be undone.
     Refuse,
 }
 
 impl PrivateMatches {
     pub(crate) fn check_type<E>(self, name: &Name, is_private: bool) -> Result<(), E> {
         if self == Self::Ignore && is_private {
-            let detail =
-                format!("type {name} is private, so its rows cannot be loaded as public only; omit that option");
+            let detail = format!(
+                "type {name} is private, so its rows cannot be loaded as public only; omit that \
+                 option"
+            );
             return Err(Error::refused("bad-request", detail));
         }
         Ok(())
     }
 
     pub(crate) fn refusal(verdict: ComparedRow) -> ComparedRow {
-        let detail = "a private record has this key; to amend it, name its holders; to publish the row permanently, add \
-                      the option public-only";
-        let refusal = Objection { kind: "held-privately".into(), detail: detail.into(), errors: Vec::new() };
-        ComparedRow { status: RowStatus::Refused, name: verdict.name, refusal: Some(refusal), ..ComparedRow::default() }
+        let detail = "a private record has this key; to amend it, name its holders; to publish the \
+                      row permanently, add the option public-only";
+        let refusal =
+            Objection { kind: "held-privately".into(), detail: detail.into(), errors: Vec::new() };
+        ComparedRow {
+            status: RowStatus::Refused,
+            name: verdict.name,
+            refusal: Some(refusal),
+            ..ComparedRow::default()
+        }
     }
 }

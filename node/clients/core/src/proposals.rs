@@ -1,5 +1,5 @@
-//! Proposes changes, and recognises those that were proposed before. The nodes know which rows wait, and which were
-//! declined or committed, so this needs no journal.
+//! Proposes changes, and recognises those that were proposed before. The nodes know which rows
+//! wait, and which were declined or committed, so this needs no journal.
 
 use std::{cell::RefCell, collections::BTreeMap};
 
@@ -29,13 +29,20 @@ pub async fn propose<E>(
 ) -> Result<(), E> {
     let ended = RefCell::new(Ok(()));
     let report = |_: &[Change], outcome| drop(ended.replace(ended.replace(Ok(())).and(outcome)));
-    send_all(parts, Pace { at_once: UNDER_WAY, may_halve: !is_replacement }, || ended.borrow().is_ok(), send, report)
-        .await;
+    send_all(
+        parts,
+        Pace { at_once: UNDER_WAY, may_halve: !is_replacement },
+        || ended.borrow().is_ok(),
+        send,
+        report,
+    )
+    .await;
     ended.into_inner()
 }
 
-/// Takes out the changes that the author's earlier proposals hold. Returns each such proposal, as the node lists it, with
-/// its rows. Equal rows count separately. `reveal` restores the hidden fields of a record.
+/// Takes out the changes that the author's earlier proposals hold. Returns each such proposal, as
+/// the node lists it, with its rows. Equal rows count separately. `reveal` restores the hidden
+/// fields of a record.
 pub async fn skip_proposed<H: Host>(
     (host, sheet): (&H, &Sheet),
     (author, is_keyed): (&Identity, bool),
@@ -45,15 +52,21 @@ pub async fn skip_proposed<H: Host>(
     let author = json!(author);
     let mut own = list(host, "/v1/proposals?folder=yours", |one| one["author"] == author).await?;
     if !sheet.options.force {
-        // The ledger itself knows committed keyed records. A file with a single record is never half done.
+        // The ledger itself knows committed keyed records. A file with a single record is never
+        // half done.
         let may_be_half_done = changes.len() > 1 && !is_keyed;
         let counts = |outcome: &Value| {
-            (outcome == "declined" && !sheet.options.repeat_declined) || (outcome == "committed" && may_be_half_done)
+            (outcome == "declined" && !sheet.options.repeat_declined)
+                || (outcome == "committed" && may_be_half_done)
         };
         // Records without a key may have signed another's proposal instead.
-        let is_own =
-            |one: &Value| one["author"] == author || (!is_keyed && items(&one["endorsers"]).any(|it| *it == author));
-        let ended = list(host, "/v1/proposals?folder=ended", |one| is_own(one) && counts(&one["ended"]["outcome"]));
+        let is_own = |one: &Value| {
+            one["author"] == author
+                || (!is_keyed && items(&one["endorsers"]).any(|it| *it == author))
+        };
+        let ended = list(host, "/v1/proposals?folder=ended", |one| {
+            is_own(one) && counts(&one["ended"]["outcome"])
+        });
         // The last ones are matched first.
         own.splice(..0, ended.await?);
     }
@@ -73,7 +86,9 @@ pub async fn skip_proposed<H: Host>(
             }
             None => json!([edit.record_type, edit.owner, edit.replaces, files, edit.content]),
         };
-        let version = terms_of(private.consent.as_ref().or(edit.consent.as_ref().map(|consent| &consent.after)));
+        let version = terms_of(
+            private.consent.as_ref().or(edit.consent.as_ref().map(|consent| &consent.after)),
+        );
         proposed
             .get_mut(&fingerprint(&json!([terms, version])))
             .and_then(Vec::pop)
@@ -105,14 +120,31 @@ async fn held_by<H: Host>(
 ) -> Result<Vec<[u8; 32]>, H::Error> {
     let whole = whole(host, listed).await?;
     let record = &whole["operation"]["record"];
-    let of_record = |content| json!([record["type"], null, null, record["documents"], reveal(content)]);
-    let of_edit = |edit: &Value| json!(["type", "owner", "replaces", "documents", "content"].map(|part| &edit[part]));
-    let of_private = |(private, held): (&Value, &Value)| {
-        json!([private["type"], private["holders"], private["keyed"], held["attachments"], reveal(&held["record"])])
+    let of_record =
+        |content| json!([record["type"], null, null, record["documents"], reveal(content)]);
+    let of_edit = |edit: &Value| {
+        json!(["type", "owner", "replaces", "documents", "content"].map(|part| &edit[part]))
     };
-    let rows = record["contents"].as_array().into_iter().flatten().map(|content| (of_record(content), None));
-    let rows = rows.chain(edits(&whole).map(|edit| (of_edit(edit), edit["consent"]["after"]["terms"].as_u64())));
-    let rows = rows.chain(private_rows(&whole).map(|row| (of_private(row), row.0["consent"]["terms"].as_u64())));
+    let of_private = |(private, held): (&Value, &Value)| {
+        json!([
+            private["type"],
+            private["holders"],
+            private["keyed"],
+            held["attachments"],
+            reveal(&held["record"])
+        ])
+    };
+    let rows = record["contents"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|content| (of_record(content), None));
+    let rows = rows.chain(
+        edits(&whole).map(|edit| (of_edit(edit), edit["consent"]["after"]["terms"].as_u64())),
+    );
+    let rows = rows.chain(
+        private_rows(&whole).map(|row| (of_private(row), row.0["consent"]["terms"].as_u64())),
+    );
     Ok(rows.map(|(terms, version)| fingerprint(&json!([terms, version.unwrap_or(0)]))).collect())
 }
 
@@ -123,7 +155,8 @@ pub async fn whole<H: Host>(host: &H, listed: &Value) -> Result<Value, H::Error>
     if !operation.is_null() && (!is_private || private_rows(listed).next().is_some()) {
         return Ok(listed.clone());
     }
-    let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
+    let id =
+        Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
     host.get(&format!("/v1/proposals/{id}?ended=true")).await
 }
 
@@ -133,8 +166,12 @@ pub fn edits(proposal: &Value) -> impl Iterator<Item = &Value> {
 
 /// The private records of a proposal, each with its content.
 pub fn private_rows(proposal: &Value) -> impl Iterator<Item = (&Value, &Value)> {
-    let records = items(&proposal["operation"]["batch"]["private"]).chain(proposal["operation"].get("private"));
-    records.zip(items(&proposal["contents"]).chain(proposal.get("content").filter(|content| !content.is_null())))
+    let records = items(&proposal["operation"]["batch"]["private"])
+        .chain(proposal["operation"].get("private"));
+    records.zip(
+        items(&proposal["contents"])
+            .chain(proposal.get("content").filter(|content| !content.is_null())),
+    )
 }
 
 pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> {

@@ -17,8 +17,9 @@ use crate::{
 
 /// Limit: most records of one run, which are in memory.
 const MAX_RECORDS: usize = 200_000;
-pub const KEEPER_REFUSAL: &str = "the keeper of its books refused it: an account has too little, is frozen or would exceed its credit limit; \
-     ask its parties to check theirs";
+pub const KEEPER_REFUSAL: &str = "the keeper of its books refused it: an account has too little, \
+                                  is frozen or would exceed its credit limit; ask its parties to \
+                                  check theirs";
 
 /// Returns what the node lacks.
 pub async fn for_each_record<H: Host>(
@@ -30,8 +31,10 @@ pub async fn for_each_record<H: Host>(
     let mut path = format!("/v1/records/{}?limit={COMPARED_ROWS}", sheet.record_type);
     path.extend(conditions.iter().map(|condition| format!("&where={}", escaped(condition))));
     path += if sheet.is_private() { "&private=true" } else { "" };
-    for_each_page(host, &path, |page| page.records.ok_or(Error::Node("no list"))?.into_iter().try_for_each(&mut each))
-        .await
+    for_each_page(host, &path, |page| {
+        page.records.ok_or(Error::Node("no list"))?.into_iter().try_for_each(&mut each)
+    })
+    .await
 }
 
 pub fn check_count<E>(selected: usize) -> Result<(), E> {
@@ -41,7 +44,8 @@ pub fn check_count<E>(selected: usize) -> Result<(), E> {
 
 /// A user who names one record must learn why it is left out.
 pub fn selects_key(conditions: &[String], rules: &KeyRules) -> bool {
-    let is_selected = |field| conditions.iter().any(|given| given.starts_with(&format!("{field}:eq:")));
+    let is_selected =
+        |field| conditions.iter().any(|given| given.starts_with(&format!("{field}:eq:")));
     rules.key.iter().all(is_selected)
 }
 
@@ -50,17 +54,25 @@ pub fn is_party(rules: &KeyRules, record: &Record, own: &Name) -> bool {
     let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
     let takes_part = |transfer: &Transfer| {
         let mut accounts = transfer.consenting_payer().into_iter().chain(transfer.to.as_deref());
-        transfer.control().is_none() && accounts.any(|account| organisation_of(account).as_ref() == Some(own))
+        transfer.control().is_none()
+            && accounts.any(|account| organisation_of(account).as_ref() == Some(own))
     };
     Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.transfers.iter().any(takes_part))
 }
 
-/// An error for each missing record, under its private id, and one for those that the node does not name.
+/// An error for each missing record, under its private id, and one for those that the node does not
+/// name.
 pub fn unseen(gaps: &Gaps) -> Vec<RowError> {
-    let error =
-        |name, detail: &str| RowError { row: 0, name, changes: vec![], reason: Reason::refused(NOT_HERE, detail) };
-    let detail = "the node lacks this private record, which may be due; see minidlt private missing";
-    let mut errors = Vec::from_iter(gaps.awaited().map(|gap| error(Some(gap.private_id.to_string()), detail)));
+    let error = |name, detail: &str| RowError {
+        row: 0,
+        name,
+        changes: vec![],
+        reason: Reason::refused(NOT_HERE, detail),
+    };
+    let detail =
+        "the node lacks this private record, which may be due; see minidlt private missing";
+    let mut errors =
+        Vec::from_iter(gaps.awaited().map(|gap| error(Some(gap.private_id.to_string()), detail)));
     if gaps.hidden || errors.len() < gaps.missing {
         errors.push(error(None, &gaps.to_string()));
     }

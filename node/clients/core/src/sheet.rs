@@ -13,7 +13,10 @@ use minidlt_rules::{
     keyed::{Compute, ComputedValue, Edit, FieldChange, Matching, terms_of},
     netting::GroupLabel,
     registry::KeyRules,
-    rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow, TypeVersions},
+    rows::{
+        COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow,
+        TypeVersions,
+    },
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -46,7 +49,8 @@ pub struct Sheet {
 pub struct Options {
     /// All holders, in order. `None` if the type and the existing records decide.
     pub holders: Option<Vec<Name>>,
-    /// Whether private rows share transactions even if their type is not private. This needs version 4 of the rules.
+    /// Whether private rows share transactions even if their type is not private. This needs
+    /// version 4 of the rules.
     pub batch: bool,
     /// Those of the type's current version.
     #[serde(skip)]
@@ -56,13 +60,15 @@ pub struct Options {
     /// `None` if the type has no computed fields.
     #[serde(skip)]
     pub compute: Option<Compute>,
-    /// The version that all rows get. `None`: new rows get the current one, and records keep theirs.
+    /// The version that all rows get. `None`: new rows get the current one, and records keep
+    /// theirs.
     pub version: Option<u64>,
     /// The fields that a row replaces. `None`: a row is a whole record.
     pub fields: Option<BTreeSet<String>>,
     /// Empty unless the rows come from a table.
     pub columns: Vec<Column>,
-    /// Whether a row may restore an earlier revision, have a suspicious key, or publish a private record.
+    /// Whether a row may restore an earlier revision, have a suspicious key, or publish a private
+    /// record.
     pub force: bool,
     /// Whether a row may have a suspicious key, even without `force`.
     pub accept_keys: bool,
@@ -80,13 +86,15 @@ pub struct Options {
     /// Whether the user did not ask to propose. Rows then sign only proposals of match steps.
     #[serde(skip)]
     pub only_commits: bool,
-    /// Whether rows that need other people will be proposed or endorsed. Only then does a survey keep their changes.
+    /// Whether rows that need other people will be proposed or endorsed. Only then does a survey
+    /// keep their changes.
     #[serde(skip)]
     pub sends_waiting: bool,
     /// Whether rows that need other people are refused.
     #[serde(skip)]
     pub is_alone: bool,
-    /// Whether rows with different holders may fund each other in a cycle. Their keeper must then net them.
+    /// Whether rows with different holders may fund each other in a cycle. Their keeper must then
+    /// net them.
     #[serde(skip)]
     pub nets_rings: bool,
     /// Whether a run over a filter may agree to pay or issue what its records say.
@@ -150,8 +158,18 @@ pub struct Change {
 
 impl Change {
     pub fn new(row: usize, edit: Edit, verdict: ComparedRow) -> Self {
-        let ComparedRow { name, changes: fields, needs, waits_for, awaits, follows, private, matching, funds, .. } =
-            verdict;
+        let ComparedRow {
+            name,
+            changes: fields,
+            needs,
+            waits_for,
+            awaits,
+            follows,
+            private,
+            matching,
+            funds,
+            ..
+        } = verdict;
         let edit = Edit { consent: edit.consent.or(verdict.consent), ..edit };
         let private = private.unwrap_or_default();
         let targets = [awaits, follows].concat();
@@ -196,7 +214,10 @@ impl InputRow {
 
     /// A row of a type with a key. It may have the revision and the owner of an export.
     pub fn keyed(number: usize, content: Content) -> std::result::Result<Self, String> {
-        let members = content.in_place().and_then(|json| json.members()).map_err(|error| error.to_string())?;
+        let members = content
+            .in_place()
+            .and_then(|json| json.members())
+            .map_err(|error| error.to_string())?;
         if !members
             .ok_or("a keyed record must be a JSON object")?
             .iter()
@@ -206,16 +227,27 @@ impl InputRow {
         }
         let mut value = content.to_json().unwrap_or_default();
         // In an export, these cells of a new row are empty.
-        let mut take =
-            |name| value.as_object_mut()?.remove(name).filter(|value| !value.is_null() && value != "" && *value != 0);
-        let revision =
-            take(REVISION).map(|given| given.as_u64().ok_or(format!("{REVISION} {given} is not a revision")));
+        let mut take = |name| {
+            value
+                .as_object_mut()?
+                .remove(name)
+                .filter(|value| !value.is_null() && value != "" && *value != 0)
+        };
+        let revision = take(REVISION)
+            .map(|given| given.as_u64().ok_or(format!("{REVISION} {given} is not a revision")));
         let owner = take(OWNER).map(|given| {
-            given.as_str().and_then(|name| name.parse().ok()).ok_or(format!("{OWNER} {given} is not an organisation"))
+            given
+                .as_str()
+                .and_then(|name| name.parse().ok())
+                .ok_or(format!("{OWNER} {given} is not an organisation"))
         });
         let revision = revision.transpose()?;
         let owner = owner.transpose()?;
-        Ok(Self { number, given: SheetRow { content: Content::from_json(&value), revision, owner }, is_tied: false })
+        Ok(Self {
+            number,
+            given: SheetRow { content: Content::from_json(&value), revision, owner },
+            is_tied: false,
+        })
     }
 
     /// Its content with the computed values of its verdict.
@@ -246,12 +278,22 @@ impl Sheet {
         let rules = types.get(record_type).cloned().unwrap_or_default();
         let versions = types.versions(record_type).cloned();
         let compute = types.computes(record_type).then_some(Compute::Empty);
-        Self { record_type: record_type.clone(), options: Options { rules, versions, compute, ..options } }
+        Self {
+            record_type: record_type.clone(),
+            options: Options { rules, versions, compute, ..options },
+        }
     }
 
     pub(crate) fn types(&self) -> TypeCatalog {
-        let versions = self.options.versions.iter().map(|versions| (self.record_type.clone(), versions.clone()));
-        TypeCatalog::new([(self.record_type.clone(), self.options.rules.clone())].into(), versions.collect())
+        let versions = self
+            .options
+            .versions
+            .iter()
+            .map(|versions| (self.record_type.clone(), versions.clone()));
+        TypeCatalog::new(
+            [(self.record_type.clone(), self.options.rules.clone())].into(),
+            versions.collect(),
+        )
     }
 
     pub(crate) fn all_rules(&self) -> impl Iterator<Item = &KeyRules> {
@@ -284,29 +326,49 @@ impl Sheet {
 
     /// An original says more than its record, so a public record never gets one.
     pub(crate) fn files_of(&self, row: usize, private: &PrivateFields) -> Vec<Attachment> {
-        let original = self.options.originals.get(row).and_then(Option::as_ref).filter(|_| !private.holders.is_empty());
+        let original = self
+            .options
+            .originals
+            .get(row)
+            .and_then(Option::as_ref)
+            .filter(|_| !private.holders.is_empty());
         self.options.attachments.iter().chain(original).cloned().collect()
     }
 
     pub(crate) fn fields_of<E>(&self, verdict: &ComparedRow) -> Result<PrivateFields, E> {
-        fields_of(verdict, self.options.holders.as_deref().unwrap_or_default(), self.has_private_type())
+        fields_of(
+            verdict,
+            self.options.holders.as_deref().unwrap_or_default(),
+            self.has_private_type(),
+        )
     }
 
     /// The verdict on each row. In a public sheet, those that match private records have `private`.
-    pub async fn compare<H: Host>(&self, host: &H, rows: &[InputRow]) -> Result<Vec<ComparedRow>, H::Error> {
+    pub async fn compare<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+    ) -> Result<Vec<ComparedRow>, H::Error> {
         let matches = self.options.private_matches;
         matches.check_type::<H::Error>(&self.record_type, self.has_private_type())?;
         let mut verdicts = self.ask(host, rows, self.has_private_type()).await?;
         if matches == PrivateMatches::Ignore {
             return Ok(verdicts);
         }
-        // A node refuses to publish a private record, except by force. Whoever amends does not mean to publish.
+        // A node refuses to publish a private record, except by force. Whoever amends does not mean
+        // to publish.
         let amends_by_force = self.options.force && self.options.amend != Amend::None;
         let may_be_held = |ComparedRow { status, name, .. }: &ComparedRow| {
-            name.is_some() && (*status == RowStatus::Refused || (*status == RowStatus::New && amends_by_force))
+            name.is_some()
+                && (*status == RowStatus::Refused || (*status == RowStatus::New && amends_by_force))
         };
-        let places = Vec::from_iter((0..rows.len()).filter(|at| !self.is_private() && may_be_held(&verdicts[*at])));
-        let held = match self.ask(host, &Vec::from_iter(places.iter().map(|at| rows[*at].clone())), true).await {
+        let places = Vec::from_iter(
+            (0..rows.len()).filter(|at| !self.is_private() && may_be_held(&verdicts[*at])),
+        );
+        let held = match self
+            .ask(host, &Vec::from_iter(places.iter().map(|at| rows[*at].clone())), true)
+            .await
+        {
             // Nodes of release 0.3 need the holders.
             Err(error) if error.is("bad-request") || error.is("forbidden") => Vec::new(),
             held => held?,
@@ -320,23 +382,34 @@ impl Sheet {
                     verdicts[at] = PrivateMatches::refusal(verdict)
                 }
                 RowStatus::Changed => verdicts[at] = verdict,
-                _ => verdicts[at] = ComparedRow { private: Some(PrivateFields::default()), ..verdict },
+                _ => {
+                    verdicts[at] =
+                        ComparedRow { private: Some(PrivateFields::default()), ..verdict }
+                }
             }
         }
         Ok(verdicts)
     }
 
-    /// Rows are compared again if their records complete them, or if an older node has not filled in their first state.
-    async fn ask<H: Host>(&self, host: &H, rows: &[InputRow], private: bool) -> Result<Vec<ComparedRow>, H::Error> {
+    /// Rows are compared again if their records complete them, or if an older node has not filled
+    /// in their first state.
+    async fn ask<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+        private: bool,
+    ) -> Result<Vec<ComparedRow>, H::Error> {
         let send = |asked| compare_all_under(host, &self.record_type, self.options.version, asked);
         let all = || self.question(rows.iter().map(|row| row.given.clone()).collect(), private);
         let fills_state = !self.is_matching() && self.rules_for(None).states.is_some();
-        let mut verdicts = match send(Rows { matching: self.is_matching() || fills_state, ..all() }).await {
-            // Nodes of release 0.3 do not know `matching`.
-            Err(error) if fills_state && error.is("bad-request") => send(all()).await?,
-            verdicts => verdicts?,
-        };
-        let completed = (0..rows.len()).filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
+        let mut verdicts =
+            match send(Rows { matching: self.is_matching() || fills_state, ..all() }).await {
+                // Nodes of release 0.3 do not know `matching`.
+                Err(error) if fills_state && error.is("bad-request") => send(all()).await?,
+                verdicts => verdicts?,
+            };
+        let completed = (0..rows.len())
+            .filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
         let (places, completed): (Vec<_>, _) = completed.unzip();
         let again = send(self.question(completed, private)).await?;
         places.into_iter().zip(again).for_each(|(at, verdict)| verdicts[at] = verdict);
@@ -374,7 +447,10 @@ impl Sheet {
     fn completed(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<SheetRow> {
         let is_refused = verdict.status == RowStatus::Refused;
         if is_refused && verdict.changes.is_empty() && row.revision.is_none() {
-            return Some(SheetRow { content: with_first_state(self.rules_for(None), &row.content)?, ..row.clone() });
+            return Some(SheetRow {
+                content: with_first_state(self.rules_for(None), &row.content)?,
+                ..row.clone()
+            });
         }
         if self.options.columns.is_empty() && !is_refused {
             return None;
@@ -402,16 +478,23 @@ impl Sheet {
         (whole != given).then(|| SheetRow { content: Content::from_json(&whole), ..row.clone() })
     }
 
-    /// The rules whose states a row keeps. An upgrade may drop the field of an earlier version's states.
+    /// The rules whose states a row keeps. An upgrade may drop the field of an earlier version's
+    /// states.
     pub(crate) fn state_rules(&self) -> impl Iterator<Item = &KeyRules> {
         all_earlier(self.options.versions.as_ref().filter(|_| self.options.version.is_none()))
             .chain([self.rules_for(None)])
     }
 
     /// The differences of a row from its record, except for the state.
-    pub fn changes_besides_state<'a>(&'a self, verdict: &'a ComparedRow) -> impl Iterator<Item = &'a FieldChange> {
+    pub fn changes_besides_state<'a>(
+        &'a self,
+        verdict: &'a ComparedRow,
+    ) -> impl Iterator<Item = &'a FieldChange> {
         let states = self.rules_for(verdict.current.as_ref()).states.as_ref();
-        verdict.changes.iter().filter(move |change| states.is_none_or(|states| states.field != change.field))
+        verdict
+            .changes
+            .iter()
+            .filter(move |change| states.is_none_or(|states| states.field != change.field))
     }
 }
 
@@ -419,7 +502,8 @@ pub fn has_match(rules: &KeyRules) -> bool {
     rules.match_steps().next().is_some()
 }
 
-/// Whether a row is a break, or a match that needs more people. These are proposed without being asked for.
+/// Whether a row is a break, or a match that needs more people. These are proposed without being
+/// asked for.
 pub(crate) fn waits_for_party(matching: Option<Matching>, waits_for: &str) -> bool {
     takes_step(matching) && !waits_for.is_empty()
 }
@@ -434,7 +518,8 @@ pub fn replacement(current: &Record, content: Option<&Value>) -> Edit {
     Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None }
 }
 
-/// Rows in pages of at most `most`, each of which a node compares at once. A page grows rather than split a cycle.
+/// Rows in pages of at most `most`, each of which a node compares at once. A page grows rather than
+/// split a cycle.
 pub(crate) fn pages<E>(
     mut rows: impl Iterator<Item = Result<InputRow, E>>,
     most: usize,
@@ -454,14 +539,23 @@ pub(crate) fn pages<E>(
     iter::from_fn(move || next().transpose())
 }
 
-/// The fields of a row that is new or changed, without holders if it is public. Only in a private type does a node
-/// choose the holders of a new record.
-pub(crate) fn fields_of<E>(verdict: &ComparedRow, given: &[Name], is_private_type: bool) -> Result<PrivateFields, E> {
+/// The fields of a row that is new or changed, without holders if it is public. Only in a private
+/// type does a node choose the holders of a new record.
+pub(crate) fn fields_of<E>(
+    verdict: &ComparedRow,
+    given: &[Name],
+    is_private_type: bool,
+) -> Result<PrivateFields, E> {
     let mut fields = verdict.private.clone().unwrap_or_default();
     let is_new = verdict.status == RowStatus::New;
     if fields.holders.is_empty() || (!is_private_type && (is_new || !given.is_empty())) {
         fields.holders = given.to_vec();
     }
-    let is_private = (is_new && is_private_type) || verdict.current.as_ref().is_some_and(|it| !it.holders.is_empty());
-    if is_private && fields.holders.is_empty() { Err(Error::Node("a private row without holders")) } else { Ok(fields) }
+    let is_private = (is_new && is_private_type)
+        || verdict.current.as_ref().is_some_and(|it| !it.holders.is_empty());
+    if is_private && fields.holders.is_empty() {
+        Err(Error::Node("a private row without holders"))
+    } else {
+        Ok(fields)
+    }
 }

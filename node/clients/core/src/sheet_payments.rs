@@ -1,4 +1,5 @@
-//! Adds up what the rows of a sheet pay and receive, so that the user sees it before anything is signed.
+//! Adds up what the rows of a sheet pay and receive, so that the user sees it before anything is
+//! signed.
 
 use std::{collections::BTreeMap, mem};
 
@@ -25,7 +26,8 @@ pub(crate) struct SheetPayments<'a> {
 
 impl<'a> SheetPayments<'a> {
     pub fn new(sheet: &'a Sheet, types: &'a TypeCatalog) -> Self {
-        let own = sheet.options.payments_of.as_ref().filter(|_| !sheet.options.rules.moves.is_empty());
+        let own =
+            sheet.options.payments_of.as_ref().filter(|_| !sheet.options.rules.moves.is_empty());
         Self { types, own, sums: PaymentSums::default(), candidates: BTreeMap::new() }
     }
 

@@ -1,4 +1,5 @@
-//! Rows without a state. A sheet that grows has the terms of its records, and only the ledger knows their steps.
+//! Rows without a state. A sheet that grows has the terms of its records, and only the ledger knows
+//! their steps.
 
 use minidlt_core::content::Content;
 pub use minidlt_rules::keyed::with_first_state;
@@ -9,13 +10,20 @@ use minidlt_rules::{
 };
 use serde_json::Value;
 
-/// Gives a row without a state that of its record, and what steps have filled in. A refused row comes without its
-/// record's version, so the steps of all `versions` count.
-pub(crate) fn keep_state<'a>(versions: impl Iterator<Item = &'a KeyRules>, row: &mut Value, record: &Value) {
-    let is_left_out =
-        |states: &&States| row.is_object() && is_blank(&row[&states.field]) && !is_blank(&record[&states.field]);
+/// Gives a row without a state that of its record, and what steps have filled in. A refused row
+/// comes without its record's version, so the steps of all `versions` count.
+pub(crate) fn keep_state<'a>(
+    versions: impl Iterator<Item = &'a KeyRules>,
+    row: &mut Value,
+    record: &Value,
+) {
+    let is_left_out = |states: &&States| {
+        row.is_object() && is_blank(&row[&states.field]) && !is_blank(&record[&states.field])
+    };
     let all = versions.flat_map(|rules| &rules.states).filter(is_left_out);
-    let fields = all.flat_map(|states| states.steps.iter().flat_map(|step| &step.fields).chain([&states.field]));
+    let fields = all.flat_map(|states| {
+        states.steps.iter().flat_map(|step| &step.fields).chain([&states.field])
+    });
     for field in Vec::from_iter(fields) {
         if let Some(value) = record.get(field).filter(|_| is_blank(&row[field])) {
             row[field] = value.clone();
@@ -30,7 +38,10 @@ pub(crate) fn advise(rules: &KeyRules, verdict: &mut ComparedRow) {
         && let Some(change) = verdict.changes.iter().find(|change| change.field == states.field)
         && change.to.as_ref().is_some_and(|state| states.first.iter().any(|first| state == first))
     {
-        refusal.detail = format!("{}. A row without '{}' keeps its record's state", refusal.detail, states.field);
+        refusal.detail = format!(
+            "{}. A row without '{}' keeps its record's state",
+            refusal.detail, states.field
+        );
     }
 }
 

@@ -1,4 +1,5 @@
-//! Takes a step for all selected records that balances cover. It is a load of rows with only a key and the new fields.
+//! Takes a step for all selected records that balances cover. It is a load of rows with only a key
+//! and the new fields.
 //!
 //! ```text
 //! list records ─▶ rows ─ survey ─▶ round ─▶ announce payments ─▶ load ─▶ report
@@ -56,7 +57,8 @@ pub struct StepReport<T, E = RowError> {
 }
 
 impl StepRun {
-    /// `own` is the user's organisation. `progress` gets how many records are done, and of how many.
+    /// `own` is the user's organisation. `progress` gets how many records are done, and of how
+    /// many.
     pub async fn run<H: Host, T>(
         &self,
         target: (&H, Sheet, &Name),
@@ -66,7 +68,8 @@ impl StepRun {
         self.run_announcing(target, commit, progress, |_| {}).await
     }
 
-    /// The same. `announce` gets each payment before it is signed. The report has those that took effect.
+    /// The same. `announce` gets each payment before it is signed. The report has those that took
+    /// effect.
     pub async fn run_announcing<H: Host, T>(
         &self,
         (host, mut sheet, own): (&H, Sheet, &Name),
@@ -96,7 +99,12 @@ impl StepRun {
         }
     }
 
-    async fn prepare<H: Host>(&self, host: &H, options: &mut Options, own: &Name) -> Result<(), H::Error> {
+    async fn prepare<H: Host>(
+        &self,
+        host: &H,
+        options: &mut Options,
+        own: &Name,
+    ) -> Result<(), H::Error> {
         options.fields = Some(BTreeSet::new());
         options.amend = Amend::All;
         // Otherwise a record could not return to an earlier state.
@@ -129,7 +137,10 @@ impl StepRun {
 
     /// The steps of one version that lead to the state, each with the field that holds states.
     fn steps_in<'a>(&self, rules: &'a KeyRules) -> impl Iterator<Item = (&'a String, &'a Step)> {
-        let all = rules.states.iter().flat_map(|states| states.steps.iter().map(|step| (&states.field, step)));
+        let all = rules
+            .states
+            .iter()
+            .flat_map(|states| states.steps.iter().map(|step| (&states.field, step)));
         all.filter(|(_, step)| step.to == self.state && step.from != self.state)
     }
 
@@ -139,19 +150,31 @@ impl StepRun {
         let refused = |what: String| Error::refused("bad-request", what);
         let steps = Vec::from_iter(sheet.all_rules().flat_map(|rules| self.steps_in(rules)));
         if steps.is_empty() {
-            let others = sheet.all_rules().flat_map(KeyRules::steps).filter(|step| step.from != step.to);
+            let others =
+                sheet.all_rules().flat_map(KeyRules::steps).filter(|step| step.from != step.to);
             let known = Vec::from_iter(BTreeSet::from_iter(others.map(|step| &step.to)));
             let name = &sheet.record_type;
-            return Err(refused(format!("type {name} has no step to '{state}'; its steps lead to {known:?}")));
+            return Err(refused(format!(
+                "type {name} has no step to '{state}'; its steps lead to {known:?}"
+            )));
         }
-        if let Some(field) = self.set.keys().find(|field| steps.iter().all(|(_, step)| !step.fields.contains(field))) {
-            return Err(refused(format!("the step to '{state}' does not set {field}; amend that field separately")));
+        if let Some(field) =
+            self.set.keys().find(|field| steps.iter().all(|(_, step)| !step.fields.contains(field)))
+        {
+            return Err(refused(format!(
+                "the step to '{state}' does not set {field}; amend that field separately"
+            )));
         }
         Ok(steps.iter().map(|(field, step)| format!("{field}:eq:{}", step.from)).collect())
     }
 
     /// The records that have been unchanged longest come first.
-    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet, own: &Name) -> Result<(Vec<InputRow>, Gaps), H::Error> {
+    async fn rows<H: Host>(
+        &self,
+        host: &H,
+        sheet: &Sheet,
+        own: &Name,
+    ) -> Result<(Vec<InputRow>, Gaps), H::Error> {
         let skips_others = !self.endorsers && !selects_key(&self.conditions, &sheet.options.rules);
         let mut rows = BTreeMap::new();
         let mut gaps = Gaps::default();
@@ -159,8 +182,11 @@ impl StepRun {
             let add = |record: Record| {
                 let value = |field: &str| scalar_of(&record.content, field);
                 let rules = sheet.rules_for(Some(&record));
-                // A condition also finds nested fields of that name, and records whose version lacks the step.
-                let Some((field, step)) = self.steps_in(rules).find(|(field, step)| value(field) == step.from) else {
+                // A condition also finds nested fields of that name, and records whose version
+                // lacks the step.
+                let Some((field, step)) =
+                    self.steps_in(rules).find(|(field, step)| value(field) == step.from)
+                else {
                     return Ok(());
                 };
                 if skips_others && is_for_others(rules, step, &record, own) {
@@ -171,27 +197,36 @@ impl StepRun {
                 row.extend(rules.key.iter().map(|field| (field.clone(), value(field))));
                 row.insert(field.clone(), self.state.as_str().into());
                 let content = Content::from_json(&row.into());
-                let row = SheetRow { content, revision: Some(record.revision), owner: Some(record.owner) };
+                let row = SheetRow {
+                    content,
+                    revision: Some(record.revision),
+                    owner: Some(record.owner),
+                };
                 rows.insert((record.height, record.name), row);
                 check_count(rows.len())
             };
             let conditions = [self.conditions.clone(), vec![start]].concat();
             gaps.merge(for_each_record(host, sheet, &conditions, add).await?);
         }
-        let rows = rows.into_values().enumerate().map(|(number, given)| InputRow { number, given, is_tied: false });
+        let rows = rows.into_values().enumerate().map(|(number, given)| InputRow {
+            number,
+            given,
+            is_tied: false,
+        });
         Ok((rows.collect(), gaps))
     }
 }
 
-/// Whether each record decides who takes a step, and this one leaves the user's organisation out. If the type decides,
-/// nothing is skipped: the wrong user must learn who can take the step.
+/// Whether each record decides who takes a step, and this one leaves the user's organisation out.
+/// If the type decides, nothing is skipped: the wrong user must learn who can take the step.
 fn is_for_others(rules: &KeyRules, step: &Step, record: &Record, own: &Name) -> bool {
     if record.owner == *own {
         return false;
     }
     let policy = step.policy.as_ref().or(rules.amend.as_ref().filter(|_| !step.is_match()));
     let names_others = |policy: &Policy| {
-        policy.looks_into_records() && !may_ask(policy, &record.content.to_json().unwrap_or_default(), own)
+        policy.looks_into_records()
+            && !may_ask(policy, &record.content.to_json().unwrap_or_default(), own)
     };
     // Without a policy, the step is for the owner or the parties.
     policy.is_none_or(names_others) && !is_party(rules, record, own)

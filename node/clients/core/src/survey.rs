@@ -111,7 +111,8 @@ struct Reference {
     is_needed: bool,
 }
 
-/// A row that equals a proposed edit. It signs that proposal if the sheet has all its other edits, too.
+/// A row that equals a proposed edit. It signs that proposal if the sheet has all its other edits,
+/// too.
 struct Candidate {
     row: usize,
     verdict: ComparedRow,
@@ -154,8 +155,9 @@ impl<'a, H: Host> Surveyor<'a, H> {
 
     async fn read_inbox(&mut self, verdicts: &[ComparedRow]) -> Result<(), H::Error> {
         let sheet = self.sheet;
-        let may_be_proposed =
-            |verdict: &ComparedRow| !verdict.waits_for.is_empty() || (verdict.current.is_some() && sheet.is_matching());
+        let may_be_proposed = |verdict: &ComparedRow| {
+            !verdict.waits_for.is_empty() || (verdict.current.is_some() && sheet.is_matching())
+        };
         if let Some(own) = &sheet.options.signer
             && self.inbox.is_none()
             && verdicts.iter().any(may_be_proposed)
@@ -179,8 +181,10 @@ impl<'a, H: Host> Surveyor<'a, H> {
         self.plan.sizes.push(row.bytes());
         self.add_references(number, verdict);
 
-        let objection = self.keys.add(number, verdict).or_else(|| objection(self.sheet, row, verdict, derived));
-        let is_candidate = derived.is_some_and(|derived| self.is_proposed(&derived.change, objection.as_ref()));
+        let objection =
+            self.keys.add(number, verdict).or_else(|| objection(self.sheet, row, verdict, derived));
+        let is_candidate =
+            derived.is_some_and(|derived| self.is_proposed(&derived.change, objection.as_ref()));
         if !is_candidate && let Some(reason) = objection {
             self.refuse_or_defer(reason.at(number, verdict));
             return Ok(false);
@@ -250,7 +254,8 @@ impl<'a, H: Host> Surveyor<'a, H> {
     }
 
     fn add_names(&mut self, row: &InputRow, verdict: &ComparedRow) {
-        let only_steps = !verdict.changes.is_empty() && self.sheet.changes_besides_state(verdict).next().is_none();
+        let only_steps = !verdict.changes.is_empty()
+            && self.sheet.changes_besides_state(verdict).next().is_none();
         if only_steps || self.sheet.options.force || self.sheet.options.accept_keys {
             return;
         }
@@ -272,7 +277,9 @@ impl<'a, H: Host> Surveyor<'a, H> {
             self.plan.skipped.add(status, matching, waits_for);
         } else if !waits_for_party(matching, waits_for) {
             self.add_funds(row, verdict);
-            if !waits_for.is_empty() && self.plan.waits_for.as_ref().is_none_or(|(first, _)| row < *first) {
+            if !waits_for.is_empty()
+                && self.plan.waits_for.as_ref().is_none_or(|(first, _)| row < *first)
+            {
                 self.plan.waits_for = Some((row, waits_for.clone()));
             }
         }
@@ -291,8 +298,9 @@ impl<'a, H: Host> Surveyor<'a, H> {
     fn keep(&mut self, row: &InputRow, change: Change) {
         // Without a secret, a node tells the other private fields only for a private type.
         let lacks_fields = change.lacks_tag() && !self.sheet.has_private_type();
-        let will_be_sent =
-            change.waits_for.is_empty() || takes_step(change.matching) || self.sheet.options.sends_waiting;
+        let will_be_sent = change.waits_for.is_empty()
+            || takes_step(change.matching)
+            || self.sheet.options.sends_waiting;
         if will_be_sent && !lacks_fields {
             self.plan.kept.add(row, change);
         }
@@ -340,7 +348,9 @@ impl<'a, H: Host> Surveyor<'a, H> {
     }
 
     fn refers_to_own_rows(&self) -> bool {
-        self.references.iter().any(|reference| self.keys.exact.contains_key(&digest(&reference.target)))
+        self.references
+            .iter()
+            .any(|reference| self.keys.exact.contains_key(&digest(&reference.target)))
     }
 
     fn link_references(&mut self) {
@@ -353,12 +363,14 @@ impl<'a, H: Host> Surveyor<'a, H> {
         }
     }
 
-    /// If a public sheet has private records, most likely the holders of its new rows were forgotten.
+    /// If a public sheet has private records, most likely the holders of its new rows were
+    /// forgotten.
     fn check_held(&mut self) {
         if self.plan.counts.new == 0 || self.sheet.options.force {
             return;
         }
-        let detail = "it is private, and the new rows would be public; name their holders, or load them separately";
+        let detail = "it is private, and the new rows would be public; name their holders, or load \
+                      them separately";
         for row in mem::take(&mut self.held) {
             (self.refuse)(row.error(Reason::refused("held-privately", detail)));
         }
@@ -369,11 +381,14 @@ impl<'a, H: Host> Surveyor<'a, H> {
         let holders = self.plan.holders();
         for cycle in groups(&self.plan.links) {
             let first = holders[cycle[0]];
-            let may_share =
-                (first.is_none() || self.sheet.is_batched()) && cycle.iter().all(|row| holders[*row] == first);
+            let may_share = (first.is_none() || self.sheet.is_batched())
+                && cycle.iter().all(|row| holders[*row] == first);
             let limit = if may_share { COMPARED_ROWS } else { 1 };
             if cycle.len() > limit {
-                (self.refuse)(Reason::LongCycle { rows: cycle.len(), limit }.at(cycle[0], &ComparedRow::default()));
+                (self.refuse)(
+                    Reason::LongCycle { rows: cycle.len(), limit }
+                        .at(cycle[0], &ComparedRow::default()),
+                );
             }
         }
     }

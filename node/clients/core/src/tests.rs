@@ -45,7 +45,8 @@ struct Node {
     records: BTreeMap<String, Value>,
     proposals: Vec<Value>,
     private: Vec<Value>,
-    /// Whether the type is private to Org01 and the field `buyer`. Records with that field are private anyway.
+    /// Whether the type is private to Org01 and the field `buyer`. Records with that field are
+    /// private anyway.
     is_private: bool,
     /// Readers that the type gains with its first transaction.
     later_readers: Vec<&'static str>,
@@ -92,24 +93,44 @@ impl Node {
     fn answer(&mut self, request: &Value) -> Result<Value, &'static str> {
         if let Some(body) = request["http"]["body"].as_str() {
             let asked: Value = serde_json::from_str(body).unwrap();
-            assert_eq!(request["http"]["path"], "/v1/record-types/lot/compare?check_keys=true&knows_versions=true");
-            assert_eq!(asked["holders"].is_array() || self.is_private, request["http"]["only"] == json!(["Org01"]));
-            let rows: Value =
-                asked["rows"].as_array().unwrap().iter().map(|row| self.verdict(&row["content"], &asked)).collect();
-            return Ok(json!({"height": 1, "rows": rows, "secret_missing": !self.has_secret(&asked["holders"])}));
+            assert_eq!(
+                request["http"]["path"],
+                "/v1/record-types/lot/compare?check_keys=true&knows_versions=true"
+            );
+            assert_eq!(
+                asked["holders"].is_array() || self.is_private,
+                request["http"]["only"] == json!(["Org01"])
+            );
+            let rows: Value = asked["rows"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|row| self.verdict(&row["content"], &asked))
+                .collect();
+            return Ok(json!({
+                "height": 1,
+                "rows": rows,
+                "secret_missing": !self.has_secret(&asked["holders"]),
+            }));
         }
         if request["http"]["path"] == "/v1/record-types" {
-            let mut keyed = json!({"key": ["id"], "amend": {"organisation_in": "/bank", "role": "submitter"}});
+            let mut keyed =
+                json!({"key": ["id"], "amend": {"organisation_in": "/bank", "role": "submitter"}});
             if self.is_private {
                 keyed["private"] = json!({"holders": ["Org01", "/buyer"]});
             }
             return Ok(json!({"record_types": [{"name": "lot", "keyed": keyed}]}));
         }
         if let Some(path) = request["http"]["path"].as_str() {
-            let listed = self.proposals.iter().filter(|one| one["ended"].is_null() == path.ends_with("yours"));
+            let listed = self
+                .proposals
+                .iter()
+                .filter(|one| one["ended"].is_null() == path.ends_with("yours"));
             return Ok(json!({"proposals": Vec::from_iter(listed)}));
         }
-        let Some(transaction) = request.get("submit").or(request.get("propose")) else { return Ok(Value::Null) };
+        let Some(transaction) = request.get("submit").or(request.get("propose")) else {
+            return Ok(Value::Null);
+        };
         self.records.extend(self.rival.take().map(|record| (read(&record["id"]), record)));
         self.refusals.pop_front().map_or(Ok(()), Err)?;
         let operation: Operation = decode(&transaction["operation"]);
@@ -132,13 +153,20 @@ impl Node {
             [only] => assert_eq!(transaction["record"], json!(only.record)),
             _ => assert_eq!(transaction["record"], json!(rows)),
         }
-        let mut records: BTreeMap<String, Value> = rows.into_iter().map(|row| (read(&row["id"]), row)).collect();
+        let mut records: BTreeMap<String, Value> =
+            rows.into_iter().map(|row| (read(&row["id"]), row)).collect();
         let mut parents = records.values().filter_map(|record| record["parent"].as_str());
-        assert!(parents.all(|key| records.contains_key(key) || self.records.contains_key(key)), "sent too early");
+        assert!(
+            parents.all(|key| records.contains_key(key) || self.records.contains_key(key)),
+            "sent too early"
+        );
         let id = json!(Vec::from_iter(records.keys()));
         match request.get("propose") {
             Some(_) => self.proposals.push(json!({
-                "id": id.to_string(), "author": author(), "operation": operation, "contents": contents,
+                "id": id.to_string(),
+                "author": author(),
+                "operation": operation,
+                "contents": contents,
             })),
             None => self.records.append(&mut records),
         }
@@ -151,30 +179,52 @@ impl Node {
 
     fn verdict(&self, row: &Value, asked: &Value) -> Value {
         let key = row["id"].as_str().unwrap();
-        let awaits = Vec::from_iter(row["parent"].as_str().filter(|parent| !self.records.contains_key(*parent)));
+        let awaits = Vec::from_iter(
+            row["parent"].as_str().filter(|parent| !self.records.contains_key(*parent)),
+        );
         let mut verdict = json!({
-            "status": "new", "name": key, "plain_name": key.trim_start_matches('0'), "awaits": awaits,
+            "status": "new",
+            "name": key,
+            "plain_name": key.trim_start_matches('0'),
+            "awaits": awaits,
             "waits_for": row["to"].as_str().filter(|to| *to != "Org01").unwrap_or_default(),
         });
         let is_held = asked["private"] == true && row["buyer"].is_string();
-        let holders = if is_held { json!(["Org01", row["buyer"]]) } else { asked["holders"].clone() };
+        let holders =
+            if is_held { json!(["Org01", row["buyer"]]) } else { asked["holders"].clone() };
         if holders.is_array() {
             let keyed = self.has_secret(&holders).then(|| json!({"create": {"tag": Hash::ZERO}}));
-            verdict["private"] = json!({"keyed": keyed, "holders": if is_held { holders } else { json!([]) }});
+            verdict["private"] =
+                json!({"keyed": keyed, "holders": if is_held { holders } else { json!([]) }});
             if !self.private.is_empty() {
                 verdict["private"]["readers"] = json!(self.later_readers);
             }
         }
         if let Some(record) = self.records.get(key) {
             if record["buyer"].is_string() && !is_held {
-                return json!({"status": "refused", "name": key, "refusal": {"kind": "held-privately", "detail": ""}});
+                return json!({
+                    "status": "refused",
+                    "name": key,
+                    "refusal": {"kind": "held-privately", "detail": ""},
+                });
             }
-            let changes = changes(record, &merged(read::<Option<_>>(&asked["fields"]).as_ref(), record, row));
+            let changes =
+                changes(record, &merged(read::<Option<_>>(&asked["fields"]).as_ref(), record, row));
             verdict["status"] = if changes.is_empty() { "unchanged" } else { "changed" }.into();
             verdict["changes"] = json!(changes);
             verdict["current"] = json!({
-                "type": "lot", "key": key, "name": key, "owner": "Org01", "revision": 1, "cancelled": false,
-                "content": record, "links": [], "author": author(), "transaction": Hash::ZERO, "height": 1, "created": 0,
+                "type": "lot",
+                "key": key,
+                "name": key,
+                "owner": "Org01",
+                "revision": 1,
+                "cancelled": false,
+                "content": record,
+                "links": [],
+                "author": author(),
+                "transaction": Hash::ZERO,
+                "height": 1,
+                "created": 0,
             });
         }
         verdict
@@ -191,14 +241,23 @@ fn keys(ids: &Value) -> Value {
 fn loads_are_those_of_the_vectors() {
     let mut node = Node::default();
     for case in vectors("loads") {
-        let (mut rows, options, name) = (read::<Vec<Value>>(&case["rows"]), &case["options"], &case["name"]);
-        rows.splice(1..1, (0..case["padding"].as_u64().unwrap_or(0)).map(|at| json!({"id": format!("pad-{at}")})));
-        let sheet =
-            json!({"amend": if options["amend"] == true { "all" } else { "none" }, "fields": options["fields"]});
+        let (mut rows, options, name) =
+            (read::<Vec<Value>>(&case["rows"]), &case["options"], &case["name"]);
+        rows.splice(
+            1..1,
+            (0..case["padding"].as_u64().unwrap_or(0)).map(|at| json!({"id": format!("pad-{at}")})),
+        );
+        let sheet = json!({
+            "amend": if options["amend"] == true { "all" } else { "none" },
+            "fields": options["fields"],
+        });
         let task = json!({"load": {"propose": options["propose"] == true, "per": options["per"]}});
         let step = node.run(sheet, task, &rows.into());
         if let Some(errors) = step["failed"]["rows"].as_array() {
-            assert_eq!(Value::from_iter(errors.iter().map(|one| json!([one["row"], one["kind"]]))), case["errors"]);
+            assert_eq!(
+                Value::from_iter(errors.iter().map(|one| json!([one["row"], one["kind"]]))),
+                case["errors"]
+            );
             continue;
         }
         let mut counts = step["done"].as_object().unwrap().clone();
@@ -221,28 +280,46 @@ fn differences_are_those_of_the_vectors() {
     for case in vectors("changes") {
         let [before, after] = ["before", "after"].map(|side| {
             let body = json!({
-                "network": Hash::ZERO, "author": author(), "created": 0, "expires": 1, "nonce": 0, "operation": case[side],
+                "network": Hash::ZERO,
+                "author": author(),
+                "created": 0,
+                "expires": 1,
+                "nonce": 0,
+                "operation": case[side],
             });
             let signed = SignedTransaction::new(vec![], Signature::from_bytes([0; 64]));
             Draft { signed, body: read(&body), id: Hash::ZERO, content: None, batch: vec![] }
         });
         let keys = read::<Option<_>>(&case["keys"]).unwrap_or_default();
-        assert_eq!(Differences::of(&before, &after, &keys).to_json(), case["changes"], "{}", case["name"]);
+        assert_eq!(
+            Differences::of(&before, &after, &keys).to_json(),
+            case["changes"],
+            "{}",
+            case["name"]
+        );
     }
 }
 
 #[test]
 fn oversized_transaction_is_halved_between_cycles() {
     let mut node = Node { refusals: ["oversized-transaction"].into(), ..Node::default() };
-    let rows = [("a", "b"), ("b", "c"), ("c", "d"), ("d", "b")].map(|(id, parent)| json!({"id": id, "parent": parent}));
-    assert_eq!(keys(&node.load(json!({}), &json!(rows))["done"]["transactions"]), json!([["a"], ["b", "c", "d"]]));
+    let rows = [("a", "b"), ("b", "c"), ("c", "d"), ("d", "b")]
+        .map(|(id, parent)| json!({"id": id, "parent": parent}));
+    assert_eq!(
+        keys(&node.load(json!({}), &json!(rows))["done"]["transactions"]),
+        json!([["a"], ["b", "c", "d"]])
+    );
 }
 
 #[test]
 fn rows_follow_those_that_they_refer_to_across_transactions() {
-    let row = |at: usize| json!({"id": format!("k{at}"), "parent": format!("k{}", (at + 1).min(2_499))});
+    let row =
+        |at: usize| json!({"id": format!("k{at}"), "parent": format!("k{}", (at + 1).min(2_499))});
     let report = &Node::default().load(json!({}), &(0..2_500).map(row).collect())["done"];
-    assert_eq!((&report["new"], report["transactions"].as_array().unwrap().len()), (&json!(2_500), 3));
+    assert_eq!(
+        (&report["new"], report["transactions"].as_array().unwrap().len()),
+        (&json!(2_500), 3)
+    );
     let chain: Vec<_> = (1..100_000).map(|next| vec![next]).chain([vec![]]).collect();
     assert!(groups(&chain).concat().into_iter().eq((0..100_000).rev()));
 }
@@ -250,14 +327,18 @@ fn rows_follow_those_that_they_refer_to_across_transactions() {
 #[test]
 fn only_conflicts_are_retried_and_the_winner_of_a_race_is_left_alone() {
     let load = |refusals: &[_], rival| {
-        let mut node = Node { refusals: refusals.iter().copied().collect(), rival, ..Node::default() };
+        let mut node =
+            Node { refusals: refusals.iter().copied().collect(), rival, ..Node::default() };
         node.load(json!({"amend": "all"}), &json!([{"id": "a"}]))
     };
     assert_eq!(load(&["failed"; 2], None)["done"]["new"], 1);
     assert!(load(&["failed"; 3], None)["failed"]["request"].is_u64());
     assert!(load(&["forbidden"], None)["failed"]["request"].is_u64());
     assert_eq!(load(&["record-exists"], Some(json!({"id": "a"})))["done"]["unchanged"], 1);
-    assert_eq!(load(&["record-exists"], Some(json!({"id": "a", "kg": 1})))["failed"]["rows"][0]["code"], "overtaken");
+    assert_eq!(
+        load(&["record-exists"], Some(json!({"id": "a", "kg": 1})))["failed"]["rows"][0]["code"],
+        "overtaken"
+    );
 }
 
 #[test]
@@ -287,12 +368,15 @@ fn declined_row_is_proposed_again_only_by_force_or_with_other_files_or_endorsers
 
 #[test]
 fn table_changes_only_what_its_cells_say() {
-    let (mut node, mut record) = (Node::default(), json!({"id": "a", "at": {"city": "Ulm", "zip": "1"}, "note": ""}));
+    let (mut node, mut record) =
+        (Node::default(), json!({"id": "a", "at": {"city": "Ulm", "zip": "1"}, "note": ""}));
     node.load(json!({}), &json!([record]));
     let columns = ["id", "at.city", "note", "more"]
         .map(|name| json!({"path": Vec::from_iter(name.split('.')), "hasEmptyNulls": true}));
     let mut load = |city, revision| {
-        let rows = json!([{"id": "a", "at": {"city": city}, "note": null, "more": "", "_revision": revision}]);
+        let rows = json!([
+            {"id": "a", "at": {"city": city}, "note": null, "more": "", "_revision": revision},
+        ]);
         node.load(json!({"columns": columns, "amend": "named"}), &rows)
     };
     assert_eq!(load("Ulm", 0)["done"]["unchanged"], 1);
@@ -308,28 +392,44 @@ fn private_records_follow_the_secret_and_have_seeds_of_their_own() {
     let (mut node, sheet) = (Node::default(), json!({"holders": ["Org02"]}));
     assert_eq!(node.load(sheet.clone(), &json!([{"id": "a"}, {"id": "b"}]))["done"]["new"], 2);
     let [secret, one, other] = &node.private[..] else { panic!("{:?}", node.private) };
-    assert_eq!([&secret[0]["keyed"], &one[0]["holders"]], [&json!("secret"), &json!(["Org01", "Org02"])]);
+    assert_eq!(
+        [&secret[0]["keyed"], &one[0]["holders"]],
+        [&json!("secret"), &json!(["Org01", "Org02"])]
+    );
     assert!(secret[1]["seed"] != one[1]["seed"] && one[1]["seed"] != other[1]["seed"]);
     // The model answers every row with the fields of a creation.
     node.records.insert("a".into(), json!({"id": "a"}));
-    let cancel = json!({"edit": {"edit": {"type": "lot", "replaces": 1, "before": {"id": "a", "kg": 1}}}});
-    assert_eq!(node.run(sheet, cancel, &json!([]))["failed"]["node"], "the node answered with another revision");
+    let cancel =
+        json!({"edit": {"edit": {"type": "lot", "replaces": 1, "before": {"id": "a", "kg": 1}}}});
+    assert_eq!(
+        node.run(sheet, cancel, &json!([]))["failed"]["node"],
+        "the node answered with another revision"
+    );
 }
 
 /// Rows whose three buyers alternate.
 fn sales(count: usize) -> Value {
-    (0..count).map(|at| json!({"id": format!("k{at}"), "buyer": format!("Org0{}", 2 + at % 3)})).collect()
+    (0..count)
+        .map(|at| json!({"id": format!("k{at}"), "buyer": format!("Org0{}", 2 + at % 3)}))
+        .collect()
 }
 
 #[test]
 fn alternating_holders_get_full_batches() {
     let mut node = Node { is_private: true, ..Node::default() };
     let audience = &node.run(json!({}), json!({"preview": {}}), &sales(4))["done"]["audience"][0];
-    assert_eq!([&audience["rows"], &audience["holders"]], [&json!([0, 3]), &json!(["Org01", "Org02"])]);
-    let batches: Vec<Vec<String>> = read(&keys(&node.load(json!({}), &sales(1_500))["done"]["transactions"]));
+    assert_eq!(
+        [&audience["rows"], &audience["holders"]],
+        [&json!([0, 3]), &json!(["Org01", "Org02"])]
+    );
+    let batches: Vec<Vec<String>> =
+        read(&keys(&node.load(json!({}), &sales(1_500))["done"]["transactions"]));
     assert_eq!(Vec::from_iter(batches.iter().map(Vec::len)), [500; 3]);
     assert!(node.private[3..].iter().all(|one| one[0]["holders"][1] == one[1]["record"]["buyer"]));
-    assert_eq!(BTreeSet::from_iter(node.private.iter().map(|one| one[1]["seed"].to_string())).len(), 1_503);
+    assert_eq!(
+        BTreeSet::from_iter(node.private.iter().map(|one| one[1]["seed"].to_string())).len(),
+        1_503
+    );
 }
 
 #[test]
@@ -370,14 +470,18 @@ fn sheet_that_matches_private_records_publishes_nothing() {
     assert_eq!(node.load(json!({}), &rows)["done"]["unchanged"], 1);
     assert_eq!(node.load(json!({}), &sales(2))["failed"]["rows"][0]["kind"], "held-privately");
     rows[0]["bank"] = "Org03".into();
-    assert_eq!(node.run(json!({"amend": "all"}), json!({"preview": {}}), &rows)["done"]["outsiders"], json!(["Org03"]));
+    assert_eq!(
+        node.run(json!({"amend": "all"}), json!({"preview": {}}), &rows)["done"]["outsiders"],
+        json!(["Org03"])
+    );
 }
 
 #[test]
 fn public_and_private_edits_share_a_transaction_if_the_holders_are_equal() {
     let mut node = Node { is_private: true, ..Node::default() };
     let mut apply = |types: [&str; 2]| {
-        let edits = [0, 1].map(|at: usize| json!({"edit": {"type": types[at], "content": sales(2)[at]}}));
+        let edits =
+            [0, 1].map(|at: usize| json!({"edit": {"type": types[at], "content": sales(2)[at]}}));
         node.run(json!({}), json!({"apply": {"edits": edits}}), &json!([]))
     };
     assert_eq!(apply(["lot", "lot"])["failed"]["refused"]["kind"], "wrong-holders");

@@ -48,8 +48,9 @@ pub struct TypeReview {
 impl CurrentDefinitions {
     /// Whether another change has set one of its types first. Then it has no effect.
     pub fn have_overtaken(&self, change: &Change) -> bool {
-        let is_stale =
-            |set: &SetRecordType| self.types.get(&set.name).is_some_and(|now| Some(now.revision) != set.revision);
+        let is_stale = |set: &SetRecordType| {
+            self.types.get(&set.name).is_some_and(|now| Some(now.revision) != set.revision)
+        };
         change.types_set().iter().any(is_stale)
     }
 
@@ -59,7 +60,12 @@ impl CurrentDefinitions {
         let mut types = self.types.clone();
         types.extend(changed.clone());
         let mut keepers = self.keepers.clone();
-        keepers.extend(change.books_set().iter().filter_map(|set| Some((set.name.clone(), set.keeper.clone()?))));
+        keepers.extend(
+            change
+                .books_set()
+                .iter()
+                .filter_map(|set| Some((set.name.clone(), set.keeper.clone()?))),
+        );
 
         let mut reviews = self.new_versions(&changed);
         for (name, after) in &changed {
@@ -80,7 +86,8 @@ impl CurrentDefinitions {
     }
 
     fn new_versions(&self, changed: &BTreeMap<Name, RecordType>) -> BTreeMap<Name, TypeReview> {
-        let entries = self.types.clone().into_iter().map(|(name, found)| Entry::RecordType(name, found));
+        let entries =
+            self.types.clone().into_iter().map(|(name, found)| Entry::RecordType(name, found));
         let registry = Registry::new(ConsensusMode::Bft, entries);
         // For each type, the changed types that give it a version.
         let mut causes = BTreeMap::<&Name, BTreeSet<&str>>::new();
@@ -92,12 +99,19 @@ impl CurrentDefinitions {
             }
         }
         let review = |(name, causes): (&Name, BTreeSet<&str>)| {
-            let mut note = format!("this makes version {}", self.versions.get(name)?.saturating_add(1));
+            let mut note =
+                format!("this makes version {}", self.versions.get(name)?.saturating_add(1));
             if !causes.contains(name.as_str()) {
-                note += &format!(", because its checks depend on {}", Vec::from_iter(causes).join(", "));
+                note += &format!(
+                    ", because its checks depend on {}",
+                    Vec::from_iter(causes).join(", ")
+                );
             }
             note += "; pending proposals of new records lapse";
-            Some((name.clone(), TypeReview { is_new_version: true, notes: vec![note], warnings: Vec::new() }))
+            Some((
+                name.clone(),
+                TypeReview { is_new_version: true, notes: vec![note], warnings: Vec::new() },
+            ))
         };
         causes.into_iter().filter_map(review).collect()
     }
@@ -107,14 +121,21 @@ impl TypeReview {
     fn add_terms(&mut self, before: &RecordType, after: &RecordType, version: Option<&u64>) {
         match version {
             None if after.terms_after(before) > before.terms => self.warnings.push(
-                "this changes the terms: the parties of each record must sign its next step, and pending proposals lapse".into(),
+                "this changes the terms: the parties of each record must sign its next step, and \
+                 pending proposals lapse"
+                    .into(),
             ),
-            Some(_) if before.standing.is_active() && !after.standing.is_active() => self.notes.push(
-                "this stops new records, upgrades, and amendments that move more; existing records can still take their \
-                 steps and be cancelled".into(),
-            ),
+            Some(_) if before.standing.is_active() && !after.standing.is_active() => {
+                self.notes.push(
+                    "this stops new records, upgrades, and amendments that move more; existing \
+                     records can still take their steps and be cancelled"
+                        .into(),
+                )
+            }
             Some(version) if !self.is_new_version && before.standing == after.standing => {
-                self.notes.push(format!("it stays at version {version}; consent and proposals stay valid"));
+                self.notes.push(format!(
+                    "it stays at version {version}; consent and proposals stay valid"
+                ));
             }
             _ => {}
         }
@@ -122,5 +143,8 @@ impl TypeReview {
 }
 
 fn compile(set: &SetRecordType) -> Option<(Name, RecordType)> {
-    Some((set.name.clone(), RecordType { standing: set.standing.unwrap_or_default(), ..set.compile().ok()? }))
+    Some((
+        set.name.clone(),
+        RecordType { standing: set.standing.unwrap_or_default(), ..set.compile().ok()? },
+    ))
 }

@@ -1,4 +1,5 @@
-//! Takes open records to the current version of their type. It is a load of their own contents under that version.
+//! Takes open records to the current version of their type. It is a load of their own contents
+//! under that version.
 
 use std::{cell::RefCell, collections::BTreeSet};
 
@@ -43,7 +44,8 @@ pub struct UpgradeRun {
     pub remove: Vec<String>,
     /// Whether nothing is sent.
     pub check: bool,
-    /// Whether it includes records by which the user's organisation pays or issues, and to which it has never agreed.
+    /// Whether it includes records by which the user's organisation pays or issues, and to which it
+    /// has never agreed.
     pub consent: bool,
 }
 
@@ -116,12 +118,15 @@ impl UpgradeRun {
             host.pause().await;
             selection = self.select(host, &sheet, version, own).await?;
         }
-        let (mut changes, refused) = changes_of(host, &sheet, &selection.rows, (!self.consent).then_some(own)).await?;
+        let (mut changes, refused) =
+            changes_of(host, &sheet, &selection.rows, (!self.consent).then_some(own)).await?;
         let mut errors = [selection.errors, refused].concat();
         if !selects_key(&self.conditions, &sheet.options.rules) || changes.is_empty() {
             errors.extend(unseen(&selection.gaps));
         }
-        let payments = types.payments(changes.iter().map(|change| &change.edit), own, own).map_err(Error::unfit)?;
+        let payments = types
+            .payments(changes.iter().map(|change| &change.edit), own, own)
+            .map_err(Error::unfit)?;
         let mut report = UpgradeReport { version, errors, payments, ..UpgradeReport::default() };
 
         let offers = offers((host, &types, own), &changes).await?;
@@ -129,7 +134,9 @@ impl UpgradeRun {
         changes.retain(|change| !offered.contains(&change.row));
         report.signed = offered.len();
         report.proposals.extend(offers.iter().map(|offer| offer.proposal));
-        for (earlier, rows) in skip_proposed((host, &sheet), (user, true), &mut changes, Value::clone).await? {
+        for (earlier, rows) in
+            skip_proposed((host, &sheet), (user, true), &mut changes, Value::clone).await?
+        {
             report.proposed += rows.len();
             report.proposals.extend(Hash::deserialize(&earlier["id"]));
         }
@@ -141,23 +148,36 @@ impl UpgradeRun {
     }
 
     fn target_version<E>(&self, Sheet { record_type, options }: &Sheet) -> Result<u64, E> {
-        let holds_key =
-            |field: &&String| options.rules.key.iter().any(|key| format!("{key}.").starts_with(&format!("{field}.")));
+        let holds_key = |field: &&String| {
+            options.rules.key.iter().any(|key| format!("{key}.").starts_with(&format!("{field}.")))
+        };
         if let Some(field) = self.set.keys().chain(&self.remove).find(holds_key) {
-            return Err(Error::refused("bad-request", format!("{field} belongs to the key, which cannot change")));
+            return Err(Error::refused(
+                "bad-request",
+                format!("{field} belongs to the key, which cannot change"),
+            ));
         }
         let unversioned = || {
-            let detail =
-                format!("type {record_type} has no versions; its current definition applies to all its records");
+            let detail = format!(
+                "type {record_type} has no versions; its current definition applies to all its \
+                 records"
+            );
             Error::refused("bad-request", detail)
         };
         options.versions.as_ref().map(|versions| versions.current).ok_or_else(unversioned)
     }
 
-    async fn select<H: Host>(&self, host: &H, sheet: &Sheet, version: u64, own: &Name) -> Result<Selection, H::Error> {
+    async fn select<H: Host>(
+        &self,
+        host: &H,
+        sheet: &Sheet,
+        version: u64,
+        own: &Name,
+    ) -> Result<Selection, H::Error> {
         let types = sheet.types();
         let is_named = selects_key(&self.conditions, &sheet.options.rules);
-        // Only a node knows which records of a private book are from version 4 of the rules. They need an upgrade, too.
+        // Only a node knows which records of a private book are from version 4 of the rules. They
+        // need an upgrade, too.
         let may_be_legacy = sheet.has_private_type() && types.has_moves(&sheet.record_type);
         let mut rows = Vec::new();
         let mut unagreed_rows = Vec::new();
@@ -167,23 +187,35 @@ impl UpgradeRun {
             let consent = record.consent.as_deref();
             let is_earlier = terms_of(consent) < version;
             let may_be_due = (is_earlier || may_be_legacy) && record.superseded_by.is_none();
-            let Some(rules) = types.rules(&sheet.record_type, consent).filter(|_| may_be_due) else { return Ok(()) };
+            let Some(rules) = types.rules(&sheet.record_type, consent).filter(|_| may_be_due)
+            else {
+                return Ok(());
+            };
             if !is_named && (is_final(rules, content) || !has_part(rules, &record, content, own)) {
                 return Ok(());
             }
             let content = if is_earlier { self.changed(content) } else { content.clone() };
-            let reason = unagreed(&types, &upgrade(&record, &content, version), &record, own).filter(|_| !self.consent);
+            let reason = unagreed(&types, &upgrade(&record, &content, version), &record, own)
+                .filter(|_| !self.consent);
             let list = if reason.is_some() { &mut unagreed_rows } else { &mut rows };
             let content = Content::from_json(&content);
-            let given = SheetRow { content, revision: Some(record.revision), owner: Some(record.owner) };
+            let given =
+                SheetRow { content, revision: Some(record.revision), owner: Some(record.owner) };
             list.push(InputRow { number: list.len(), given, is_tied: false });
             reasons.extend(reason);
             check_count(rows.len() + unagreed_rows.len())
         };
         let gaps = for_each_record(host, sheet, &self.conditions, add).await?;
         let verdicts = sheet.compare(host, &unagreed_rows).await?;
-        let due = verdicts.iter().zip(reasons).filter(|(verdict, _)| verdict.status != RowStatus::Unchanged);
-        Ok(Selection { rows, errors: due.map(|(verdict, reason)| reason.at(0, verdict)).collect(), gaps })
+        let due = verdicts
+            .iter()
+            .zip(reasons)
+            .filter(|(verdict, _)| verdict.status != RowStatus::Unchanged);
+        Ok(Selection {
+            rows,
+            errors: due.map(|(verdict, reason)| reason.at(0, verdict)).collect(),
+            gaps,
+        })
     }
 
     fn changed(&self, content: &Value) -> Value {
@@ -196,7 +228,10 @@ impl UpgradeRun {
 
 impl<H: Host> UpgradePlan<'_, H> {
     /// After an error, another run continues with what is left.
-    pub async fn send(mut self, sender: &impl UpgradeSender<H::Error>) -> Result<UpgradeReport, H::Error> {
+    pub async fn send(
+        mut self,
+        sender: &impl UpgradeSender<H::Error>,
+    ) -> Result<UpgradeReport, H::Error> {
         let most = self.sheet.rows_per_transaction(COMPARED_ROWS);
         self.report.upgraded = 0;
         let report = RefCell::new(self.report);
@@ -227,15 +262,23 @@ impl<H: Host> UpgradePlan<'_, H> {
         .await;
         failure.into_inner().map_or(Ok(()), Err)?;
 
-        let send = async |part: &[Change]| sender.propose(part).await.map(|id| report.borrow_mut().proposals.push(id));
+        let send = async |part: &[Change]| {
+            sender.propose(part).await.map(|id| report.borrow_mut().proposals.push(id))
+        };
         propose(cut(&self.waiting, most), false, send).await?;
         let sign = async |offer: &Offer| sender.sign(offer).await;
-        sign_crossed((self.host, &self.sheet.types(), &self.user.organisation), &self.waiting, sign).await?;
+        sign_crossed(
+            (self.host, &self.sheet.types(), &self.user.organisation),
+            &self.waiting,
+            sign,
+        )
+        .await?;
         Ok(report.into_inner())
     }
 }
 
-/// The changes of the rows that can be upgraded, and the errors of the others. `payer` has not consented to new payments.
+/// The changes of the rows that can be upgraded, and the errors of the others. `payer` has not
+/// consented to new payments.
 async fn changes_of<H: Host>(
     host: &H,
     sheet: &Sheet,
@@ -246,13 +289,17 @@ async fn changes_of<H: Host>(
     // The selection did not know the computed amounts.
     let types = sheet.types();
     let objection = |verdict: &ComparedRow, finding: &Finding<'_>| {
-        let derived = finding.derived.as_ref().filter(|_| finding.is_acceptable && !verdict.computed().is_empty())?;
+        let derived = finding
+            .derived
+            .as_ref()
+            .filter(|_| finding.is_acceptable && !verdict.computed().is_empty())?;
         let reason = unagreed(&types, &derived.change.edit, verdict.current.as_ref()?, payer?)?;
         Some(reason.at(derived.change.row, verdict))
     };
     let mut objections = Vec::new();
-    let each =
-        |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| objections.extend(objection(verdict, finding));
+    let each = |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
+        objections.extend(objection(verdict, finding))
+    };
     let mut plan = survey((host, sheet), in_memory(rows), each, |error| errors.push(error)).await?;
     errors.append(&mut objections);
     plan.skip_failed(&mut errors);
@@ -265,11 +312,16 @@ async fn changes_of<H: Host>(
 }
 
 fn is_final(rules: &KeyRules, content: &Value) -> bool {
-    rules.states.as_ref().is_some_and(|states| states.steps.iter().all(|step| content[&states.field] != step.from))
+    rules
+        .states
+        .as_ref()
+        .is_some_and(|states| states.steps.iter().all(|step| content[&states.field] != step.from))
 }
 
 fn has_part(rules: &KeyRules, record: &Record, content: &Value, own: &Name) -> bool {
-    record.owner == *own || is_party(rules, record, own) || rules.policies().any(|policy| may_ask(policy, content, own))
+    record.owner == *own
+        || is_party(rules, record, own)
+        || rules.policies().any(|policy| may_ask(policy, content, own))
 }
 
 /// An upgrade as far as its moves depend on it. A node tells its parties.
@@ -279,7 +331,8 @@ fn upgrade(record: &Record, content: &Value, version: u64) -> Edit {
     Edit { consent: Some(consent.into()), ..replacement(record, Some(content)) }
 }
 
-/// The user has asked to renew consent, not to give it to a record that any member may have written.
+/// The user has asked to renew consent, not to give it to a record that any member may have
+/// written.
 fn unagreed(types: &TypeCatalog, edit: &Edit, record: &Record, own: &Name) -> Option<Reason> {
     if record.author.organisation == *own
         || record.consent.as_ref().is_some_and(|consent| consent.parties.contains(own))

@@ -14,7 +14,8 @@ use crate::{
     table::BYTE_ORDER_MARK,
 };
 
-/// A node's last height, the number of blocks in a page, and the length of the text in each block's transaction.
+/// A node's last height, the number of blocks in a page, and the length of the text in each block's
+/// transaction.
 #[derive(Clone, Copy)]
 struct Chain {
     head: u64,
@@ -36,7 +37,13 @@ async fn blocks(chain: Data<Chain>, asked: Query<PageQuery>) -> HttpResponse {
     let block = |height| {
         let (hash, previous) = (hash(height), hash(height - 1));
         let content = json!([{ "result": { "status": "ok" }, "text": "x".repeat(chain.text) }]);
-        json!({ "height": height, "hash": hash, "previous": previous, "created": height, "content": content })
+        json!({
+            "height": height,
+            "hash": hash,
+            "previous": previous,
+            "created": height,
+            "content": content,
+        })
     };
     let blocks: Vec<_> = (asked.from..=last).map(block).collect();
     HttpResponse::Ok().json(json!({ "blocks": blocks, "next": null }))
@@ -44,8 +51,11 @@ async fn blocks(chain: Data<Chain>, asked: Query<PageQuery>) -> HttpResponse {
 
 fn start(chain: Chain) -> NodeClient {
     let chain = Data::new(chain);
-    let server = HttpServer::new(move || App::new().app_data(chain.clone()).route("/v1/blocks", web::get().to(blocks)));
-    let server = server.workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor()).unwrap();
+    let server = HttpServer::new(move || {
+        App::new().app_data(chain.clone()).route("/v1/blocks", web::get().to(blocks))
+    });
+    let server =
+        server.workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor()).unwrap();
     let port = server.addrs()[0].port();
     actix_rt::spawn(server.run());
     node_at(port)
@@ -56,7 +66,12 @@ fn export(chain: Chain, to: Option<u64>, out: &Path) -> Result<State, ExportErro
     export_as(Format::Jsonl, chain, to, out)
 }
 
-fn export_as(format: Format, chain: Chain, to: Option<u64>, out: &Path) -> Result<State, ExportError> {
+fn export_as(
+    format: Format,
+    chain: Chain,
+    to: Option<u64>,
+    out: &Path,
+) -> Result<State, ExportError> {
     actix_rt::System::new().block_on(async {
         let export = Export { format, to: to.map(Height::new), ..of_blocks(chain, out) };
         export.run(&mut ()).await.map(|(state, _)| state)
@@ -84,23 +99,45 @@ fn of_blocks(chain: Chain, out: &Path) -> Export<'_> {
 #[test]
 fn private_records_that_a_stranger_shows_are_not_exported() {
     let operation = json!({ "private": { "holders": ["Org02"] } });
-    let told = json!({ "operation": operation, "content": {"made": "up"}, "attachments": ["made up"], "result": {} });
-    let block = json!({ "height": 1, "hash": hash(1), "previous": hash(0), "created": 0, "content": [told] });
+    let told = json!({
+        "operation": operation,
+        "content": {"made": "up"},
+        "attachments": ["made up"],
+        "result": {},
+    });
+    let block = json!({
+        "height": 1,
+        "hash": hash(1),
+        "previous": hash(0),
+        "created": 0,
+        "content": [told],
+    });
     let stranger = ForeignNode { url: "there".into(), owner: "Org02".into() };
     for what in [What::Blocks, What::Transactions, What::Records] {
         for stranger in [None, Some(stranger.clone())] {
             let directory = tempfile::tempdir().unwrap();
             let out = directory.path().join("out");
-            let page = BlockPage { text: json!({ "blocks": [block] }).to_string().into(), blocks: 1, stranger };
+            let page = BlockPage {
+                text: json!({ "blocks": [block] }).to_string().into(),
+                blocks: 1,
+                stranger,
+            };
             let (state, _) = actix_rt::System::new().block_on(async {
-                let export = Export { what, ..of_blocks(Chain { head: 1, page: 1, text: 0 }, &out) };
-                let Ok(Start::Part(mut part)) = Part::open(&out, |_| export.asked(None)) else { panic!("it is new") };
+                let export =
+                    Export { what, ..of_blocks(Chain { head: 1, page: 1, text: 0 }, &out) };
+                let Ok(Start::Part(mut part)) = Part::open(&out, |_| export.asked(None)) else {
+                    panic!("it is new")
+                };
                 let blocks = export.read(&page, &mut false).await.unwrap();
                 export.write(&mut part, &export.table(None).unwrap(), &page, blocks).unwrap();
                 part.finish(&[]).unwrap()
             });
             let (text, is_own) = (std::fs::read_to_string(&out).unwrap(), page.stranger.is_none());
-            assert_eq!((text.contains("made"), state.private), (is_own, is_own.into()), "{what}: {text}");
+            assert_eq!(
+                (text.contains("made"), state.private),
+                (is_own, is_own.into()),
+                "{what}: {text}"
+            );
         }
     }
 }
@@ -113,8 +150,8 @@ fn export_from_a_lagging_node_keeps_what_it_has() {
     assert!(matches!(refused, ExportError::NotYet { .. }), "{refused}");
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0, "nothing was begun");
 
-    // This export began at a node with 9 blocks. It continues at a node that has only 5, as while it recovers, and then
-    // at one with 12.
+    // This export began at a node with 9 blocks. It continues at a node that has only 5, as while
+    // it recovers, and then at one with 12.
     let begun = Part::open(&out, |_| {
         let (what, format, fields) = (What::Blocks, Format::Jsonl, vec![]);
         Ok(Selection {
@@ -135,7 +172,10 @@ fn export_from_a_lagging_node_keeps_what_it_has() {
     for to in [None, Some(9)] {
         let said = export(Chain { head: 5, page: 3, text: 0 }, to, &out).unwrap_err();
         assert!(matches!(said, ExportError::Behind { .. }), "{said}");
-        assert!(said.to_string().contains("has no block 6 yet, and this export ends at block 9"), "{said}");
+        assert!(
+            said.to_string().contains("has no block 6 yet, and this export ends at block 9"),
+            "{said}"
+        );
     }
     let whole = export(Chain { head: 12, page: 3, text: 0 }, None, &out).unwrap();
     assert_eq!((whole.rows, whole.asked.to), (9, Height::new(9)));
@@ -157,16 +197,26 @@ fn only_a_file_for_spreadsheets_begins_with_a_byte_order_mark() {
 #[test]
 fn private_records_that_another_node_would_leave_out_are_noticed() {
     let block = |height: u64, holders: &[&str]| {
-        let content =
-            json!([{ "operation": { "private": { "holders": holders } } }, { "operation": { "record": {} } }]);
-        let block = json!({ "height": height, "hash": hash(1), "previous": hash(0), "created": 0, "content": content });
+        let content = json!([
+            { "operation": { "private": { "holders": holders } } },
+            { "operation": { "record": {} } },
+        ]);
+        let block = json!({
+            "height": height,
+            "hash": hash(1),
+            "previous": hash(0),
+            "created": 0,
+            "content": content,
+        });
         serde_json::from_value::<Block>(block).unwrap()
     };
     let mut shared = block(3, &[]);
     let share = json!([{ "operation": { "custody": { "share": { "with": "Org04" } } } }]);
     shared.content = serde_json::from_value(share).unwrap();
     let blocks = [block(1, &["Org02"]), block(2, &["Org02", "Org03"]), shared];
-    let first = |own: u8| first_private_of(&format!("Org0{own}").parse().unwrap(), &blocks).map(Height::get);
+    let first = |own: u8| {
+        first_private_of(&format!("Org0{own}").parse().unwrap(), &blocks).map(Height::get)
+    };
     assert_eq!([1, 2, 3, 4].map(first), [None, Some(1), Some(2), Some(3)]);
 }
 
@@ -186,5 +236,8 @@ fn export_takes_the_longest_page_of_a_node() {
 fn ending_of_another_format_is_warned_of() {
     let misfit = |format: Format, out: &str| format.misfit(out.as_ref());
     assert!(misfit(Format::Jsonl, "all.XLSX").unwrap().ends_with("use --format xlsx"));
-    assert_eq!([misfit(Format::Spreadsheet, "all.csv"), misfit(Format::Jsonl, "all")], [None, None]);
+    assert_eq!(
+        [misfit(Format::Spreadsheet, "all.csv"), misfit(Format::Jsonl, "all")],
+        [None, None]
+    );
 }

@@ -12,9 +12,14 @@ fn schema() -> Fields {
     let day = json!({"type": "string", "format": "date"});
     Fields::of(&json!({
         "properties": {
-            "id": {"type": "string"}, "content": {"type": "string"}, "@note": {"type": ["string", "null"]},
+            "id": {"type": "string"}, "content": {"type": "string"}, "@note": {
+                "type": ["string", "null"],
+            },
             "created": {"type": "number"}, "open": {"type": ["boolean", "null"]}, "day": day,
-            "at": {"type": "string", "format": "date-time"}, "lots": list(json!({"type": "string"})),
+            "at": {
+                "type": "string",
+                "format": "date-time",
+            }, "lots": list(json!({"type": "string"})),
             "weights": list(json!({"type": "number"})), "days": list(day), "mixed": list(json!({})),
             "to": {"type": "object"}, "any": {}, "side": {"enum": ["buy", "sell"]},
         },
@@ -24,9 +29,9 @@ fn schema() -> Fields {
 
 fn text() -> impl Strategy<Value = Value> + Clone {
     let pieces = vec![
-        "=1+1", "=\"", "\"", "'", "007", "1,5", "1.234", "-", "+", "@", ";", ",", " ", "\t", "\n", "\r", "\0", "null",
-        "true", "TRUE", "[", "]", "{}", "Total", "1/2/2024", "_x0041_", "<&", "\\", "é", "\u{a0}", "\u{feff}",
-        "\u{ffff}",
+        "=1+1", "=\"", "\"", "'", "007", "1,5", "1.234", "-", "+", "@", ";", ",", " ", "\t", "\n",
+        "\r", "\0", "null", "true", "TRUE", "[", "]", "{}", "Total", "1/2/2024", "_x0041_", "<&",
+        "\\", "é", "\u{a0}", "\u{feff}", "\u{ffff}",
     ];
     let piece = prop_oneof![8 => select(pieces).prop_map(String::from), 1 => any::<char>().prop_map(String::from)];
     vec(piece, 0..4).prop_map(|pieces| pieces.concat().into())
@@ -49,9 +54,13 @@ fn day() -> impl Strategy<Value = String> + Clone {
 }
 
 fn json() -> BoxedStrategy<Value> {
-    let plain = prop_oneof![Just(Value::Null), any::<bool>().prop_map(Value::from), number(), text()];
+    let plain =
+        prop_oneof![Just(Value::Null), any::<bool>().prop_map(Value::from), number(), text()];
     let nested = plain.prop_recursive(2, 6, 3, |inner| {
-        prop_oneof![vec(inner.clone(), 0..3).prop_map(Value::from), inner.prop_map(|value| json!({"a;=": value}))]
+        prop_oneof![
+            vec(inner.clone(), 0..3).prop_map(Value::from),
+            inner.prop_map(|value| json!({"a;=": value}))
+        ]
     });
     nested.boxed()
 }
@@ -75,8 +84,10 @@ fn record() -> impl Strategy<Value = Value> {
         ("any", json()),
         ("side", Just(json!("buy")).boxed()),
     ];
-    let members = optional.map(|(name, value)| option::of(value.prop_map(move |value| (name, value))));
-    (text(), members).prop_map(|(id, members)| members.into_iter().flatten().chain([("id", id)]).collect())
+    let members =
+        optional.map(|(name, value)| option::of(value.prop_map(move |value| (name, value))));
+    (text(), members)
+        .prop_map(|(id, members)| members.into_iter().flatten().chain([("id", id)]).collect())
 }
 
 /// The records of a file, as text: only that tells `27.0` from `27` and `-0.0` from `0.0`.
@@ -88,7 +99,11 @@ fn loaded(path: &Path, format: Format, schema: Fields) -> String {
     };
     let options = Options { schema: Some(schema), ..Options::default() };
     let (layout, _) = look(&mut Cursor::new(&bytes), "f", format, &options).unwrap();
-    layout.records(Cursor::new(bytes)).map(|record| record.unwrap().value).collect::<Value>().to_string()
+    layout
+        .records(Cursor::new(bytes))
+        .map(|record| record.unwrap().value)
+        .collect::<Value>()
+        .to_string()
 }
 
 proptest! {
@@ -102,7 +117,13 @@ proptest! {
             let out = directory.path().join(format!("found-{format:?}"));
             let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&schema())).unwrap();
             let transaction = json!({"operation": {"record": {"type": "t", "contents": records}}});
-            file.add(json!({"id": "aa", "height": 1, "position": 0, "created": 1_797_847_662_186_u64, "transaction": transaction})).unwrap();
+            file.add(json!({
+                "id": "aa",
+                "height": 1,
+                "position": 0,
+                "created": 1_797_847_662_186_u64,
+                "transaction": transaction,
+            })).unwrap();
             file.finish().unwrap();
             prop_assert_eq!(loaded(&out, format, schema()), json!(records).to_string(), "{:?}", format);
 
@@ -126,9 +147,19 @@ fn usual_values_are_written_plainly() {
     let out = directory.path().join("t.csv");
     let columns = ["id", "lots", "content", "@note", "day", "any"].map(String::from).into();
     let mut file = TableFile::begin(&out, Format::Csv, schema(), columns).unwrap();
-    file.add(&json!({"id": "007", "lots": ["L-1", "L-2"], "@note": "=1", "day": "2024-01-31", "any": "x"})).unwrap();
+    file.add(&json!({
+        "id": "007",
+        "lots": ["L-1", "L-2"],
+        "@note": "=1",
+        "day": "2024-01-31",
+        "any": "x",
+    }))
+    .unwrap();
     file.finish().unwrap();
-    assert_eq!(fs::read_to_string(out).unwrap(), "id,lots,content,@note,day,any\n007,\"L-1, L-2\",,=1,2024-01-31,x\n");
+    assert_eq!(
+        fs::read_to_string(out).unwrap(),
+        "id,lots,content,@note,day,any\n007,\"L-1, L-2\",,=1,2024-01-31,x\n"
+    );
 }
 
 #[test]
@@ -137,25 +168,40 @@ fn exported_lines_load_as_the_same_json() {
         "price": {"type": "number", "x-unit": "/currency"}, "note": {"type": "string"},
         "exact": {"type": "string", "format": "decimal"},
     }});
-    let properties = json!({"no": {"type": "string"}, "currency": {"type": "string"}, "lines": {"items": line}});
-    let fields = Fields::of(&json!({"properties": properties})).with_key(vec!["no".into()]).with_lines("").unwrap();
+    let properties =
+        json!({"no": {"type": "string"}, "currency": {"type": "string"}, "lines": {"items": line}});
+    let fields = Fields::of(&json!({"properties": properties}))
+        .with_key(vec!["no".into()])
+        .with_lines("")
+        .unwrap();
     let lines = json!([
-        {"price": 2.5, "note": ""}, {"price": 101.125, "exact": "1.00000000000000000010"}, {"price": u64::MAX},
+        {"price": 2.5, "note": ""}, {
+            "price": 101.125,
+            "exact": "1.00000000000000000010",
+        }, {"price": u64::MAX},
         {"price": 0.1 + 0.2, "note": "=1"}, {"price": -1e300}, {"price": 1e-20}, {"price": 7},
     ]);
     // Two revisions, or two owners, have the same key.
     let invoice = json!({"no": "A", "currency": "EUR", "lines": lines});
-    let (records, directory) = ([invoice.clone(), invoice, json!({"no": "B"})], tempfile::tempdir().unwrap());
+    let (records, directory) =
+        ([invoice.clone(), invoice, json!({"no": "B"})], tempfile::tempdir().unwrap());
     for format in [Format::Csv, Format::Spreadsheet, Format::Xlsx] {
         let out = directory.path().join(format!("found-{format:?}"));
         let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&fields)).unwrap();
         let transaction = json!({"operation": {"record": {"type": "t", "contents": records}}});
-        file.add(json!({"id": "aa", "height": 1, "position": 0, "created": 5_000, "transaction": transaction}))
-            .unwrap();
+        file.add(json!({
+            "id": "aa",
+            "height": 1,
+            "position": 0,
+            "created": 5_000,
+            "transaction": transaction,
+        }))
+        .unwrap();
         assert_eq!(file.finish().unwrap(), 15);
         assert_eq!(loaded(&out, format, fields.clone()), json!(records).to_string(), "{format:?}");
 
-        let (out, mut rows) = (directory.path().join(format!("listed-{format:?}")), records.clone());
+        let (out, mut rows) =
+            (directory.path().join(format!("listed-{format:?}")), records.clone());
         let columns = [fields.names(), vec![OWNER.into()]].concat();
         let mut file = TableFile::begin(&out, format, fields.clone(), columns).unwrap();
         for (row, owner) in rows.iter_mut().zip(["Org01", "Org02", "Org01"]) {

@@ -12,8 +12,9 @@ use super::{
 use crate::schema::{Field, Fields, Moment, Type};
 
 impl Fields {
-    /// Gives a field of a record the value that a text means for it. The empty text removes the field, or makes a
-    /// required one `null` if it can be. A field within an object is named with dots.
+    /// Gives a field of a record the value that a text means for it. The empty text removes the
+    /// field, or makes a required one `null` if it can be. A field within an object is named with
+    /// dots.
     pub fn assign(&self, record: &mut Value, name: &str, text: &str) -> Result<(), String> {
         let is_there = record.get(name).is_some();
         if !is_there {
@@ -22,10 +23,12 @@ impl Fields {
         let is_whole = is_there || self.names().iter().any(|known| known == name);
         let (within, last) = name.rsplit_once('.').filter(|_| !is_whole).unwrap_or(("", name));
         let within: Vec<String> = within.split_terminator('.').map(Into::into).collect();
-        let field = self.within(&within).into_iter().find(|field| field.name == last).unwrap_or_default();
+        let field =
+            self.within(&within).into_iter().find(|field| field.name == last).unwrap_or_default();
         let empty = (field.is_required && field.shape.is_nullable()).then_some(Value::Null);
         let value = if text.is_empty() { empty } else { read(name, field, text)? };
-        let no_object = || format!("{name:?} is not within an object; give the whole value as JSON");
+        let no_object =
+            || format!("{name:?} is not within an object; give the whole value as JSON");
         let mut object = record.as_object_mut().ok_or_else(no_object)?;
         for step in within {
             if text.is_empty() && !object.contains_key(&step) {
@@ -42,7 +45,12 @@ impl Fields {
     }
 
     /// The same for a text, or for lists and objects that have a text in the place of each value.
-    pub fn assign_cells(&self, record: &mut Value, name: &str, cells: &Value) -> Result<(), String> {
+    pub fn assign_cells(
+        &self,
+        record: &mut Value,
+        name: &str,
+        cells: &Value,
+    ) -> Result<(), String> {
         if let Value::String(text) = cells {
             return self.assign(record, name, text);
         }
@@ -51,8 +59,15 @@ impl Fields {
         self.assign(record, name, &value.unwrap_or_default().to_string())
     }
 
-    /// `path` begins at the `scope`, which is the record or one of its lines. `name` begins at the record.
-    fn read_member(&self, scope: &Scope, path: &[String], name: &str, cells: &Value) -> Result<Option<Value>, String> {
+    /// `path` begins at the `scope`, which is the record or one of its lines. `name` begins at the
+    /// record.
+    fn read_member(
+        &self,
+        scope: &Scope,
+        path: &[String],
+        name: &str,
+        cells: &Value,
+    ) -> Result<Option<Value>, String> {
         self.check_path(name)?;
         let Some((last, within)) = path.split_last() else { return Ok(None) };
         let field = scope.within(within).into_iter().find(|field| field.name == *last);
@@ -72,14 +87,17 @@ impl Fields {
             Value::Array(items) => {
                 let line = self.items(name);
                 let item = Field { shape: field.item, ..Field::default() };
-                let values = items.iter().map(|cells| self.read_cells(&line, &[], name, item.clone(), cells));
+                let values = items
+                    .iter()
+                    .map(|cells| self.read_cells(&line, &[], name, item.clone(), cells));
                 values.collect::<Result<Value, _>>().map(Some)
             }
             Value::Object(members) => {
                 let mut object = Map::new();
                 for (member, cells) in members {
                     let path = Vec::from_iter(path.iter().chain([member]).cloned());
-                    let value = self.read_member(scope, &path, &format!("{name}.{member}"), cells)?;
+                    let value =
+                        self.read_member(scope, &path, &format!("{name}.{member}"), cells)?;
                     object.extend(value.map(|value| (member.clone(), value)));
                 }
                 Ok(Some(object.into()))
@@ -101,10 +119,13 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
     // A table is told of flags for these, which an assignment has not.
     let expected = match shape.moment {
         Some(Moment::Date) => Some("an unambiguous date, such as 2024-01-31"),
-        Some(Moment::DateTime) => Some("a date and a time with its zone, such as 2024-01-31T09:30:00+01:00"),
+        Some(Moment::DateTime) => {
+            Some("a date and a time with its zone, such as 2024-01-31T09:30:00+01:00")
+        }
         Some(Moment::Time) => Some("a time with its zone, such as 09:30:00+01:00"),
         None if shape.is_decimal => Some("a decimal number such as 1250.00"),
-        None => (shape.types == [Type::Number]).then_some("a number that can be stored exactly, such as 1234.5"),
+        None => (shape.types == [Type::Number])
+            .then_some("a number that can be stored exactly, such as 1234.5"),
     };
     let column = Column {
         heading: name.into(),
@@ -119,7 +140,9 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
     };
     column.value(&Cell::Spelled(text.into())).map_err(|why| match expected {
         _ if why.ends_with(TOO_LONG) => format!("{name}: {text:?} is not {TOO_LONG}"),
-        Some(expected) if is_list => format!("{name}: {text:?} is not a list with ; between items, each {expected}"),
+        Some(expected) if is_list => {
+            format!("{name}: {text:?} is not a list with ; between items, each {expected}")
+        }
         Some(expected) => format!("{name}: {text:?} is not {expected}"),
         None => why,
     })
@@ -150,7 +173,16 @@ mod tests {
             fields.assign(&mut record, name, text).unwrap();
         }
         let place = json!({"city": "Ulm", "zip": "89073"});
-        assert_eq!(record, json!({"code": "007", "kg": 5.5, "lots": ["1", "2"], "place": place, "day": "2024-01-31"}));
+        assert_eq!(
+            record,
+            json!({
+                "code": "007",
+                "kg": 5.5,
+                "lots": ["1", "2"],
+                "place": place,
+                "day": "2024-01-31",
+            })
+        );
         for (name, text, expected) in [
             ("day", "1/2/2024", "unambiguous date"),
             ("kg", "1,234", "is not a number"),

@@ -11,8 +11,9 @@ use super::{
 };
 use crate::Note;
 
-/// Most numbers whose form is remembered, to find `3.1` and `3.10` in one column. Columns of versions and clauses have
-/// fewer values. Columns of measurements may have more, but need no such check.
+/// Most numbers whose form is remembered, to find `3.1` and `3.10` in one column. Columns of
+/// versions and clauses have fewer values. Columns of measurements may have more, but need no such
+/// check.
 const MAX_SPELLINGS: usize = 1 << 20;
 /// The relative difference up to which a number counts as a sum, because printed sums are rounded.
 const SUM_TOLERANCE: f64 = 1e-6;
@@ -36,14 +37,16 @@ struct Interpretation {
     fraction: Option<Example>,
     /// Whether some fraction cannot be a whole number with a thousands separator.
     is_clear: bool,
-    /// The first cell that, if it is a number, has this sign before its fraction: `41,20`, `1 234,50`.
+    /// The first cell that, if it is a number, has this sign before its fraction: `41,20`,
+    /// `1 234,50`.
     sign: Option<Example>,
     /// The sum of its numbers and amounts, to recognise a total below them.
     sum: f64,
 }
 
 impl Interpretation {
-    /// Adds what is no plain number, if it `seems` one. Identifiers such as `007` do not, and no total sums them up.
+    /// Adds what is no plain number, if it `seems` one. Identifiers such as `007` do not, and no
+    /// total sums them up.
     fn add_amount(&mut self, text: &str, decimal: Decimal, seems: bool) {
         self.sum += seems.then(|| amount_in(text, decimal)).flatten().unwrap_or_default();
     }
@@ -102,7 +105,14 @@ impl Spellings {
 }
 
 impl Evidence {
-    pub fn see(&mut self, cell: &Cell, name: &str, line: u64, at: usize, spellings: &mut Spellings) {
+    pub fn see(
+        &mut self,
+        cell: &Cell,
+        name: &str,
+        line: u64,
+        at: usize,
+        spellings: &mut Spellings,
+    ) {
         if cell.is_blank() {
             return;
         }
@@ -114,12 +124,14 @@ impl Evidence {
         if self.filled <= COMPARED_WITH_HEADING {
             let text = cell.text();
             let parts: Vec<_> = text.trim().split(['.', ' ']).map(str::len).take(3).collect();
-            self.has_dotted_date |=
-                pattern(&text).take(5).eq("9.9.9".chars()) && matches!(parts[..], [1 | 2, 1 | 2, 4] | [2, 2, 2]);
+            self.has_dotted_date |= pattern(&text).take(5).eq("9.9.9".chars())
+                && matches!(parts[..], [1 | 2, 1 | 2, 4] | [2, 2, 2]);
             self.first.dates += u64::from(cell.is_date());
-            self.first.amounts += u64::from(Digits::of(text.trim()).is_some() || number::seems(text.trim()));
-            self.first.patterned +=
-                u64::from(pattern(name).any(|sign| sign == '9') && pattern(name).eq(pattern(&text)));
+            self.first.amounts +=
+                u64::from(Digits::of(text.trim()).is_some() || number::seems(text.trim()));
+            self.first.patterned += u64::from(
+                pattern(name).any(|sign| sign == '9') && pattern(name).eq(pattern(&text)),
+            );
         }
         match cell {
             Cell::Number(number) => {
@@ -150,10 +162,13 @@ impl Evidence {
             return self.see_other(text, line);
         };
         self.has_hundreds |= digits.places() == 0 && trimmed.trim_start_matches('-').len() == 3;
-        self.has_padded_fraction |=
-            digits.decimal() == Some(Decimal::Point) && digits.may_be_grouped() && trimmed.ends_with('0');
+        self.has_padded_fraction |= digits.decimal() == Some(Decimal::Point)
+            && digits.may_be_grouped()
+            && trimmed.ends_with('0');
         let mut value = None;
-        for (decimal, reading) in [(Decimal::Point, &mut self.point), (Decimal::Comma, &mut self.comma)] {
+        for (decimal, reading) in
+            [(Decimal::Point, &mut self.point), (Decimal::Comma, &mut self.comma)]
+        {
             let Some(number) = number::plain(trimmed, decimal) else {
                 reading.other.get_or_insert_with(seen);
                 reading.add_amount(trimmed, decimal, seems);
@@ -171,7 +186,9 @@ impl Evidence {
         if self.respelled.is_none() && spellings.differs(at, value, digits.places()) {
             self.respelled = Some(seen());
         }
-        if self.listed.is_none() && digits.beside().is_some_and(|(value, places)| spellings.has(at, value, places)) {
+        if self.listed.is_none()
+            && digits.beside().is_some_and(|(value, places)| spellings.has(at, value, places))
+        {
             self.listed = Some(seen());
         }
     }
@@ -185,16 +202,22 @@ impl Evidence {
     /// Whether the sum of the column is this many times the number in a cell.
     pub fn has_sum(&self, cell: &Cell, times: f64) -> bool {
         [Decimal::Point, Decimal::Comma].into_iter().any(|decimal| {
-            let value =
-                if let Cell::Number(number) = cell { number.as_f64() } else { amount_in(&cell.text(), decimal) };
-            let is_near = |value: f64| (times * value - self.reading(decimal).sum).abs() <= SUM_TOLERANCE * value.abs();
+            let value = if let Cell::Number(number) = cell {
+                number.as_f64()
+            } else {
+                amount_in(&cell.text(), decimal)
+            };
+            let is_near = |value: f64| {
+                (times * value - self.reading(decimal).sum).abs() <= SUM_TOLERANCE * value.abs()
+            };
             // With the other sign, the column has no numbers, or other ones.
-            self.reading(decimal.other()).sign.is_none() && value.is_some_and(|value| value != 0.0 && is_near(value))
+            self.reading(decimal.other()).sign.is_none()
+                && value.is_some_and(|value| value != 0.0 && is_near(value))
         })
     }
 
-    /// Whether it suggests that points separate thousands. Countries with points in dates mostly write so, and a program
-    /// that writes 1.25 as `1.250` would write 980 as `980.000`.
+    /// Whether it suggests that points separate thousands. Countries with points in dates mostly
+    /// write so, and a program that writes 1.25 as `1.250` would write 980 as `980.000`.
     pub fn suggests_grouping(&self) -> bool {
         self.has_dotted_date || (self.has_hundreds && self.has_padded_fraction)
     }
@@ -247,8 +270,9 @@ impl Evidence {
         }
     }
 
-    /// A fraction that has this decimal sign, and whether it can have no other meaning. `None` if some cell contradicts
-    /// the sign. In a column that is known to hold numbers, only a fraction with the other sign does.
+    /// A fraction that has this decimal sign, and whether it can have no other meaning. `None` if
+    /// some cell contradicts the sign. In a column that is known to hold numbers, only a fraction
+    /// with the other sign does.
     pub fn speaks_for(&self, decimal: Decimal, holds_numbers: bool) -> Option<(&Example, bool)> {
         let reading = self.reading(decimal);
         let is_contradicted = match holds_numbers {
@@ -264,11 +288,13 @@ impl Evidence {
     pub fn decide(&self, name: &str, decimal: Option<Decimal>) -> (Kind, Option<Note>) {
         let reading = self.reading(decimal.unwrap_or(Decimal::Point));
         let other = reading.other.as_ref().map(|first| match &self.comma.other {
-            // Each cell has a decimal comma. The one that is no plain number tells more than the first one.
+            // Each cell has a decimal comma. The one that is no plain number tells more than the
+            // first one.
             Some(other) if decimal.is_none() && self.is_of(Decimal::Comma) => (other, ""),
             _ => (first, ""),
         });
-        let respelled = || Some((self.respelled.as_ref()?, ", a number that is written differently above"));
+        let respelled =
+            || Some((self.respelled.as_ref()?, ", a number that is written differently above"));
         let listed = || Some((self.listed.as_ref()?, ", as in a list of clauses or versions"));
         let decider = other.or_else(respelled).or_else(listed);
         let found = match decider {
@@ -277,11 +303,8 @@ impl Evidence {
             _ => Kind::Text,
         };
         let surprises = reading.numbers > 0 || self.seeming == self.filled;
-        let note = decider.filter(|_| found == Kind::Text && surprises).map(|(seen, why)| Note::Text {
-            column: name.into(),
-            line: seen.line,
-            cell: seen.text.clone(),
-            why,
+        let note = decider.filter(|_| found == Kind::Text && surprises).map(|(seen, why)| {
+            Note::Text { column: name.into(), line: seen.line, cell: seen.text.clone(), why }
         });
         (found, note)
     }

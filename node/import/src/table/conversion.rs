@@ -1,7 +1,9 @@
-//! Turns the cells of a column into values, and the values of a field into cells that give them back.
+//! Turns the cells of a column into values, and the values of a field into cells that give them
+//! back.
 //!
-//! A cell cannot tell a missing text from an empty one, or `null` from `"null"`. So in an export of a type an empty cell
-//! is a missing field, and whatever would not come back from plain text is written as JSON.
+//! A cell cannot tell a missing text from an empty one, or `null` from `"null"`. So in an export of
+//! a type an empty cell is a missing field, and whatever would not come back from plain text is
+//! written as JSON.
 
 use serde_json::{Number, Value};
 
@@ -17,8 +19,10 @@ use crate::{
 };
 
 /// What spreadsheet programs write for booleans, in common languages.
-const TRUE: &str = "TRUE WAHR VRAI VERDADERO VERDADEIRO VERO WAAR SANT SAND SANN TOSI PRAWDA PRAVDA IGAZ DOĞRU ИСТИНА";
-const FALSE: &str = "FALSE FALSCH FAUX FALSO ONWAAR FALSKT FALSK USANN EPÄTOSI FAŁSZ NEPRAVDA HAMIS YANLIŞ ЛОЖЬ";
+const TRUE: &str = "TRUE WAHR VRAI VERDADERO VERDADEIRO VERO WAAR SANT SAND SANN TOSI PRAWDA \
+                    PRAVDA IGAZ DOĞRU ИСТИНА";
+const FALSE: &str =
+    "FALSE FALSCH FAUX FALSO ONWAAR FALSKT FALSK USANN EPÄTOSI FAŁSZ NEPRAVDA HAMIS YANLIŞ ЛОЖЬ";
 /// What people and databases write for them.
 const YES: &str = "YES Y T 1 ON JA J OUI SI SÍ SÌ SIM TAK ANO IGEN KYLLÄ EVET ДА";
 const NO: &str = "NO N F 0 OFF NEIN NON NEE NEJ NEI NÃO NIE NE NEM EI HAYIR НЕТ";
@@ -26,10 +30,10 @@ const NO: &str = "NO N F 0 OFF NEIN NON NEE NEJ NEI NÃO NIE NE NEM EI HAYIR Н�
 const FIRST_ROUNDED: f64 = 1e15;
 /// From here on, a workbook cannot store every integer.
 const FIRST_INEXACT: f64 = 9_007_199_254_740_992.0;
-const UNRELIABLE: &str = "reliable: a spreadsheet keeps only 15 digits of a number; use ROUND in its formula, or format \
-                          the column as text and enter it again";
-pub const TOO_LONG: &str =
-    "a number that can be stored exactly; to keep all its digits, make the field a string with `format: decimal`";
+const UNRELIABLE: &str = "reliable: a spreadsheet keeps only 15 digits of a number; use ROUND in \
+                          its formula, or format the column as text and enter it again";
+pub const TOO_LONG: &str = "a number that can be stored exactly; to keep all its digits, make the \
+                            field a string with `format: decimal`";
 
 /// The type of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +70,8 @@ pub struct Column {
     pub heading: String,
     pub target: Target,
     pub kind: Kind,
-    /// Whether the type was given. Then numbers may have thousands separators, signs and leading zeros.
+    /// Whether the type was given. Then numbers may have thousands separators, signs and leading
+    /// zeros.
     pub is_said: bool,
     pub is_exported: bool,
     /// Whether its texts are read like numbers, and stored as plain decimal text.
@@ -81,7 +86,8 @@ impl Column {
     }
 
     pub fn has_numbers(&self) -> bool {
-        let has_items = self.target.field.as_ref().is_some_and(|field| field.item.types == [Type::Number]);
+        let has_items =
+            self.target.field.as_ref().is_some_and(|field| field.item.types == [Type::Number]);
         self.kind == Kind::Number || self.has_decimals || has_items
     }
 
@@ -94,7 +100,9 @@ impl Column {
     /// Whether the number in a workbook may differ from the one that was entered, or is shown.
     fn is_unreliable(&self, number: &Number, kind: Kind) -> bool {
         let size = number.as_f64().unwrap_or_default().abs();
-        let must_be_exact = self.has_decimals || self.unit().is_some() || (!number.is_f64() && size >= FIRST_INEXACT);
+        let must_be_exact = self.has_decimals
+            || self.unit().is_some()
+            || (!number.is_f64() && size >= FIRST_INEXACT);
         (kind == Kind::Text && size >= FIRST_ROUNDED)
             || (must_be_exact && !number::fits_spreadsheet(&number::written_out(number)))
     }
@@ -102,20 +110,29 @@ impl Column {
     /// Converts a cell. `None` if the record lacks the field.
     pub fn value(&self, cell: &Cell) -> Result<Option<Value>, String> {
         let (field, text) = (self.target.field.as_ref(), cell.text());
-        let is_text = self.kind == Kind::Text && field.is_none_or(|field| field.shape.moment.is_none());
+        let is_text =
+            self.kind == Kind::Text && field.is_none_or(|field| field.shape.moment.is_none());
         if text.is_empty() || (cell.is_blank() && !is_text) {
-            return Ok((is_text && self.has_empty_texts() && !self.has_empty_nulls()).then(|| text.into()));
+            return Ok(
+                (is_text && self.has_empty_texts() && !self.has_empty_nulls()).then(|| text.into())
+            );
         }
-        // Without its own columns an export is not recognised, but `""` still means no more than it did.
+        // Without its own columns an export is not recognised, but `""` still means no more than it
+        // did.
         let may_be_quoted = self.is_exported || (field.is_some() && text == "\"\"");
         if may_be_quoted && let Some(quoted) = quoted(&text) {
             return Ok(Some(quoted));
         }
-        if text == "null" && field.is_some_and(|field| field.shape.takes_null) && (self.is_exported || !is_text) {
+        if text == "null"
+            && field.is_some_and(|field| field.shape.takes_null)
+            && (self.is_exported || !is_text)
+        {
             return Ok(Some(Value::Null));
         }
         let value = match field {
-            Some(field) if self.kind == Kind::Json && field.shape.types == [Type::List] => self.list(cell, &field.item),
+            Some(field) if self.kind == Kind::Json && field.shape.types == [Type::List] => {
+                self.list(cell, &field.item)
+            }
             _ => self.single(cell, self.kind, field.map(|field| &field.shape)),
         };
         match value? {
@@ -126,7 +143,8 @@ impl Column {
         }
     }
 
-    /// Whether an empty cell is `null`. In an export, it stands for the empty text where there can be one.
+    /// Whether an empty cell is `null`. In an export, it stands for the empty text where there can
+    /// be one.
     pub fn has_empty_nulls(&self) -> bool {
         self.target.field.as_ref().is_some_and(|Field { is_required, shape, .. }| {
             *is_required && shape.is_nullable() && !(self.is_exported && shape.takes_empty_text)
@@ -136,7 +154,8 @@ impl Column {
     /// Whether an empty cell is the empty text.
     fn has_empty_texts(&self) -> bool {
         let omits = self.is_exported || self.target.is_line;
-        let is_wanted = |field: &Field| field.shape.takes_empty_text && (field.is_required || !omits);
+        let is_wanted =
+            |field: &Field| field.shape.takes_empty_text && (field.is_required || !omits);
         // An empty cell makes no object.
         self.target.own_path().len() == 1 && self.target.field.as_ref().is_none_or(is_wanted)
     }
@@ -144,7 +163,9 @@ impl Column {
     fn single(&self, cell: &Cell, kind: Kind, shape: Option<&Shape>) -> Result<Value, String> {
         let text = cell.text();
         let value = match (kind, cell, shape.and_then(|shape| shape.moment)) {
-            (Kind::Text, _, Some(moment)) => self.calendar.read(text.trim(), moment).map(Value::from),
+            (Kind::Text, _, Some(moment)) => {
+                self.calendar.read(text.trim(), moment).map(Value::from)
+            }
             (_, Cell::Number(number), _) if self.is_unreliable(number, kind) => Err(UNRELIABLE),
             (Kind::Text, ..) if self.has_decimals && !cell.is_blank() => self.decimal_text(cell),
             (Kind::Text, ..) => return Ok(text.into()),
@@ -153,8 +174,12 @@ impl Column {
             (Kind::Boolean, ..) => truth(&text).map(Value::Bool).ok_or("true or false"),
             (Kind::Json, ..) => match exact::parse(text.as_bytes()) {
                 Ok(value) => Ok(value),
-                Err(_) if shape.is_none_or(|shape| shape.types.contains(&Type::Text)) => return Ok(text.into()),
-                Err(error) => return Err(format!("{text:?} in column {:?}: {error}", self.heading)),
+                Err(_) if shape.is_none_or(|shape| shape.types.contains(&Type::Text)) => {
+                    return Ok(text.into());
+                }
+                Err(error) => {
+                    return Err(format!("{text:?} in column {:?}: {error}", self.heading));
+                }
             },
         };
         value.map_err(|expected| self.refusal(&text, expected))
@@ -180,13 +205,18 @@ impl Column {
             true => number::known(text, self.decimal),
             false => number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point)),
         };
-        number.map(Value::Number).ok_or_else(|| match (text.parse::<f64>().is_ok(), is_number(text)) {
-            _ if number::is_too_long(text, self.decimal) => TOO_LONG,
-            (true, true) => "a number that can be stored exactly; use --decimal to set the decimal separator",
-            (true, false) => "a number that can be stored exactly",
-            (false, true) => "a number; use --decimal to set the decimal separator",
-            (false, false) if has_unit(text) => self.advice_on_unit(),
-            (false, false) => "a number",
+        number.map(Value::Number).ok_or_else(|| {
+            match (text.parse::<f64>().is_ok(), is_number(text)) {
+                _ if number::is_too_long(text, self.decimal) => TOO_LONG,
+                (true, true) => {
+                    "a number that can be stored exactly; use --decimal to set the decimal \
+                     separator"
+                }
+                (true, false) => "a number that can be stored exactly",
+                (false, true) => "a number; use --decimal to set the decimal separator",
+                (false, false) if has_unit(text) => self.advice_on_unit(),
+                (false, false) => "a number",
+            }
         })
     }
 
@@ -195,7 +225,9 @@ impl Column {
         let plain = match cell {
             Cell::Number(number) => Some(number::written_out(number)),
             // An export has these texts as they are stored, whatever decimal sign its numbers have.
-            _ if self.is_exported && number::decimal_text(&text, Some(Decimal::Point)).as_ref() == Some(&text) => {
+            _ if self.is_exported
+                && number::decimal_text(&text, Some(Decimal::Point)).as_ref() == Some(&text) =>
+            {
                 return Ok(text.into());
             }
             // An assignment has no table that tells what `1,234` means.
@@ -217,12 +249,19 @@ impl Column {
                 .map_err(|error| format!("{text:?} in column {:?}: {error}", self.heading));
         }
         let amount = self.without_unit(text);
-        let is_one = (kind == Kind::Number || self.has_decimals) && amount.contains(',') && is_number(amount);
+        let is_one = (kind == Kind::Number || self.has_decimals)
+            && amount.contains(',')
+            && is_number(amount);
         let items = match (cell, self.decimal) {
             (Cell::Number(_), _) => vec![cell.clone()],
             (_, Some(Decimal::Comma)) if is_one => vec![cell.clone()],
-            (_, decimal) if is_one && (decimal.is_none() || number::known(amount, decimal).is_some()) => {
-                return Err(self.refusal(text, "clearly one number or several; write 1; 5 or [1.5], or use --decimal"));
+            (_, decimal)
+                if is_one && (decimal.is_none() || number::known(amount, decimal).is_some()) =>
+            {
+                return Err(self.refusal(
+                    text,
+                    "clearly one number or several; write 1; 5 or [1.5], or use --decimal",
+                ));
             }
             _ => items(text, item).map(|item| Cell::Spelled(item.into())).collect(),
         };
@@ -239,12 +278,15 @@ fn truth(text: &str) -> Option<bool> {
 }
 
 fn is_number(text: &str) -> bool {
-    [Decimal::Point, Decimal::Comma].into_iter().any(|sign| number::known(text, Some(sign)).is_some())
+    [Decimal::Point, Decimal::Comma]
+        .into_iter()
+        .any(|sign| number::known(text, Some(sign)).is_some())
 }
 
-const OTHER_UNIT: &str = "an amount in the unit of its field; convert it, and write only the number";
-const WITHOUT_UNIT: &str =
-    "a number; remove the currency or unit, or move it to its own column, or give the field an x-unit";
+const OTHER_UNIT: &str =
+    "an amount in the unit of its field; convert it, and write only the number";
+const WITHOUT_UNIT: &str = "a number; remove the currency or unit, or move it to its own column, \
+                            or give the field an x-unit";
 
 /// Whether a text is a number with a currency code or a unit: `12,50 EUR`, `USD 5`, `3 %`.
 fn has_unit(text: &str) -> bool {
@@ -257,7 +299,8 @@ fn quoted(text: &str) -> Option<Value> {
     text.starts_with('"').then(|| serde_json::from_str(text).ok()).flatten()
 }
 
-/// The items of a list. Only the strongest separator counts, so that items may have the weaker ones.
+/// The items of a list. Only the strongest separator counts, so that items may have the weaker
+/// ones.
 pub fn items<'a>(text: &'a str, item: &Shape) -> impl Iterator<Item = &'a str> + use<'a> {
     // Numbers may have a decimal comma, and a single object has commas of its own.
     let commas: &[&str] = match item.types[..] {
@@ -266,7 +309,11 @@ pub fn items<'a>(text: &'a str, item: &Shape) -> impl Iterator<Item = &'a str> +
         [Type::Object] => &[],
         _ => &[","],
     };
-    let separator = ["\n", ";"].iter().chain(commas).find(|separator| text.contains(**separator)).unwrap_or(&"\n");
+    let separator = ["\n", ";"]
+        .iter()
+        .chain(commas)
+        .find(|separator| text.contains(**separator))
+        .unwrap_or(&"\n");
     text.split(*separator).map(str::trim).filter(|item| !item.is_empty())
 }
 
@@ -285,8 +332,16 @@ impl CellWriter {
         let target = Target { path, field: Some(field.clone()), is_line: list.is_some() };
         let (heading, kind) = (target.name(), Kind::of(&field.shape, true).unwrap_or(Kind::Json));
         let (calendar, decimal) = (Calendar::default(), None);
-        let column =
-            Column { heading, target, kind, is_said: true, is_exported: true, has_decimals, decimal, calendar };
+        let column = Column {
+            heading,
+            target,
+            kind,
+            is_said: true,
+            is_exported: true,
+            has_decimals,
+            decimal,
+            calendar,
+        };
         Self { field, column }
     }
 
@@ -302,10 +357,13 @@ impl CellWriter {
         self.column.target.is_line
     }
 
-    /// The fewest decimals of its number in this item of a record. `None` if the field is not an amount.
+    /// The fewest decimals of its number in this item of a record. `None` if the field is not an
+    /// amount.
     pub fn places(&self, item: &Value, record: &Value) -> Option<usize> {
         let (unit, places) = (self.column.unit(), self.field.shape.places);
-        let of_currency = || unit.and_then(|unit| currency::unit_in(unit, item, record)).map_or(0, currency::places);
+        let of_currency = || {
+            unit.and_then(|unit| currency::unit_in(unit, item, record)).map_or(0, currency::places)
+        };
         (self.kind() == Kind::Number && (unit.is_some() || places > Some(0)))
             .then(|| places.unwrap_or_else(of_currency))
     }
@@ -322,14 +380,16 @@ impl CellWriter {
         Some(format!("{whole}.{fraction:0<places$}").trim_end_matches('.').into())
     }
 
-    /// The cell for a value: a number, a boolean, a text, or `null` for an empty one. A text that `is_safe` refuses is
-    /// written in a way that no spreadsheet runs.
+    /// The cell for a value: a number, a boolean, a text, or `null` for an empty one. A text that
+    /// `is_safe` refuses is written in a way that no spreadsheet runs.
     pub fn cell(&self, value: Option<&Value>, is_safe: impl Fn(&str) -> bool) -> Value {
         let Some(value) = value else { return Value::Null };
         let text_of = |value: &Value| value.as_str().map_or_else(|| value.to_string(), Into::into);
         let plain = match value {
             Value::Number(_) | Value::Bool(_) => return value.clone(),
-            Value::Array(items) if !items.iter().any(|item| item.is_array() || item.is_object()) => {
+            Value::Array(items)
+                if !items.iter().any(|item| item.is_array() || item.is_object()) =>
+            {
                 items.iter().map(text_of).collect::<Vec<_>>().join(", ")
             }
             _ => text_of(value),
@@ -340,7 +400,10 @@ impl CellWriter {
             && !plain.contains(|letter: char| letter.is_control() && letter != '\n');
         if is_kept
             && is_safe(&plain)
-            && self.column.value(&Cell::Text(plain.clone())).is_ok_and(|read| read.as_ref() == Some(value))
+            && self
+                .column
+                .value(&Cell::Text(plain.clone()))
+                .is_ok_and(|read| read.as_ref() == Some(value))
         {
             return plain.into();
         }

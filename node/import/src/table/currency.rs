@@ -1,5 +1,5 @@
-//! The currencies of amounts. A number does not keep its currency, so a column may have only one, or that
-//! of its field.
+//! The currencies of amounts. A number does not keep its currency, so a column may have only one,
+//! or that of its field.
 
 pub use minidlt_client_core::currency::places;
 use serde_json::Value;
@@ -9,13 +9,16 @@ use super::TableRow;
 /// The signs that may stand beside an amount.
 pub const SIGNS: [char; 5] = ['$', '€', '£', '¥', '₹'];
 /// The codes that are told from units in a number format. The first are those of [`SIGNS`].
-const CODES: [&str; 14] =
-    ["USD", "EUR", "GBP", "JPY", "INR", "CHF", "CNY", "CAD", "AUD", "SEK", "NOK", "DKK", "PLN", "CZK"];
+const CODES: [&str; 14] = [
+    "USD", "EUR", "GBP", "JPY", "INR", "CHF", "CNY", "CAD", "AUD", "SEK", "NOK", "DKK", "PLN",
+    "CZK",
+];
 /// What a column is called that has the currency of each row.
-const HEADINGS: [&str; 9] = ["currency", "ccy", "währung", "devise", "moneda", "moeda", "divisa", "valuta", "waluta"];
+const HEADINGS: [&str; 9] =
+    ["currency", "ccy", "währung", "devise", "moneda", "moeda", "divisa", "valuta", "waluta"];
 
-const DOLLARS: &str = "USD CAD AUD NZD SGD HKD TWD MXN BRL ARS CLP COP UYU DOP CUP NIO MOP CVE TOP WST BBD BMD BND BSD \
-    BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD";
+const DOLLARS: &str = "USD CAD AUD NZD SGD HKD TWD MXN BRL ARS CLP COP UYU DOP CUP NIO MOP CVE TOP \
+                       WST BBD BMD BND BSD BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD";
 /// Symbols, each with the currencies that it can stand for.
 const SYMBOLS: [(&str, &str); 8] = [
     ("$", DOLLARS),
@@ -30,12 +33,13 @@ const SYMBOLS: [(&str, &str); 8] = [
 
 /// What an `x-unit` means for an amount in this item of a record.
 pub fn unit_in<'a>(unit: &'a str, item: &'a Value, record: &'a Value) -> Option<&'a str> {
-    let within = |object: &'a Value| object.pointer(unit)?.as_str().filter(|found| !found.is_empty());
+    let within =
+        |object: &'a Value| object.pointer(unit)?.as_str().filter(|found| !found.is_empty());
     if unit.starts_with('/') { within(item).or_else(|| within(record)) } else { Some(unit) }
 }
 
-/// An amount without the unit before or after it: `12.50 USD`, `USD 12.50`, `5 kg`. If another field has the unit, any
-/// code is removed, and [`contradiction`] must check it.
+/// An amount without the unit before or after it: `12.50 USD`, `USD 12.50`, `5 kg`. If another
+/// field has the unit, any code is removed, and [`contradiction`] must check it.
 pub fn without_unit<'a>(text: &'a str, unit: &str) -> Option<&'a str> {
     let text = text.trim();
     let shown = if unit.starts_with('/') { codes(text).next()? } else { unit };
@@ -54,7 +58,8 @@ fn codes(text: &str) -> impl Iterator<Item = &str> {
     words.filter(|word| word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
 }
 
-/// A currency that a cell shows and its unit does not confirm. The unit may be one such as `EUR/kg`.
+/// A currency that a cell shows and its unit does not confirm. The unit may be one such as
+/// `EUR/kg`.
 pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
     let (text, unit) = (row.cells[at].text(), unit.unwrap_or_default().to_uppercase());
     let fits = |shown: &str| match SYMBOLS.into_iter().find(|(symbol, _)| shown.contains(*symbol)) {
@@ -62,10 +67,19 @@ pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<St
             unit.contains(&symbol.to_uppercase()) || codes.split(' ').any(|one| unit.contains(one))
         }
         // An unknown symbol contradicts nothing, unlike a code.
-        None => code(&unit).contains(shown) || shown.len() != 3 || shown.contains(|it: char| !it.is_ascii_uppercase()),
+        None => {
+            code(&unit).contains(shown)
+                || shown.len() != 3
+                || shown.contains(|it: char| !it.is_ascii_uppercase())
+        }
     };
-    let of_format = row.currencies.iter().filter(|(cell, _)| *cell == at).map(|(_, shown)| shown.as_str());
-    text.matches(SIGNS).chain(codes(&text)).chain(of_format).find(|shown| !fits(shown)).map(Into::into)
+    let of_format =
+        row.currencies.iter().filter(|(cell, _)| *cell == at).map(|(_, shown)| shown.as_str());
+    text.matches(SIGNS)
+        .chain(codes(&text))
+        .chain(of_format)
+        .find(|shown| !fits(shown))
+        .map(Into::into)
 }
 
 pub fn is_code(word: &str) -> bool {
@@ -77,10 +91,13 @@ pub fn is_heading(heading: &str) -> bool {
     HEADINGS.iter().any(|word| heading.contains(word))
 }
 
-/// The currency that a number format shows: `[$€-407]0.00`, `"$"0.00`, `0.00 "CHF"`. `[$-407]` is only a language.
+/// The currency that a number format shows: `[$€-407]0.00`, `"$"0.00`, `0.00 "CHF"`. `[$-407]` is
+/// only a language.
 pub fn of_format(format: &str) -> Option<&str> {
-    let (named, rest) =
-        format.split_once("[$").and_then(|(_, rest)| rest.split_once(['-', ']'])).unwrap_or(("", format));
+    let (named, rest) = format
+        .split_once("[$")
+        .and_then(|(_, rest)| rest.split_once(['-', ']']))
+        .unwrap_or(("", format));
     let code = || CODES.into_iter().find(|code| rest.contains(code));
     let sign = || rest.split(';').next()?.matches(SIGNS).next();
     Some(named).filter(|named| !named.is_empty()).or_else(code).or_else(sign)
@@ -101,13 +118,18 @@ impl Currencies {
     pub fn conflict(&self, column: &str) -> Option<(u64, String)> {
         let [(first, above), (second, line)] = &self.0[..] else { return None };
         let what = format!(
-            "column {column:?} has an amount in {second:?}, but one in {first:?} in line {above}, and a number does not keep \
-             its currency; convert the amounts, or add a column \"currency\""
+            "column {column:?} has an amount in {second:?}, but one in {first:?} in line {above}, \
+             and a number does not keep its currency; convert the amounts, or add a column \
+             \"currency\""
         );
         Some((*line, what))
     }
 }
 
 fn code(currency: &str) -> &str {
-    SIGNS.into_iter().zip(CODES).find(|(sign, _)| currency.chars().eq([*sign])).map_or(currency, |(_, code)| code)
+    SIGNS
+        .into_iter()
+        .zip(CODES)
+        .find(|(sign, _)| currency.chars().eq([*sign]))
+        .map_or(currency, |(_, code)| code)
 }

@@ -18,7 +18,8 @@ const MONTHS: [&str; 12] = [
     "november",
     "december",
 ];
-/// What stands between the numbers of a date. A column may mix the habits of several people, so each has its own order.
+/// What stands between the numbers of a date. A column may mix the habits of several people, so
+/// each has its own order.
 const SIGNS: [char; 3] = ['.', '/', '-'];
 /// Years of two digits from this one on are of the 20th century, as in POSIX.
 const FIRST_SHORT_YEAR: u32 = 69;
@@ -61,7 +62,9 @@ impl FromStr for Offset {
         };
         let is_utc = ["Z", "UTC", "GMT"].iter().any(|name| text.eq_ignore_ascii_case(name));
         let offset = if is_utc { Some("Z".into()) } else { numeric() };
-        offset.map(Self).ok_or_else(|| format!("{text:?} is not a UTC offset; use one such as +01:00, or Z"))
+        offset
+            .map(Self)
+            .ok_or_else(|| format!("{text:?} is not a UTC offset; use one such as +01:00, or Z"))
     }
 }
 
@@ -75,13 +78,19 @@ pub struct Day {
 
 impl Day {
     fn new(year: u32, month: u32, day: u32) -> Option<Self> {
-        ((1..=12).contains(&month) && (1..=days_of(year, month)).contains(&day)).then_some(Self { year, month, day })
+        ((1..=12).contains(&month) && (1..=days_of(year, month)).contains(&day)).then_some(Self {
+            year,
+            month,
+            day,
+        })
     }
 
-    /// The number that a workbook has for a text such as `2024-01-31`. Programs agree on it from March 1900 on.
+    /// The number that a workbook has for a text such as `2024-01-31`. Programs agree on it from
+    /// March 1900 on.
     pub fn serial(text: &str) -> Option<u32> {
         let (written, _) = Written::of(text)?;
-        let Self { year, month, day } = written.read(None).filter(|day| day.text() == text && day.year > 1900)?;
+        let Self { year, month, day } =
+            written.read(None).filter(|day| day.text() == text && day.year > 1900)?;
         let before = year - 1;
         let years = 365 * before + before / 4 - before / 100 + before / 400;
         // 1899-12-30 is day 0.
@@ -95,7 +104,11 @@ impl Day {
 
 fn days_of(year: u32, month: u32) -> u32 {
     match month {
-        2 => 28 + u32::from(year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))),
+        2 => {
+            28 + u32::from(
+                year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400)),
+            )
+        }
         4 | 6 | 9 | 11 => 30,
         _ => 31,
     }
@@ -113,7 +126,9 @@ impl<'a> Written<'a> {
     fn of(text: &'a str) -> Option<(Self, &'a str)> {
         let run = |text: &'a str| {
             let is_number = text.starts_with(|first: char| first.is_ascii_digit());
-            let ends = |sign: char| if is_number { !sign.is_ascii_digit() } else { !sign.is_ascii_alphabetic() };
+            let ends = |sign: char| {
+                if is_number { !sign.is_ascii_digit() } else { !sign.is_ascii_alphabetic() }
+            };
             text.split_at(text.find(ends).unwrap_or(text.len()))
         };
         let next = |text: &'a str| run(text.trim_start_matches(['.', '/', '-', ',', ' ']));
@@ -124,7 +139,8 @@ impl<'a> Written<'a> {
         let sign = SIGNS.iter().position(|sign| rest.starts_with(*sign)).unwrap_or_default();
         let (second, rest) = next(rest);
         let (third, rest) = next(rest);
-        (!first.is_empty() && !third.is_empty()).then_some((Self { parts: [first, second, third], sign }, rest))
+        (!first.is_empty() && !third.is_empty())
+            .then_some((Self { parts: [first, second, third], sign }, rest))
     }
 
     fn has_short_year(&self) -> bool {
@@ -135,11 +151,18 @@ impl<'a> Written<'a> {
     fn read(&self, order: Option<DateOrder>) -> Option<Day> {
         let [first, second, third] = self.parts;
         let year = |text| {
-            let short = || number(text, 2, 2).map(|year| year + if year < FIRST_SHORT_YEAR { 2000 } else { 1900 });
+            let short = || {
+                number(text, 2, 2)
+                    .map(|year| year + if year < FIRST_SHORT_YEAR { 2000 } else { 1900 })
+            };
             number(text, 4, 4).or_else(|| order.and_then(|_| short()))
         };
         let day = |year_text, month: &str, day| {
-            Day::new(year(year_text)?, number(month, 1, 2).or_else(|| month_named(month))?, number(day, 1, 2)?)
+            Day::new(
+                year(year_text)?,
+                number(month, 1, 2).or_else(|| month_named(month))?,
+                number(day, 1, 2)?,
+            )
         };
         let (dmy, mdy) = (day(third, second, first), day(third, first, second));
         match order {
@@ -156,18 +179,24 @@ impl<'a> Written<'a> {
 
 fn month_named(name: &str) -> Option<u32> {
     let name = name.to_ascii_lowercase();
-    (1..).zip(MONTHS).find(|(_, month)| name.len() >= 3 && month.starts_with(&name)).map(|(number, _)| number)
+    (1..)
+        .zip(MONTHS)
+        .find(|(_, month)| name.len() >= 3 && month.starts_with(&name))
+        .map(|(number, _)| number)
 }
 
 /// A number of at least and at most so many digits.
 fn number(text: &str, least: usize, most: usize) -> Option<u32> {
-    let fits = (least..=most).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
+    let fits =
+        (least..=most).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|_| fits)
 }
 
 /// A time as `09:30:00`, and its offset if it has one.
 fn clock(text: &str) -> Option<(String, Option<Offset>)> {
-    let end = text.find(|sign: char| !sign.is_ascii_digit() && sign != ':' && sign != '.').unwrap_or(text.len());
+    let end = text
+        .find(|sign: char| !sign.is_ascii_digit() && sign != ':' && sign != '.')
+        .unwrap_or(text.len());
     let (digits, rest) = (&text[..end], text[end..].trim().to_ascii_uppercase());
     let (hours, digits) = digits.split_once(':')?;
     let (minutes, seconds) = digits.split_once(':').unwrap_or((digits, "00"));
@@ -178,7 +207,8 @@ fn clock(text: &str) -> Option<(String, Option<Offset>)> {
         (hours, _) => (hours, rest.as_str()),
     };
     let is_fraction = !fraction.is_empty() && fraction.bytes().all(|byte| byte.is_ascii_digit());
-    let is_time = hours < 24 && number(minutes, 2, 2)? < 60 && number(whole, 2, 2)? <= 60 && is_fraction;
+    let is_time =
+        hours < 24 && number(minutes, 2, 2)? < 60 && number(whole, 2, 2)? <= 60 && is_fraction;
     let offset = if rest.is_empty() { None } else { Some(rest.parse().ok()?) };
     is_time.then(|| (format!("{hours:02}:{minutes}:{seconds}"), offset))
 }
@@ -203,11 +233,18 @@ impl Calendar {
         };
         let (time, offset) = match time.trim_start_matches([' ', ',', 'T', 't']) {
             "" => ("00:00:00".into(), None),
-            time => clock(time).ok_or(if moment == Moment::Time { TIME } else { "a date, or one with a time" })?,
+            time => clock(time).ok_or(if moment == Moment::Time {
+                TIME
+            } else {
+                "a date, or one with a time"
+            })?,
         };
         let offset = || match offset.as_ref().or(self.offset.as_ref()) {
             Some(Offset(offset)) => Ok(offset),
-            None => Err("a time with its zone; set the zone with --utc-offset, such as +01:00, or Z for UTC"),
+            None => {
+                Err("a time with its zone; set the zone with --utc-offset, such as +01:00, or \
+                         Z for UTC")
+            }
         };
         let read = match moment {
             Moment::Date if time.contains(|digit| matches!(digit, '1'..='9')) => {
@@ -227,7 +264,11 @@ impl Calendar {
             return Err(DATE);
         }
         let day = written.read(self.said.or(self.found[written.sign]));
-        Ok((day.ok_or(if self.said.is_some() { "a date in the order of --dates" } else { DATE })?.text(), rest))
+        Ok((
+            day.ok_or(if self.said.is_some() { "a date in the order of --dates" } else { DATE })?
+                .text(),
+            rest,
+        ))
     }
 }
 
@@ -245,7 +286,11 @@ pub struct Dates {
 
 impl Dates {
     pub fn see(&mut self, text: &str, line: u64) {
-        let Some((written, _)) = Written::of(text).filter(|(written, _)| written.read(None).is_none()) else { return };
+        let Some((written, _)) =
+            Written::of(text).filter(|(written, _)| written.read(None).is_none())
+        else {
+            return;
+        };
         let is_in = |order| written.read(Some(order)).is_some();
         let sort = match (is_in(DateOrder::Dmy), is_in(DateOrder::Mdy)) {
             (false, false) if !is_in(DateOrder::Ymd) => return,
@@ -258,28 +303,37 @@ impl Dates {
     }
 
     /// The error has a line, its cell, and what is wrong with it.
-    pub fn decide(&self, said: Option<DateOrder>, offset: Option<Offset>) -> Result<Calendar, (u64, String, String)> {
+    pub fn decide(
+        &self,
+        said: Option<DateOrder>,
+        offset: Option<Offset>,
+    ) -> Result<Calendar, (u64, String, String)> {
         let mut calendar = Calendar { said, offset, ..Calendar::default() };
         if said.is_some() {
             return Ok(calendar);
         }
-        let refused = |(line, cell): &(u64, String), what: &str| Err((*line, cell.clone(), what.to_owned()));
+        let refused =
+            |(line, cell): &(u64, String), what: &str| Err((*line, cell.clone(), what.to_owned()));
         if let Some(seen) = &self.short_year {
-            return refused(seen, "has a two-digit year; use --dates dmy, --dates mdy or --dates ymd");
+            return refused(
+                seen,
+                "has a two-digit year; use --dates dmy, --dates mdy or --dates ymd",
+            );
         }
         for (sign, found) in calendar.found.iter_mut().enumerate() {
             *found = match (&self.day_first[sign], &self.month_first[sign], &self.either[sign]) {
                 (Some(seen), Some((line, cell)), _) => {
                     let what = format!(
-                        "has the day first, but {cell:?} in line {line} has the month first; use one format for all \
-                         dates"
+                        "has the day first, but {cell:?} in line {line} has the month first; use \
+                         one format for all dates"
                     );
                     return refused(seen, &what);
                 }
                 (Some(_), None, _) => Some(DateOrder::Dmy),
                 (None, Some(_), _) => Some(DateOrder::Mdy),
                 (None, None, Some(seen)) => {
-                    let what = "can be read in two ways; use --dates dmy if the day is first, or --dates mdy";
+                    let what = "can be read in two ways; use --dates dmy if the day is first, or \
+                                --dates mdy";
                     return refused(seen, what);
                 }
                 (None, None, None) => None,

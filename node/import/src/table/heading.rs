@@ -1,5 +1,6 @@
-//! Whether the first row of a table is its heading. If a record is taken for it, that record is lost, and its values become
-//! names. If it is taken for a record, the ledger gets one that is none.
+//! Whether the first row of a table is its heading. If a record is taken for it, that record is
+//! lost, and its values become names. If it is taken for a record, the ledger gets one that is
+//! none.
 
 use std::collections::BTreeSet;
 
@@ -17,44 +18,62 @@ pub fn check_heading(heading: &TableRow, evidence: &[Evidence]) -> Result<Option
     let stranger = columns()
         .find(|(cell, below)| is_one_of(cell, below))
         .or_else(|| columns().next().filter(|_| heading.cells.iter().all(is_plain_value)))
-        .or_else(|| columns().find(|(cell, _)| !is_name(cell) && evidence.iter().all(|below| below.filled == 0)))
-        .or_else(|| columns().find(|(cell, below)| is_lone_number(cell, heading) && below.has_only_numbers()));
+        .or_else(|| {
+            columns()
+                .find(|(cell, _)| !is_name(cell) && evidence.iter().all(|below| below.filled == 0))
+        })
+        .or_else(|| {
+            columns()
+                .find(|(cell, below)| is_lone_number(cell, heading) && below.has_only_numbers())
+        });
     if let Some((cell, _)) = stranger {
         return Err(format!(
-            "{:?} appears where a column name is expected; add a heading, or name the columns with --names NAME,…; if \
-             it is the heading, use --rows {}-",
+            "{:?} appears where a column name is expected; add a heading, or name the columns with \
+             --names NAME,…; if it is the heading, use --rows {}-",
             cell.text(),
             heading.line
         ));
     }
     let is_doubtful = |cell: &Cell, below: &Evidence| {
-        (is_number(cell) && below.has_only_numbers()) || below.repeats_its_name || below.has_only_its_pattern()
+        (is_number(cell) && below.has_only_numbers())
+            || below.repeats_its_name
+            || below.has_only_its_pattern()
     };
     let doubtful = columns().find(|(cell, below)| is_doubtful(cell, below));
     Ok(doubtful.map(|(cell, _)| Note::Heading { line: heading.line, cell: cell.text() }))
 }
 
-/// Where the user has named the columns: refuses a first record that is a heading, or notes that it may be one.
-pub fn check_first_record(first: &TableRow, names: &[String], evidence: &[Evidence]) -> Result<Option<Note>, String> {
-    let mut columns = first.cells.iter().zip(names).zip(evidence).filter(|((cell, _), _)| !cell.is_blank());
+/// Where the user has named the columns: refuses a first record that is a heading, or notes that it
+/// may be one.
+pub fn check_first_record(
+    first: &TableRow,
+    names: &[String],
+    evidence: &[Evidence],
+) -> Result<Option<Note>, String> {
+    let mut columns =
+        first.cells.iter().zip(names).zip(evidence).filter(|((cell, _), _)| !cell.is_blank());
     let name = columns.find(|((cell, name), column)| {
-        cell.text().trim().eq_ignore_ascii_case(name) || (!is_value(cell) && column.has_one_stranger())
+        cell.text().trim().eq_ignore_ascii_case(name)
+            || (!is_value(cell) && column.has_one_stranger())
     });
     let (line, next) = (first.line, first.line + 1);
     match name {
         Some(((cell, _), _)) => Err(format!(
-            "{:?} looks like the name of a column; specify where the records begin: --rows {next}- without this line, \
-             --rows {line}- with it",
+            "{:?} looks like the name of a column; specify where the records begin: --rows {next}- \
+             without this line, --rows {line}- with it",
             cell.text()
         )),
         None => Ok((!first.cells.iter().any(is_value)).then_some(Note::FirstRecord { line })),
     }
 }
 
-/// Whether the first record has nothing but texts above columns of numbers or dates, as a row of units has.
+/// Whether the first record has nothing but texts above columns of numbers or dates, as a row of
+/// units has.
 pub fn is_second_heading(first: &TableRow, evidence: &[Evidence]) -> bool {
     let mut filled = first.cells.iter().zip(evidence).filter(|(cell, _)| !cell.is_blank());
-    evidence.len() > 1 && filled.all(|(cell, column)| !is_value(cell) && column.filled > 2 && column.has_one_stranger())
+    evidence.len() > 1
+        && filled
+            .all(|(cell, column)| !is_value(cell) && column.filled > 2 && column.has_one_stranger())
 }
 
 /// The flag that gives each column with values a name of its own.
@@ -70,16 +89,22 @@ pub fn proposed_names(names: &[String], evidence: &[Evidence]) -> String {
         }
         new
     };
-    format!("--names {}", typed(&(1..).zip(names.iter().zip(evidence)).map(propose).collect::<Vec<_>>()))
+    format!(
+        "--names {}",
+        typed(&(1..).zip(names.iter().zip(evidence)).map(propose).collect::<Vec<_>>())
+    )
 }
 
-/// Whether a cell is a date above dates, a fraction above numbers, or an amount such as `$1,200.50` above amounts.
+/// Whether a cell is a date above dates, a fraction above numbers, or an amount such as `$1,200.50`
+/// above amounts.
 fn is_one_of(cell: &Cell, below: &Evidence) -> bool {
     let text = cell.text();
     let is_amount = number::sign_of(text.trim()).is_some() && number::seems(text.trim());
     match cell.is_date() {
         true => below.has_mostly_dates(),
-        false => (!is_name(cell) && below.has_only_numbers()) || (is_amount && below.has_only_amounts()),
+        false => {
+            (!is_name(cell) && below.has_only_numbers()) || (is_amount && below.has_only_amounts())
+        }
     }
 }
 
@@ -97,7 +122,8 @@ pub fn is_number(cell: &Cell) -> bool {
     Digits::of(cell.text().trim()).is_some()
 }
 
-/// Whether a cell can be the name of a column. Years and whole numbers can; dates and fractions are values.
+/// Whether a cell can be the name of a column. Years and whole numbers can; dates and fractions are
+/// values.
 pub fn is_name(cell: &Cell) -> bool {
     !cell.is_day() && Digits::of(cell.text().trim()).is_none_or(|digits| digits.decimal().is_none())
 }

@@ -1,7 +1,8 @@
-//! Records with lines: rows that share a key are one record, and each row is an item of one of its lists.
+//! Records with lines: rows that share a key are one record, and each row is an item of one of its
+//! lists.
 //!
-//! An extra pass finds the record of each row. So rows need not be adjacent, and are held only until their record is
-//! complete.
+//! An extra pass finds the record of each row. So rows need not be adjacent, and are held only
+//! until their record is complete.
 
 use std::{
     collections::HashMap,
@@ -19,7 +20,8 @@ const MAX_RECORD_ROWS: usize = 20_000;
 /// Limit: memory for the rows of incomplete records.
 const MAX_PENDING_BYTES: usize = 128 << 20;
 
-const TOTAL_AS_LINE: &str = "this row is the total of the lines above it; delete it, or rename it if it is a line";
+const TOTAL_AS_LINE: &str =
+    "this row is the total of the lines above it; delete it, or rename it if it is a line";
 pub const CHANGED: &str = "the file has changed since it was first read; load it again";
 
 #[derive(Debug)]
@@ -38,8 +40,14 @@ pub struct RowIndex {
 }
 
 /// The columns that are read and have a value in this row, with their positions.
-fn filled<'a>(columns: &'a [Column], row: &'a TableRow) -> impl Iterator<Item = (usize, &'a Column)> {
-    columns.iter().enumerate().filter(move |(at, column)| column.is_read() && row.cell(*at).is_some())
+fn filled<'a>(
+    columns: &'a [Column],
+    row: &'a TableRow,
+) -> impl Iterator<Item = (usize, &'a Column)> {
+    columns
+        .iter()
+        .enumerate()
+        .filter(move |(at, column)| column.is_read() && row.cell(*at).is_some())
 }
 
 pub fn has_item(columns: &[Column], row: &TableRow) -> bool {
@@ -54,28 +62,40 @@ impl RowIndex {
         selected: &Range<u64>,
         file: &str,
     ) -> Result<Self, RecordError> {
-        let (mut index, mut records, mut skipped) = (Self::default(), HashMap::new(), HashMap::new());
+        let (mut index, mut records, mut skipped) =
+            (Self::default(), HashMap::new(), HashMap::new());
         let mut above: Option<(Vec<Option<String>>, usize)> = None;
         let mut sums = LineSums::default();
-        let first_of_item = columns.iter().position(|column| column.target.is_line).unwrap_or_default();
+        let first_of_item =
+            columns.iter().position(|column| column.target.is_line).unwrap_or_default();
         // If two keys collide, their rows disagree on the key, and are refused.
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         for (count, row) in rows.filter(|row| !row.is_blank()).enumerate() {
             let refuse = |what: String| Err(RecordError::at_line(file, row.line, what));
             let value = |at: &usize| {
                 let cell = row.cell(*at)?;
-                Some(columns[*at].value(cell).ok().flatten().map_or_else(|| cell.text(), |value| value.to_string()))
+                Some(
+                    columns[*at]
+                        .value(cell)
+                        .ok()
+                        .flatten()
+                        .map_or_else(|| cell.text(), |value| value.to_string()),
+                )
             };
             let key = Vec::from_iter(grouping.key.iter().map(value));
             let scope = Vec::from_iter(grouping.scope.iter().filter_map(value));
             let continues = |known: &[Option<String>]| {
                 key.iter().zip(known).all(|(part, known)| part.is_none() || part == known)
-                    && filled(columns, &row).all(|(at, column)| column.target.is_line || grouping.key.contains(&at))
+                    && filled(columns, &row)
+                        .all(|(at, column)| column.target.is_line || grouping.key.contains(&at))
                     && !sums.is_total(columns, &row)
             };
             let new = index.sizes.len();
             let record = if key.contains(&None) {
-                above.as_ref().filter(|(known, _)| continues(known)).map_or(new, |(_, record)| *record)
+                above
+                    .as_ref()
+                    .filter(|(known, _)| continues(known))
+                    .map_or(new, |(_, record)| *record)
             } else {
                 let record = *records.entry(hasher.hash_one((&key, &scope[..]))).or_insert(new);
                 // A line that is added to an export need not repeat the owner.
@@ -94,19 +114,29 @@ impl RowIndex {
             }
             index.sizes.resize(new.max(record + 1), 0);
             if selected.contains(&row.line) {
-                index.entries.push(Entry { line: row.line, record, has_item: has_item(columns, &row) });
+                index.entries.push(Entry {
+                    line: row.line,
+                    record,
+                    has_item: has_item(columns, &row),
+                });
                 index.sizes[record] += 1;
             } else if row.cell(first_of_item).is_some() {
                 skipped.insert(record, row.line);
             }
             if let Some(line) = skipped.get(&record).filter(|_| index.sizes[record] > 0) {
-                return refuse(format!("--rows cuts line {line} off its record; select that line, or delete it"));
+                return refuse(format!(
+                    "--rows cuts line {line} off its record; select that line, or delete it"
+                ));
             }
             if index.sizes[record] > MAX_RECORD_ROWS {
-                return refuse(format!("more than {MAX_RECORD_ROWS} rows have this key; split the record"));
+                return refuse(format!(
+                    "more than {MAX_RECORD_ROWS} rows have this key; split the record"
+                ));
             }
             if count > MAX_ROWS {
-                return refuse(format!("a table with lines is limited to {MAX_ROWS} rows; split the file"));
+                return refuse(format!(
+                    "a table with lines is limited to {MAX_ROWS} rows; split the file"
+                ));
             }
         }
         Ok(index)
@@ -123,7 +153,10 @@ impl RowIndex {
     /// The line of an item of the record that begins at the line `first`.
     pub fn line_of(&self, first: u64, item: usize) -> Option<u64> {
         let rest = &self.entries[self.position(first)?..];
-        rest.iter().filter(|entry| entry.record == rest[0].record && entry.has_item).nth(item).map(|entry| entry.line)
+        rest.iter()
+            .filter(|entry| entry.record == rest[0].record && entry.has_item)
+            .nth(item)
+            .map(|entry| entry.line)
     }
 }
 
@@ -136,14 +169,22 @@ pub struct PendingRows {
 
 impl PendingRows {
     /// Returns all rows of its record if this is the last one.
-    pub fn add(&mut self, row: TableRow, index: &RowIndex) -> Result<Option<Vec<TableRow>>, String> {
-        let bytes =
-            |row: &TableRow| row.cells.iter().map(|cell| 2 * size_of::<Cell>() + cell.text().len()).sum::<usize>();
+    pub fn add(
+        &mut self,
+        row: TableRow,
+        index: &RowIndex,
+    ) -> Result<Option<Vec<TableRow>>, String> {
+        let bytes = |row: &TableRow| {
+            row.cells.iter().map(|cell| 2 * size_of::<Cell>() + cell.text().len()).sum::<usize>()
+        };
         let record = index.entries[index.position(row.line).ok_or(CHANGED)?].record;
         self.bytes += bytes(&row);
         if self.bytes > MAX_PENDING_BYTES {
             let (line, limit) = (row.line, MAX_PENDING_BYTES >> 20);
-            return Err(format!("at line {line}, incomplete records take more than {limit} MiB; sort the rows by key"));
+            return Err(format!(
+                "at line {line}, incomplete records take more than {limit} MiB; sort the rows by \
+                 key"
+            ));
         }
         let rows = self.records.entry(record).or_default();
         rows.push(row);
@@ -165,14 +206,28 @@ mod tests {
 
     #[test]
     fn only_incomplete_records_count_towards_the_memory_limit() {
-        let entries =
-            Vec::from_iter((0..).zip([0, 0, 1, 2, 3]).map(|(line, record)| Entry { line, record, has_item: true }));
+        let entries = Vec::from_iter((0..).zip([0, 0, 1, 2, 3]).map(|(line, record)| Entry {
+            line,
+            record,
+            has_item: true,
+        }));
         let index = RowIndex { entries, sizes: vec![2; 4] };
-        let mut pending = PendingRows { bytes: MAX_PENDING_BYTES - 2_500, ..PendingRows::default() };
+        let mut pending =
+            PendingRows { bytes: MAX_PENDING_BYTES - 2_500, ..PendingRows::default() };
         let mut add = |line| {
-            pending.add(TableRow { line, cells: vec![Cell::Text("x".repeat(1_000))], currencies: Vec::new() }, &index)
+            pending.add(
+                TableRow {
+                    line,
+                    cells: vec![Cell::Text("x".repeat(1_000))],
+                    currencies: Vec::new(),
+                },
+                &index,
+            )
         };
-        assert_eq!([0, 1, 2, 3].map(|line| add(line).unwrap().is_some()), [false, true, false, false]);
+        assert_eq!(
+            [0, 1, 2, 3].map(|line| add(line).unwrap().is_some()),
+            [false, true, false, false]
+        );
         assert!(add(4).unwrap_err().ends_with("sort the rows by key"));
     }
 }

@@ -15,8 +15,10 @@ pub const REVISION: &str = "_revision";
 /// The column with the organisation that owns the key.
 pub const OWNER: &str = "_owner";
 /// The columns with which exports of the chain say where a record stands.
-pub const PLACE: [&str; 8] = ["height", "position", "index", "created", "id", "author", "type", "result"];
-/// The column of these exports with the whole record. A field with the name of another column is `content.NAME`.
+pub const PLACE: [&str; 8] =
+    ["height", "position", "index", "created", "id", "author", "type", "result"];
+/// The column of these exports with the whole record. A field with the name of another column is
+/// `content.NAME`.
 pub const CONTENT: &str = "content";
 
 /// Where the cells of a column go.
@@ -36,7 +38,10 @@ impl Target {
     }
 
     fn unknown(name: &str) -> Self {
-        Self { path: [name].into_iter().filter(|name| !name.is_empty()).map(Into::into).collect(), ..Self::default() }
+        Self {
+            path: [name].into_iter().filter(|name| !name.is_empty()).map(Into::into).collect(),
+            ..Self::default()
+        }
     }
 
     pub fn name(&self) -> String {
@@ -55,9 +60,11 @@ pub struct Grouping {
     pub list: Field,
     /// The columns of the key.
     pub key: Vec<usize>,
-    /// The columns by which an export separates records with the same key: the owner, or the place in the chain.
+    /// The columns by which an export separates records with the same key: the owner, or the place
+    /// in the chain.
     pub scope: Vec<usize>,
-    /// Whether the headings also fit records without lines. Then only a repeated key shows that there are lines.
+    /// Whether the headings also fit records without lines. Then only a repeated key shows that
+    /// there are lines.
     pub may_be_flat: bool,
 }
 
@@ -72,15 +79,19 @@ pub struct Matching {
 
 impl Matching {
     /// `map` has headings, each with its field or with nothing.
-    pub fn new(headings: &[String], map: &[(String, String)], fields: Option<&Fields>) -> Result<Self, String> {
+    pub fn new(
+        headings: &[String],
+        map: &[(String, String)],
+        fields: Option<&Fields>,
+    ) -> Result<Self, String> {
         let is_of_chain = fields.is_some() && is_of_chain(headings);
         let mut names: Vec<&str> = headings.iter().map(String::as_str).collect();
         if fields.is_some() && has_exported_fields(headings) {
             let (own, others) = names.split_at_mut(PLACE.len());
             own.fill("");
             // With `--columns`, it can be a field.
-            let is_whole =
-                is_of_chain || fields.is_some_and(|fields| !fields.names().iter().any(|name| name == CONTENT));
+            let is_whole = is_of_chain
+                || fields.is_some_and(|fields| !fields.names().iter().any(|name| name == CONTENT));
             for name in others {
                 *name = if *name == CONTENT && is_whole { "" } else { without_prefix(name) };
             }
@@ -92,20 +103,34 @@ impl Matching {
             Some(fields) => targets(&names, headings, fields)?,
             None => names.into_iter().map(Target::unknown).collect(),
         };
-        let grouping = fields.map(|fields| grouping(&mut targets, headings, fields)).transpose()?.flatten();
+        let grouping =
+            fields.map(|fields| grouping(&mut targets, headings, fields)).transpose()?.flatten();
         check_overlaps(headings, &targets)?;
-        let column = |name: &str| headings.iter().position(|heading| heading == name).filter(|_| fields.is_some());
+        let column = |name: &str| {
+            headings.iter().position(|heading| heading == name).filter(|_| fields.is_some())
+        };
         let mark = is_of_chain.then_some(0).or_else(|| column(REVISION)).or_else(|| column(OWNER));
         Ok(Self { targets, mark, grouping })
     }
 
     /// What people would not expect from the headings and their own flags.
-    pub fn notes(&self, headings: &[String], map: &[(String, String)], fields: Option<&Fields>) -> Vec<Note> {
-        let export = if fields.is_some() && has_exported_fields(headings) { Note::Export } else { Note::WholeExport };
+    pub fn notes(
+        &self,
+        headings: &[String],
+        map: &[(String, String)],
+        fields: Option<&Fields>,
+    ) -> Vec<Note> {
+        let export = if fields.is_some() && has_exported_fields(headings) {
+            Note::Export
+        } else {
+            Note::WholeExport
+        };
         let export = has_place(headings).then_some(export);
         let Some(fields) = fields else { return Vec::from_iter(export) };
-        let is_mapped = |heading: &str| map.iter().any(|(mapped, _)| folded(mapped) == folded(heading));
-        let columns = || headings.iter().zip(&self.targets).filter(|(_, target)| !target.path.is_empty());
+        let is_mapped =
+            |heading: &str| map.iter().any(|(mapped, _)| folded(mapped) == folded(heading));
+        let columns =
+            || headings.iter().zip(&self.targets).filter(|(_, target)| !target.path.is_empty());
         let matched: Vec<_> = columns()
             .map(|(heading, target)| (heading.clone(), target.name()))
             .filter(|(heading, field)| heading != field && !is_mapped(heading))
@@ -130,7 +155,8 @@ fn is_of_chain(headings: &[String]) -> bool {
     has_exported_fields(headings) && headings[PLACE.len()] == CONTENT
 }
 
-/// Whether they are those of any export of records that has columns for fields, such as the console's.
+/// Whether they are those of any export of records that has columns for fields, such as the
+/// console's.
 fn has_exported_fields(headings: &[String]) -> bool {
     has_place(headings) && headings[PLACE.len()..].iter().any(|heading| heading != CONTENT)
 }
@@ -150,13 +176,20 @@ fn folded(name: &str) -> String {
 }
 
 /// The columns that `--map` names, and what it says for each.
-fn mapped<'a>(headings: &[String], map: &'a [(String, String)]) -> Result<BTreeMap<usize, &'a str>, String> {
+fn mapped<'a>(
+    headings: &[String],
+    map: &'a [(String, String)],
+) -> Result<BTreeMap<usize, &'a str>, String> {
     let mut mapped = BTreeMap::new();
     for (heading, field) in map {
         let is_exact = headings.contains(heading);
-        let fits = |one: &String| if is_exact { one == heading } else { folded(one) == folded(heading) };
+        let fits =
+            |one: &String| if is_exact { one == heading } else { folded(one) == folded(heading) };
         if !headings.iter().any(fits) {
-            return Err(format!("--map: it has no column {heading:?}; its columns are {}", typed(headings)));
+            return Err(format!(
+                "--map: it has no column {heading:?}; its columns are {}",
+                typed(headings)
+            ));
         }
         for (at, _) in headings.iter().enumerate().filter(|(_, one)| fits(one)) {
             if mapped.insert(at, field.as_str()).is_some_and(|other| other != field) {
@@ -167,10 +200,12 @@ fn mapped<'a>(headings: &[String], map: &'a [(String, String)]) -> Result<BTreeM
     Ok(mapped)
 }
 
-/// Finds each name among the fields. A field that one column names exactly is not open to the others.
+/// Finds each name among the fields. A field that one column names exactly is not open to the
+/// others.
 fn targets(names: &[&str], headings: &[String], fields: &Fields) -> Result<Vec<Target>, String> {
     let all = fields.within(&[]);
-    let open: Vec<Field> = all.iter().filter(|field| !names.contains(&field.name.as_str())).cloned().collect();
+    let open: Vec<Field> =
+        all.iter().filter(|field| !names.contains(&field.name.as_str())).cloned().collect();
     let target = |(name, heading): (&&str, &String)| {
         let exact = || all.iter().find(|field| field.name == *name).cloned();
         if let Some(field) = own_field(name).or_else(exact) {
@@ -188,11 +223,19 @@ fn find(name: &str, open: &[Field], fields: &Members) -> Result<Option<Target>, 
 
 fn ambiguous(heading: &str, [one, other]: [String; 2]) -> String {
     let flag = typed(&[format!("{heading}={one}")]);
-    format!("column {heading:?} matches the fields {one:?} and {other:?}; choose one, as in --map {flag}")
+    format!(
+        "column {heading:?} matches the fields {one:?} and {other:?}; choose one, as in --map \
+         {flag}"
+    )
 }
 
-/// Gives unknown columns to the list of objects that they fit best, unless that has a column of its own.
-fn grouping(targets: &mut [Target], headings: &[String], fields: &Fields) -> Result<Option<Grouping>, String> {
+/// Gives unknown columns to the list of objects that they fit best, unless that has a column of its
+/// own.
+fn grouping(
+    targets: &mut [Target],
+    headings: &[String],
+    fields: &Fields,
+) -> Result<Option<Grouping>, String> {
     let column = |name: &str| targets.iter().position(|target| target.name() == name);
     let key: Option<Vec<usize>> = fields.key.iter().map(|name| column(name)).collect();
     let Some(key) = key.filter(|key| !key.is_empty()) else { return Ok(None) };
@@ -200,20 +243,26 @@ fn grouping(targets: &mut [Target], headings: &[String], fields: &Fields) -> Res
     let mut candidates = Vec::new();
     for (list, items) in fields.lists().filter(|(list, _)| column(&list.name).is_none()) {
         let (members, mut found, mut is_named) = (items.within(&[]), Vec::new(), false);
-        for at in (0..targets.len()).filter(|at| targets[*at].field.is_none() && !key.contains(at)) {
+        for at in (0..targets.len()).filter(|at| targets[*at].field.is_none() && !key.contains(at))
+        {
             let name = targets[at].name();
-            let is_list = |(start, _): &(&str, &str)| matches!(named(start, slice::from_ref(&list)), Ok(Some(_)));
-            let mut splits = name.match_indices(['.', '/']).map(|(end, _)| (&name[..end], &name[end + 1..]));
+            let is_list = |(start, _): &(&str, &str)| {
+                matches!(named(start, slice::from_ref(&list)), Ok(Some(_)))
+            };
+            let mut splits =
+                name.match_indices(['.', '/']).map(|(end, _)| (&name[..end], &name[end + 1..]));
             let rest = splits.find(is_list).map(|(_, rest)| rest.trim());
-            let target =
-                find(rest.unwrap_or(&name), &members, &items).map_err(|both| ambiguous(&headings[at], both))?;
+            let target = find(rest.unwrap_or(&name), &members, &items)
+                .map_err(|both| ambiguous(&headings[at], both))?;
             // Exports name the list in each of its columns.
             if let Some(target) = target.filter(|_| rest.is_some() || scope.is_empty()) {
                 is_named |= rest.is_some();
                 found.push((at, target));
             }
         }
-        let is_given = |field: &Field| !field.is_required || found.iter().any(|(_, one)| one.path[0] == field.name);
+        let is_given = |field: &Field| {
+            !field.is_required || found.iter().any(|(_, one)| one.path[0] == field.name)
+        };
         let is_needed = list.is_required && found.len() > 1 && members.iter().all(is_given);
         // Two lists that are both named tie, whatever their columns.
         let rank = if is_named { usize::MAX } else { found.len() };
@@ -223,14 +272,15 @@ fn grouping(targets: &mut [Target], headings: &[String], fields: &Fields) -> Res
     let Some((rank @ 1.., list, found, may_be_flat)) = candidates.pop() else { return Ok(None) };
     if let Some((_, other, ..)) = candidates.pop().filter(|(other, ..)| *other == rank) {
         let what = format!(
-            "the columns fit both {:?} and {:?}, but rows can be the lines of only one list; choose with --map \
-             HEADING=LIST.FIELD, or skip columns with --map HEADING=",
+            "the columns fit both {:?} and {:?}, but rows can be the lines of only one list; \
+             choose with --map HEADING=LIST.FIELD, or skip columns with --map HEADING=",
             other.name, list.name
         );
         return if may_be_flat { Ok(None) } else { Err(what) };
     }
     for (at, Target { path, field, .. }) in found {
-        targets[at] = Target { path: [vec![list.name.clone()], path].concat(), field, is_line: true };
+        targets[at] =
+            Target { path: [vec![list.name.clone()], path].concat(), field, is_line: true };
     }
     Ok(Some(Grouping { list, key, scope, may_be_flat }))
 }
@@ -242,7 +292,8 @@ pub fn own_field(name: &str) -> Option<Field> {
         OWNER => Type::Text,
         _ => return None,
     };
-    let shape = Shape { types: vec![of], takes_null: false, takes_empty_text: false, ..Shape::default() };
+    let shape =
+        Shape { types: vec![of], takes_null: false, takes_empty_text: false, ..Shape::default() };
     Some(Field { name: name.into(), shape, ..Field::default() })
 }
 
@@ -252,7 +303,8 @@ fn named<'a>(name: &str, fields: &'a [Field]) -> Result<Option<&'a Field>, [Stri
         return Ok(Some(exact));
     }
     let name = folded(name);
-    let fits = |field: &&Field| field.title.iter().chain([&field.name]).any(|own| folded(own) == name);
+    let fits =
+        |field: &&Field| field.title.iter().chain([&field.name]).any(|own| folded(own) == name);
     let mut fitting = fields.iter().filter(|_| !name.is_empty()).filter(fits);
     match (fitting.next(), fitting.next()) {
         (Some(one), Some(other)) => Err([one.name.clone(), other.name.clone()]),
@@ -269,23 +321,29 @@ fn nested(name: &str, fields: &Members) -> Result<Option<Target>, [String; 2]> {
     for step in name.split('.') {
         let members = fields.within(&target.path);
         let whole = |name: String| [&target.path[..], &[name]].concat().join(".");
-        let Some(field) = named(step, &members).map_err(|both| both.map(whole))? else { return Ok(None) };
+        let Some(field) = named(step, &members).map_err(|both| both.map(whole))? else {
+            return Ok(None);
+        };
         target.path.push(field.name.clone());
         target.field = Some(field.clone());
     }
     Ok(Some(target))
 }
 
-/// Refuses two columns for one field. Those with the same heading are refused with the rest of the heading.
+/// Refuses two columns for one field. Those with the same heading are refused with the rest of the
+/// heading.
 fn check_overlaps(headings: &[String], targets: &[Target]) -> Result<(), String> {
-    let mut columns: Vec<_> = targets.iter().zip(headings).filter(|(target, _)| !target.path.is_empty()).collect();
+    let mut columns: Vec<_> =
+        targets.iter().zip(headings).filter(|(target, _)| !target.path.is_empty()).collect();
     columns.sort_by_key(|(target, _)| &target.path);
     let mut pairs = columns.iter().zip(columns.iter().skip(1));
-    match pairs.find(|((outer, one), (inner, other))| inner.path.starts_with(&outer.path) && one != other) {
+    match pairs
+        .find(|((outer, one), (inner, other))| inner.path.starts_with(&outer.path) && one != other)
+    {
         None => Ok(()),
         Some(((target, one), (_, other))) => Err(format!(
-            "the columns {one:?} and {other:?} are both for the field {:?}; leave one out, as in --map {}, or give it \
-             another field",
+            "the columns {one:?} and {other:?} are both for the field {:?}; leave one out, as in \
+             --map {}, or give it another field",
             target.name(),
             typed(&[format!("{other}=")])
         )),

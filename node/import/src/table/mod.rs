@@ -6,8 +6,8 @@
 //! workbook → the sheet's cells ──────────────┘
 //! ```
 //!
-//! A table is read twice, because a column has one type, which even its last cell may decide. Only workbooks are held
-//! in memory.
+//! A table is read twice, because a column has one type, which even its last cell may decide. Only
+//! workbooks are held in memory.
 
 mod assignment;
 mod columns;
@@ -62,7 +62,8 @@ pub struct Options {
     pub encoding: Option<&'static encoding_rs::Encoding>,
     pub separator: Option<u8>,
     pub decimal: Option<Decimal>,
-    /// The line of the first row and, if given, of the last. The first is the heading, unless there are `names`.
+    /// The line of the first row and, if given, of the last. The first is the heading, unless there
+    /// are `names`.
     pub rows: Option<(u64, Option<u64>)>,
     /// The names of the columns, in place of a heading.
     pub names: Vec<String>,
@@ -116,8 +117,9 @@ impl Cell {
     /// Whether it is a date such as `2026-03-02`.
     pub fn is_day(&self) -> bool {
         let (Self::Spelled(text) | Self::Text(text)) = self else { return false };
-        let is_of_day =
-            |(at, byte): (usize, u8)| if matches!(at, 4 | 7) { byte == b'-' } else { byte.is_ascii_digit() };
+        let is_of_day = |(at, byte): (usize, u8)| {
+            if matches!(at, 4 | 7) { byte == b'-' } else { byte.is_ascii_digit() }
+        };
         text.len() == 10 && text.bytes().enumerate().all(is_of_day)
     }
 
@@ -162,7 +164,8 @@ impl TableRow {
 /// The result of the survey of a table.
 #[derive(Debug, Default)]
 pub struct Layout {
-    /// The lines with records. Rows that are added below them later are ignored, because they were not checked.
+    /// The lines with records. Rows that are added below them later are ignored, because they were
+    /// not checked.
     lines: Range<u64>,
     columns: Vec<Column>,
     grouping: Option<Grouping>,
@@ -189,7 +192,8 @@ pub fn look(
     options: &Options,
     separator: Option<u8>,
 ) -> Result<(super::Plan, Vec<Note>), RecordError> {
-    let found = text::look_through(source, options.encoding).map_err(|reason| RecordError::io(file, reason))?;
+    let found = text::look_through(source, options.encoding)
+        .map_err(|reason| RecordError::io(file, reason))?;
     let dialect = Dialect::find(source, found.encoding, separator, file)?;
     let rows = Rows::new(&mut *source, dialect, file.into());
     let (layout, notes) = survey(rows, file, options, Some(dialect.separator))?;
@@ -232,11 +236,13 @@ impl Plan {
     pub fn doubt(&self) -> Option<Note> {
         let Layout { columns, grouping, index, .. } = &*self.layout;
         let column = columns.iter().find(|column| column.target.is_line)?;
-        let note = Note::PossibleLines { column: column.heading.clone(), field: column.target.name() };
+        let note =
+            Note::PossibleLines { column: column.heading.clone(), field: column.target.name() };
         (grouping.as_ref()?.may_be_flat && !index.has_repeated_key()).then_some(note)
     }
 
-    /// The line of the item that a JSON pointer leads into, for the record that begins at the line `first`.
+    /// The line of the item that a JSON pointer leads into, for the record that begins at the line
+    /// `first`.
     pub fn item_line(&self, first: u64, pointer: &str) -> Option<u64> {
         let list = self.layout.grouping.as_ref()?.list.name.replace('~', "~0").replace('/', "~1");
         let item = pointer.strip_prefix(&format!("/{list}/"))?.split('/').next()?;
@@ -246,12 +252,19 @@ impl Plan {
     pub fn sifted(&self, source: impl Read + Send + 'static, file: &str) -> SiftedRecords {
         match &self.rows {
             Source::Text(dialect) => self.of_rows(Rows::new(source, *dialect, file.into()), file),
-            Source::Sheet(sheet) => self.of_rows(Sheet::rows(sheet, self.layout.lines.clone()), file),
+            Source::Sheet(sheet) => {
+                self.of_rows(Sheet::rows(sheet, self.layout.lines.clone()), file)
+            }
         }
     }
 
-    fn of_rows(&self, mut rows: impl Iterator<Item = RowResult> + Send + 'static, file: &str) -> SiftedRecords {
-        let (layout, file, mut pending) = (self.layout.clone(), file.to_owned(), Some(PendingRows::default()));
+    fn of_rows(
+        &self,
+        mut rows: impl Iterator<Item = RowResult> + Send + 'static,
+        file: &str,
+    ) -> SiftedRecords {
+        let (layout, file, mut pending) =
+            (self.layout.clone(), file.to_owned(), Some(PendingRows::default()));
         Box::new(iter::from_fn(move || {
             let next = layout.next_record(&mut rows, pending.as_mut()?, &file);
             // An error about the whole file ends it.
@@ -264,7 +277,8 @@ impl Plan {
 type RowResult = Result<TableRow, RecordError>;
 
 impl Layout {
-    /// Finds the record of each row, if there are lines. The survey has reported the errors of the selected rows.
+    /// Finds the record of each row, if there are lines. The survey has reported the errors of the
+    /// selected rows.
     fn indexed(
         mut self,
         rows: impl Iterator<Item = RowResult>,
@@ -294,9 +308,17 @@ impl Layout {
                 continue;
             }
             if self.columns.iter().skip(row.cells.len()).any(Column::is_read) {
-                return Err(RecordError::at_line(file, row.line, "it has lost cells since the file was first read"));
+                return Err(RecordError::at_line(
+                    file,
+                    row.line,
+                    "it has lost cells since the file was first read",
+                ));
             }
-            let whole = if list.is_some() { pending.add(row, &self.index).map_err(unclear)? } else { Some(vec![row]) };
+            let whole = if list.is_some() {
+                pending.add(row, &self.index).map_err(unclear)?
+            } else {
+                Some(vec![row])
+            };
             if let Some(whole) = whole {
                 return Ok(Some(record::record(&self.columns, list, &whole)));
             }

@@ -11,7 +11,8 @@ use crate::exact;
 const SPREADSHEET_DIGITS: usize = 15;
 /// If only zeros follow so many of them, that is hardly by chance.
 const SHORT_DIGITS: usize = 12;
-/// A difference keeps the error of its larger operands: 1234.56 − 1200 is saved as 34.559999999999945.
+/// A difference keeps the error of its larger operands: 1234.56 − 1200 is saved as
+/// 34.559999999999945.
 const SUBTRACTION_ERROR: f64 = 1e-9;
 /// From here on, those digits do not include the cents.
 const FIRST_WITHOUT_CENTS: f64 = 1e13;
@@ -38,7 +39,8 @@ impl Decimal {
         }
     }
 
-    /// The sign that may separate thousands when this is the decimal sign, besides spaces and apostrophes.
+    /// The sign that may separate thousands when this is the decimal sign, besides spaces and
+    /// apostrophes.
     const fn group(self) -> char {
         self.other().mark()
     }
@@ -73,9 +75,11 @@ impl<'a> Digits<'a> {
             }
             Some(at) => (&unsigned[..at], Some((Decimal::Comma, &unsigned[at + 1..]))),
         };
-        let all_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+        let all_digits =
+            |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
         let digits = Self { whole, fraction };
-        (all_digits(whole) && fraction.is_none_or(|(_, digits)| all_digits(digits))).then_some(digits)
+        (all_digits(whole) && fraction.is_none_or(|(_, digits)| all_digits(digits)))
+            .then_some(digits)
     }
 
     pub fn decimal(&self) -> Option<Decimal> {
@@ -86,12 +90,14 @@ impl<'a> Digits<'a> {
         self.fraction.map_or(0, |(_, digits)| digits.len())
     }
 
-    /// Whether its sign may separate thousands instead of a fraction: in `1,234`, but not in `0,234` or `1,23`.
+    /// Whether its sign may separate thousands instead of a fraction: in `1,234`, but not in
+    /// `0,234` or `1,23`.
     pub fn may_be_grouped(&self) -> bool {
         self.places() == 3 && self.whole.len() <= 3 && !self.whole.starts_with('0')
     }
 
-    /// The value and the places of the number beside this one in a list of clauses or versions, where 3.10 comes after 3.9.
+    /// The value and the places of the number beside this one in a list of clauses or versions,
+    /// where 3.10 comes after 3.9.
     pub fn beside(&self) -> Option<(f64, usize)> {
         let (_, fraction) = self.fraction?;
         let (other, places) = match fraction {
@@ -107,8 +113,8 @@ impl<'a> Digits<'a> {
     }
 }
 
-/// Parses a text that is plainly a number: without an exponent, without leading zeros, and kept exactly. Anything else
-/// may be an identifier, which must stay as it is.
+/// Parses a text that is plainly a number: without an exponent, without leading zeros, and kept
+/// exactly. Anything else may be an identifier, which must stay as it is.
 pub fn plain(text: &str, decimal: Decimal) -> Option<Number> {
     let digits = Digits::of(text)?;
     match digits.decimal() {
@@ -119,17 +125,18 @@ pub fn plain(text: &str, decimal: Decimal) -> Option<Number> {
     }
 }
 
-/// Parses a text that is known to be a number. Accepts also `+1`, `007`, `1e3`, `1 234.50`, `1.234,50`, amounts of money
-/// such as `$5`, and negative ones as accountants write them: `5.00-`, `(5.00)`. If `decimal` is `None`, refuses `1,234` and
-/// `1.234`, which have two meanings.
+/// Parses a text that is known to be a number. Accepts also `+1`, `007`, `1e3`, `1 234.50`,
+/// `1.234,50`, amounts of money such as `$5`, and negative ones as accountants write them: `5.00-`,
+/// `(5.00)`. If `decimal` is `None`, refuses `1,234` and `1.234`, which have two meanings.
 pub fn known(text: &str, decimal: Option<Decimal>) -> Option<Number> {
     exact::number(&normalised(text, decimal)?)
 }
 
 /// Like [`known`], but gives a text such as `-1250.00`, with all its digits. Refuses exponents.
 pub fn decimal_text(text: &str, decimal: Option<Decimal>) -> Option<String> {
-    normalised(text, decimal)
-        .filter(|text| Digits::of(text).is_some_and(|digits| digits.decimal() != Some(Decimal::Comma)))
+    normalised(text, decimal).filter(|text| {
+        Digits::of(text).is_some_and(|digits| digits.decimal() != Some(Decimal::Comma))
+    })
 }
 
 /// Whether a spreadsheet keeps all digits of a number that is written without an exponent.
@@ -141,8 +148,9 @@ fn significant_digits(number: &str) -> usize {
     number.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count()
 }
 
-/// Removes the error of binary arithmetic from a formula's result: 100 × 19.99 is saved as 1998.9999999999998, and shown
-/// as 1999. A result that has no short decimal form, such as a third, stays as it is.
+/// Removes the error of binary arithmetic from a formula's result: 100 × 19.99 is saved as
+/// 1998.9999999999998, and shown as 1999. A result that has no short decimal form, such as a third,
+/// stays as it is.
 pub fn without_binary_error(result: f64) -> f64 {
     let rounded: f64 = format!("{result:.4}").parse().unwrap_or(result);
     if (rounded - result).abs() < SUBTRACTION_ERROR * rounded.abs().min(1.0) {
@@ -150,14 +158,17 @@ pub fn without_binary_error(result: f64) -> f64 {
     }
     let shown = format!("{:.*e}", SPREADSHEET_DIGITS - 1, result).parse().unwrap_or(result);
     let text = shown.to_string();
-    let is_short =
-        significant_digits(&text) <= SHORT_DIGITS || Digits::of(&text).is_some_and(|digits| digits.places() <= 2);
+    let is_short = significant_digits(&text) <= SHORT_DIGITS
+        || Digits::of(&text).is_some_and(|digits| digits.places() <= 2);
     if is_short && result.abs() < FIRST_WITHOUT_CENTS { shown } else { result }
 }
 
 /// All digits of a number, without an exponent.
 pub fn written_out(number: &Number) -> String {
-    number.as_f64().filter(|_| number.is_f64()).map_or_else(|| number.to_string(), |float| float.to_string())
+    number
+        .as_f64()
+        .filter(|_| number.is_f64())
+        .map_or_else(|| number.to_string(), |float| float.to_string())
 }
 
 /// Whether a text is a number that only a text can store exactly.
@@ -202,25 +213,30 @@ fn is_beside(sign: char) -> bool {
     SIGNS.contains(&sign) || sign.is_whitespace()
 }
 
-/// Whether a text looks like a number to people, but is not plainly one: `1,234.50`, `4.120E+01`, `$5`, `3 %`.
+/// Whether a text looks like a number to people, but is not plainly one: `1,234.50`, `4.120E+01`,
+/// `$5`, `3 %`.
 pub fn seems(text: &str) -> bool {
     let bare = text.trim_matches(|sign| sign == '%' || is_beside(sign));
-    let is_code = bare.len() == text.trim().len() && bare.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    let is_code =
+        bare.len() == text.trim().len() && bare.bytes().all(|byte| byte.is_ascii_alphanumeric());
     !is_code && (known(bare, None).is_some() || Digits::of(bare).is_some())
 }
 
-/// The sign before the fraction of a number. `None` if it has no fraction, or if it can be read in two ways.
+/// The sign before the fraction of a number. `None` if it has no fraction, or if it can be read in
+/// two ways.
 pub fn sign_of(text: &str) -> Option<Decimal> {
     let (_, text) = unsigned(text)?;
     match Digits::of(text) {
         Some(digits) => digits.decimal().filter(|_| !digits.may_be_grouped()),
-        None if text.contains(['.', ',']) => only_decimal(text).filter(|sign| known(text, Some(*sign)).is_some()),
+        None if text.contains(['.', ',']) => {
+            only_decimal(text).filter(|sign| known(text, Some(*sign)).is_some())
+        }
         None => None,
     }
 }
 
-/// Infers the decimal sign from one text. If both signs occur, it is the last one; a sign that occurs more than once
-/// separates thousands. `None` if there is one sign that could be either.
+/// Infers the decimal sign from one text. If both signs occur, it is the last one; a sign that
+/// occurs more than once separates thousands. `None` if there is one sign that could be either.
 fn only_decimal(text: &str) -> Option<Decimal> {
     let count = |sign: char| text.matches(sign).count();
     let digits = Digits::of(text);
@@ -237,16 +253,19 @@ fn only_decimal(text: &str) -> Option<Decimal> {
     }
 }
 
-/// Removes the signs between thousands from a whole number. In India, two digits stand between them: `1,00,000`. `None` if
-/// they are at wrong positions.
+/// Removes the signs between thousands from a whole number. In India, two digits stand between
+/// them: `1,00,000`. `None` if they are at wrong positions.
 fn ungrouped(whole: &str, group: char) -> Option<String> {
-    let is_group = |sign: char| sign == group || matches!(sign, ' ' | '\u{a0}' | '\u{202f}' | '\'' | '’');
+    let is_group =
+        |sign: char| sign == group || matches!(sign, ' ' | '\u{a0}' | '\u{202f}' | '\'' | '’');
     if !whole.contains(is_group) {
         return Some(whole.into());
     }
     let lengths: Vec<usize> = whole.split(is_group).map(str::len).collect();
     let is_right = match lengths.as_slice() {
-        [1..=2, others @ .., 3] if group == ',' && others.contains(&2) => others.iter().all(|length| *length == 2),
+        [1..=2, others @ .., 3] if group == ',' && others.contains(&2) => {
+            others.iter().all(|length| *length == 2)
+        }
         [1..=3, others @ ..] => others.iter().all(|length| *length == 3),
         _ => false,
     };
@@ -263,9 +282,20 @@ mod tests {
             assert_eq!(plain(text, Decimal::Point).unwrap().to_string(), shown);
             assert_eq!(plain(&text.replace('.', ","), Decimal::Comma).unwrap().to_string(), shown);
         }
-        for text in
-            ["", "-", "007", "+7", "4120e7", "92343E102", "1.5E3", ".5", "5.", "1,5", "1.2.3", "0.333333333333333333"]
-        {
+        for text in [
+            "",
+            "-",
+            "007",
+            "+7",
+            "4120e7",
+            "92343E102",
+            "1.5E3",
+            ".5",
+            "5.",
+            "1,5",
+            "1.2.3",
+            "0.333333333333333333",
+        ] {
             assert_eq!(plain(text, Decimal::Point), None, "{text}");
         }
         assert_eq!(plain("1.5", Decimal::Comma), None);
@@ -273,7 +303,9 @@ mod tests {
 
     #[test]
     fn seeming_numbers_exclude_identifiers() {
-        assert!(["1,234.50", "4.120E+01", "$39.81", "5 %", "9 200", "9.200"].into_iter().all(seems));
+        assert!(
+            ["1,234.50", "4.120E+01", "$39.81", "5 %", "9 200", "9.200"].into_iter().all(seems)
+        );
         assert!(!["4120e7", "007", "US5949181045", "", "n/a", "2026-03-02"].into_iter().any(seems));
     }
 

@@ -15,8 +15,10 @@ pub fn pattern(text: &str) -> impl Iterator<Item = char> {
 
 /// Whether a text begins with a date or a time in a usual notation.
 pub fn is_date(text: &str) -> bool {
-    const PATTERNS: [&str; 11] =
-        ["9-9-9", "9.9.9", "9/9/9", "9. 9. 9", "9-a-9", "9 a 9", "9. a 9", "a 9, 9", "9a9a9a", "9:9", "9/a/9"];
+    const PATTERNS: [&str; 11] = [
+        "9-9-9", "9.9.9", "9/9/9", "9. 9. 9", "9-a-9", "9 a 9", "9. a 9", "a 9, 9", "9a9a9a",
+        "9:9", "9/a/9",
+    ];
     let begins_with = |start: &str| {
         let mut pattern = pattern(text);
         start.chars().all(|sign| pattern.next() == Some(sign))

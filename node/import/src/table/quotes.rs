@@ -1,10 +1,11 @@
 //! Checks the quotation marks of a table before the CSV library reads it.
 //!
-//! The library accepts two mistakes: a quotation that is never closed swallows all rows after it, and text after a
-//! closing mark is added to the cell. Both are refused here, with the line.
+//! The library accepts two mistakes: a quotation that is never closed swallows all rows after it,
+//! and text after a closing mark is added to the cell. Both are refused here, with the line.
 //!
-//! The text is normalised, too. All line ends become `\n`. An empty line becomes a row with an empty cell, so that line
-//! numbers are those of an editor. Spaces around a cell are removed, unless they are quoted.
+//! The text is normalised, too. All line ends become `\n`. An empty line becomes a row with an
+//! empty cell, so that line numbers are those of an editor. Spaces around a cell are removed,
+//! unless they are quoted.
 
 use std::io::{self, Read};
 
@@ -15,7 +16,10 @@ use crate::MAX_VALUE_BYTES;
 /// An error in the quotation marks of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum QuoteError {
-    #[error("the quotation that begins here never ends; close it, or write a quotation mark within a cell twice")]
+    #[error(
+        "the quotation that begins here never ends; close it, or write a quotation mark within a \
+         cell twice"
+    )]
     Endless { line: u64 },
     #[error("text follows a closing quotation mark; within a quotation, write the mark twice")]
     Broken { line: u64 },
@@ -39,7 +43,8 @@ enum State {
     Cell,
     Plain,
     Quoted,
-    /// After a quotation mark inside a quotation. It closes the quotation, unless another one follows.
+    /// After a quotation mark inside a quotation. It closes the quotation, unless another one
+    /// follows.
     Closing,
     /// After a closed quotation.
     Closed,
@@ -87,7 +92,8 @@ impl<R: Read> Quotes<R> {
                 return Ok(());
             }
             for byte in &raw[..length] {
-                self.take(*byte).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+                self.take(*byte)
+                    .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
             }
         }
         Ok(())
@@ -95,7 +101,10 @@ impl<R: Read> Quotes<R> {
 
     fn end(&mut self) -> io::Result<()> {
         if self.state == State::Quoted {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, QuoteError::Endless { line: self.began }));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                QuoteError::Endless { line: self.began },
+            ));
         }
         Ok(())
     }
@@ -125,12 +134,16 @@ impl<R: Read> Quotes<R> {
                 self.state = State::Closed;
                 return Ok(());
             }
-            (State::Closing | State::Closed, _) => return Err(QuoteError::Broken { line: self.line }),
+            (State::Closing | State::Closed, _) => {
+                return Err(QuoteError::Broken { line: self.line });
+            }
             (_, b' ') => {
                 self.blanks += 1;
                 return Ok(());
             }
-            (State::Row | State::Cell, b'"') => (self.state, self.began) = (State::Quoted, self.line),
+            (State::Row | State::Cell, b'"') => {
+                (self.state, self.began) = (State::Quoted, self.line)
+            }
             (State::Row | State::Cell, _) => self.state = State::Plain,
             (State::Plain, _) => self.text.resize(self.text.len() + self.blanks, b' '),
         }
@@ -166,8 +179,9 @@ mod tests {
     use super::*;
 
     fn through(text: &str) -> Result<String, QuoteError> {
-        io::read_to_string(Quotes::new(text.as_bytes(), b','))
-            .map_err(|error| *error.get_ref().and_then(|inner| inner.downcast_ref()).expect("only these"))
+        io::read_to_string(Quotes::new(text.as_bytes(), b',')).map_err(|error| {
+            *error.get_ref().and_then(|inner| inner.downcast_ref()).expect("only these")
+        })
     }
 
     #[test]
@@ -186,10 +200,19 @@ mod tests {
 
     #[test]
     fn csv_quotation_errors_name_the_line() {
-        assert_eq!(through("name,note\nAnn,\"left open\nBob,x\n"), Err(QuoteError::Endless { line: 2 }));
-        assert_eq!(through("name,note\nAnn,\"left open\nBob,\"x\"\n"), Err(QuoteError::Broken { line: 3 }));
+        assert_eq!(
+            through("name,note\nAnn,\"left open\nBob,x\n"),
+            Err(QuoteError::Endless { line: 2 })
+        );
+        assert_eq!(
+            through("name,note\nAnn,\"left open\nBob,\"x\"\n"),
+            Err(QuoteError::Broken { line: 3 })
+        );
         assert_eq!(through("a\n\"5\" pipe\"\n"), Err(QuoteError::Broken { line: 2 }));
         assert_eq!(through("\"said \\\"yes\\\"\"\n"), Err(QuoteError::Broken { line: 1 }));
-        assert_eq!(through(&format!("a\n{}\n", "x".repeat(MAX_VALUE_BYTES))), Err(QuoteError::Long { line: 2 }));
+        assert_eq!(
+            through(&format!("a\n{}\n", "x".repeat(MAX_VALUE_BYTES))),
+            Err(QuoteError::Long { line: 2 })
+        );
     }
 }

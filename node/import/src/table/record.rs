@@ -12,13 +12,22 @@ pub fn record(columns: &[Column], list: Option<&Field>, rows: &[TableRow]) -> Pa
     let (mut refused, mut items, mut item_lines) = (Vec::new(), Vec::new(), Vec::new());
     let mut value = object(columns, rows, None, &mut refused);
     for row in rows.iter().filter(|row| list.is_some() && has_item(columns, row)) {
-        items.push(object(columns, slice::from_ref(row), Some((items.len(), &value)), &mut refused));
+        items.push(object(
+            columns,
+            slice::from_ref(row),
+            Some((items.len(), &value)),
+            &mut refused,
+        ));
         item_lines.push(row.line);
     }
     if let Some(list) = list.filter(|list| list.is_required || !items.is_empty()) {
         value[&list.name] = items.into();
     }
-    PartialRecord { record: Record { place: Place::Line(rows[0].line), value }, refused, item_lines }
+    PartialRecord {
+        record: Record { place: Place::Line(rows[0].line), value },
+        refused,
+        item_lines,
+    }
 }
 
 /// The record without its lines or, if `item` has a position and the record, one of its lines.
@@ -28,7 +37,10 @@ fn object(
     item: Option<(usize, &Value)>,
     refused: &mut Vec<RefusedCell>,
 ) -> Value {
-    let own = columns.iter().enumerate().filter(|(_, one)| one.is_read() && one.target.is_line == item.is_some());
+    let own = columns
+        .iter()
+        .enumerate()
+        .filter(|(_, one)| one.is_read() && one.target.is_line == item.is_some());
     let mut refuse = |at: usize, row: &TableRow, is_conflict: bool, reason: String| {
         let mut path = columns[at].target.path.clone();
         path.splice(1..1, item.map(|(position, _)| position.to_string()));
@@ -39,11 +51,13 @@ fn object(
     for (at, column) in own {
         let mut filled = rows.iter().filter(|row| row.cell(at).is_some());
         let (first, path) = (filled.next().unwrap_or(&rows[0]), column.target.own_path());
-        if let Some(other) = filled.find(|other| !agree(column, &first.cells[at], &other.cells[at])) {
-            let (text, known, heading) = (other.cells[at].text(), first.cells[at].text(), &column.heading);
+        if let Some(other) = filled.find(|other| !agree(column, &first.cells[at], &other.cells[at]))
+        {
+            let (text, known, heading) =
+                (other.cells[at].text(), first.cells[at].text(), &column.heading);
             let reason = format!(
-                "{text:?} in column {heading:?} differs from {known:?} in line {}, which has the same key; correct \
-                 one, or skip the column with --map {}",
+                "{text:?} in column {heading:?} differs from {known:?} in line {}, which has the \
+                 same key; correct one, or skip the column with --map {}",
                 first.line,
                 typed(&[format!("{heading}=")])
             );
@@ -65,13 +79,22 @@ fn object(
         let Some((row, sign)) = rows.iter().find_map(wrong) else { continue };
         let why = match found {
             Some(found) => format!("its unit is {found:?}; correct the amount or the currency"),
-            None => format!("the row has no {unit} to confirm that; add it, or remove the currency"),
+            None => {
+                format!("the row has no {unit} to confirm that; add it, or remove the currency")
+            }
         };
-        refuse(at, row, true, format!("column {:?} has an amount in {sign:?}, but {why}", columns[at].heading));
+        refuse(
+            at,
+            row,
+            true,
+            format!("column {:?} has an amount in {sign:?}, but {why}", columns[at].heading),
+        );
     }
     // An empty cell makes no object.
     for (name, within) in nulls {
-        if let Some(object) = within.iter().try_fold(&mut members, |object, name| object.get_mut(name)) {
+        if let Some(object) =
+            within.iter().try_fold(&mut members, |object, name| object.get_mut(name))
+        {
             object[name] = Value::Null;
         }
     }
@@ -81,6 +104,7 @@ fn object(
 /// Whether two cells have the same value, however it is written.
 fn agree(column: &Column, one: &Cell, other: &Cell) -> bool {
     let value = |cell: &Cell| column.value(cell).map(|value| value.unwrap_or_default().to_string());
-    let is_same = |one: String, other: String| one.trim_end_matches(".0") == other.trim_end_matches(".0");
+    let is_same =
+        |one: String, other: String| one.trim_end_matches(".0") == other.trim_end_matches(".0");
     one == other || value(one).is_ok_and(|one| value(other).is_ok_and(|other| is_same(one, other)))
 }

@@ -13,11 +13,13 @@ pub struct RowWriter {
 }
 
 impl RowWriter {
-    /// A column for each name. The list of [`Fields::with_lines`] gets one for each property of its items.
+    /// A column for each name. The list of [`Fields::with_lines`] gets one for each property of its
+    /// items.
     pub fn new(fields: &Fields, names: &[String]) -> Self {
         let columns = names.iter().flat_map(|name| {
             let list = fields.lines().filter(|list| *list == name.as_str());
-            let members = list.map_or_else(|| vec![fields.get(name)], |list| fields.items(list).within(&[]));
+            let members =
+                list.map_or_else(|| vec![fields.get(name)], |list| fields.items(list).within(&[]));
             members.into_iter().map(move |field| CellWriter::new(field, list))
         });
         Self { columns: columns.collect(), list: fields.lines().map(Into::into) }
@@ -31,12 +33,21 @@ impl RowWriter {
     }
 
     /// With `pads`, amounts are texts with their decimals. See [`CellWriter::cell`] for `is_safe`.
-    pub fn rows(&self, record: &Value, pads: bool, is_safe: impl Fn(&str) -> bool) -> Vec<Vec<Value>> {
+    pub fn rows(
+        &self,
+        record: &Value,
+        pads: bool,
+        is_safe: impl Fn(&str) -> bool,
+    ) -> Vec<Vec<Value>> {
         let cell = |column: &CellWriter, item: &Value| {
             let object = if column.is_line() { item } else { record };
             let padded = pads.then(|| column.padded(object, record)).flatten();
-            padded.map_or_else(|| column.cell(object.get(&column.field.name), &is_safe), Value::from)
+            padded
+                .map_or_else(|| column.cell(object.get(&column.field.name), &is_safe), Value::from)
         };
-        self.items(record).iter().map(|item| self.columns.iter().map(|column| cell(column, item)).collect()).collect()
+        self.items(record)
+            .iter()
+            .map(|item| self.columns.iter().map(|column| cell(column, item)).collect())
+            .collect()
     }
 }

@@ -1,4 +1,5 @@
-//! Reads rows of text with separated cells: CSV (RFC 4180), and the variants that spreadsheets and databases write.
+//! Reads rows of text with separated cells: CSV (RFC 4180), and the variants that spreadsheets and
+//! databases write.
 
 use std::io::{Cursor, Read, Seek, SeekFrom};
 
@@ -30,8 +31,10 @@ impl Dialect {
         file: &str,
     ) -> Result<Self, RecordError> {
         let mut sample = Vec::new();
-        let read = Utf8Reader::new(&mut *source, encoding).take(SAMPLE_BYTES).read_to_end(&mut sample);
-        read.and_then(|_| source.seek(SeekFrom::Start(0))).map_err(|reason| RecordError::io(file, reason))?;
+        let read =
+            Utf8Reader::new(&mut *source, encoding).take(SAMPLE_BYTES).read_to_end(&mut sample);
+        read.and_then(|_| source.seek(SeekFrom::Start(0)))
+            .map_err(|reason| RecordError::io(file, reason))?;
         let said = said_separator(&sample);
         let dialect = Self { encoding, separator: b',', says_separator: said.is_some() };
         let separator = match named.or(said) {
@@ -41,23 +44,26 @@ impl Dialect {
         Ok(Self { separator, ..dialect })
     }
 
-    /// The separator that gives all rows of the sample the same number of cells, and more than one. If there is none,
-    /// rows with titles at the top are ignored, as few as possible.
+    /// The separator that gives all rows of the sample the same number of cells, and more than one.
+    /// If there is none, rows with titles at the top are ignored, as few as possible.
     fn likely(self, sample: &[u8], file: &str) -> Result<u8, RecordError> {
         let whole_rows = match sample.iter().rposition(|byte| *byte == b'\n') {
             Some(end) if sample.len() as u64 == SAMPLE_BYTES => &sample[..=end],
             _ => sample,
         };
-        let titles = SEPARATORS.map(|separator| (separator, self.titles(whole_rows, separator, file)));
+        let titles =
+            SEPARATORS.map(|separator| (separator, self.titles(whole_rows, separator, file)));
         let fewest = titles.iter().filter_map(|(_, titles)| *titles).min();
-        let fits =
-            |(separator, titles): (u8, Option<usize>)| (titles.is_some() && titles == fewest).then_some(separator);
+        let fits = |(separator, titles): (u8, Option<usize>)| {
+            (titles.is_some() && titles == fewest).then_some(separator)
+        };
         let fitting: Vec<u8> = titles.into_iter().filter_map(fits).collect();
         match fitting[..] {
             [only] => Ok(only),
             // A column may contain lists separated by bars.
             [b',', b'|'] => Ok(b','),
-            // Either there is one column, or the rows differ in length, which the survey reports with the line.
+            // Either there is one column, or the rows differ in length, which the survey reports
+            // with the line.
             [] => Ok(most_in_first_line(whole_rows)),
             _ => Err(RecordError::Unclear {
                 file: file.into(),
@@ -66,10 +72,16 @@ impl Dialect {
         }
     }
 
-    /// The number of rows with titles, if this separator gives all rows below them the same number of cells.
+    /// The number of rows with titles, if this separator gives all rows below them the same number
+    /// of cells.
     fn titles(self, sample: &[u8], separator: u8, file: &str) -> Option<usize> {
-        let rows = Rows::new(Cursor::new(sample.to_vec()), Self { separator, ..self }.decoded(), file.into());
-        let widths = rows.map_while(Result::ok).filter(|row| !row.is_blank()).map(|row| row.cells.len());
+        let rows = Rows::new(
+            Cursor::new(sample.to_vec()),
+            Self { separator, ..self }.decoded(),
+            file.into(),
+        );
+        let widths =
+            rows.map_while(Result::ok).filter(|row| !row.is_blank()).map(|row| row.cells.len());
         let mut widths = widths.enumerate().skip_while(|(_, width)| *width == 1);
         let (titles, first) = widths.next()?;
         widths.all(|(_, width)| width == first || width == first + 1).then_some(titles)
@@ -84,16 +96,23 @@ impl Dialect {
 /// The separator in a first line such as `sep=;`, which tells spreadsheets how to open the file.
 fn said_separator(sample: &[u8]) -> Option<u8> {
     let line = sample.split(|byte| matches!(byte, b'\r' | b'\n')).next()?;
-    match line.strip_prefix(b"sep=").or_else(|| line.strip_prefix(b"\"sep=")?.strip_suffix(b"\""))? {
+    match line
+        .strip_prefix(b"sep=")
+        .or_else(|| line.strip_prefix(b"\"sep=")?.strip_suffix(b"\""))?
+    {
         [separator] if separator.is_ascii() => Some(*separator),
         _ => None,
     }
 }
 
 fn most_in_first_line(sample: &[u8]) -> u8 {
-    let line = sample.split(|byte| matches!(byte, b'\r' | b'\n')).find(|line| !line.is_empty()).unwrap_or_default();
+    let line = sample
+        .split(|byte| matches!(byte, b'\r' | b'\n'))
+        .find(|line| !line.is_empty())
+        .unwrap_or_default();
     let count = |separator: u8| line.iter().filter(|byte| **byte == separator).count();
-    // `max_by_key` returns the last of several, so the order is reversed to prefer the first separator.
+    // `max_by_key` returns the last of several, so the order is reversed to prefer the first
+    // separator.
     SEPARATORS.into_iter().rev().max_by_key(|separator| count(*separator)).unwrap_or(b',')
 }
 
@@ -110,8 +129,18 @@ impl<R: Read> Rows<R> {
     pub fn new(source: R, dialect: Dialect, file: String) -> Self {
         let text = Quotes::new(Utf8Reader::new(source, dialect.encoding), dialect.separator);
         let mut options = csv::ReaderBuilder::new();
-        let reader = options.has_headers(false).flexible(true).delimiter(dialect.separator).from_reader(text);
-        Self { file, reader, row: csv::StringRecord::new(), skip_first: dialect.says_separator, failed: false }
+        let reader = options
+            .has_headers(false)
+            .flexible(true)
+            .delimiter(dialect.separator)
+            .from_reader(text);
+        Self {
+            file,
+            reader,
+            row: csv::StringRecord::new(),
+            skip_first: dialect.says_separator,
+            failed: false,
+        }
     }
 
     fn read(&mut self) -> Result<Option<TableRow>, RecordError> {
@@ -119,7 +148,11 @@ impl<R: Read> Rows<R> {
         match self.reader.read_record(&mut self.row) {
             Ok(true) => {
                 let line = self.row.position().map_or(line, csv::Position::line);
-                Ok(Some(TableRow { line, cells: self.row.iter().map(cell).collect(), currencies: Vec::new() }))
+                Ok(Some(TableRow {
+                    line,
+                    cells: self.row.iter().map(cell).collect(),
+                    currencies: Vec::new(),
+                }))
             }
             Ok(false) => Ok(None),
             Err(error) => Err(self.failure(error, line)),
@@ -198,7 +231,8 @@ mod tests {
     #[test]
     fn csv_rows_have_the_line_numbers_of_the_file() {
         let dialect = Dialect { encoding: UTF_8, separator: b';', says_separator: true };
-        let rows = Rows::new(&b"sep=;\r\na;b\r\n\r\n\"1\r\n\";=\"07\"\r\n;\r\n"[..], dialect, "f".into());
+        let rows =
+            Rows::new(&b"sep=;\r\na;b\r\n\r\n\"1\r\n\";=\"07\"\r\n;\r\n"[..], dialect, "f".into());
         let rows: Vec<TableRow> = rows.map(Result::unwrap).collect();
         let lines: Vec<(u64, usize)> = rows.iter().map(|row| (row.line, row.cells.len())).collect();
         assert_eq!(lines, [(2, 2), (3, 1), (4, 2), (6, 2)]);

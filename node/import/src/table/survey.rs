@@ -1,4 +1,5 @@
-//! The survey of a table: a first pass that finds the heading, rows that are no records, and how each column is read.
+//! The survey of a table: a first pass that finds the heading, rows that are no records, and how
+//! each column is read.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -8,7 +9,9 @@ use super::{
     conversion::{Column, Kind, items},
     currency,
     date::Dates,
-    heading::{check_first_record, check_heading, is_name, is_number, is_second_heading, proposed_names},
+    heading::{
+        check_first_record, check_heading, is_name, is_number, is_second_heading, proposed_names,
+    },
     matching::Matching,
     number::Decimal,
     total,
@@ -19,7 +22,8 @@ use crate::{
     schema::{Field, Moment, Shape},
 };
 
-/// Most rows above the heading that can be titles, and most rows at the end that can be totals or notes.
+/// Most rows above the heading that can be titles, and most rows at the end that can be totals or
+/// notes.
 const LOOKED_AT_FOR_TITLES: usize = 16;
 
 /// `separator` is the one between the cells of a text. `None` for workbooks.
@@ -31,13 +35,21 @@ pub fn survey(
 ) -> Result<(Layout, Vec<Note>), RecordError> {
     let mut survey = Survey::new(file, options, separator);
     let from = options.rows.map_or(0, |(first, _)| first);
-    let mut rows = rows.filter(|row| row.as_ref().map_or(true, |row| row.line >= from && !row.is_blank()));
-    let mut first = rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<TableRow>, _>>()?;
+    let mut rows =
+        rows.filter(|row| row.as_ref().map_or(true, |row| row.line >= from && !row.is_blank()));
+    let mut first =
+        rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<TableRow>, _>>()?;
     let has_heading = options.names.is_empty();
-    let Some(top) = (if has_heading { survey.heading(&mut first)? } else { first.front().cloned() }) else {
+    let Some(top) =
+        (if has_heading { survey.heading(&mut first)? } else { first.front().cloned() })
+    else {
         return Ok((Layout::default(), survey.notes));
     };
-    let names = if has_heading { top.cells.iter().map(Cell::text).collect() } else { options.names.clone() };
+    let names = if has_heading {
+        top.cells.iter().map(Cell::text).collect()
+    } else {
+        options.names.clone()
+    };
     survey.names = names.iter().map(|name| name.trim().to_owned()).collect();
     survey.evidence = names.iter().map(|_| Evidence::default()).collect();
     survey.dates = names.iter().map(|_| Dates::default()).collect();
@@ -49,7 +61,8 @@ pub fn survey(
     let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
     survey.check_rows(&top, below, &end)?;
     let columns = survey.decide()?;
-    let (lines, grouping) = (top.line + u64::from(has_heading)..end.line + 1, survey.matching.grouping);
+    let (lines, grouping) =
+        (top.line + u64::from(has_heading)..end.line + 1, survey.matching.grouping);
     Ok((Layout { lines, columns, grouping, ..Layout::default() }, survey.notes))
 }
 
@@ -58,7 +71,8 @@ pub fn survey(
 struct End {
     /// The line of the last row.
     line: u64,
-    /// Rows at the end that have no value in a column where all rows above have one. They may be totals or notes.
+    /// Rows at the end that have no value in a column where all rows above have one. They may be
+    /// totals or notes.
     trailing: Vec<TableRow>,
     /// The last row above these, and the number of rows up to it.
     last: Option<TableRow>,
@@ -117,7 +131,8 @@ impl<'a> Survey<'a> {
 
     /// Removes the titles and the heading from the first rows, and returns the heading.
     fn heading(&mut self, first: &mut VecDeque<TableRow>) -> Result<Option<TableRow>, RecordError> {
-        let titles = if self.options.rows.is_some() { 0 } else { self.titles(first.make_contiguous())? };
+        let titles =
+            if self.options.rows.is_some() { 0 } else { self.titles(first.make_contiguous())? };
         for title in first.drain(..titles) {
             self.notes.push(Note::Title { line: title.line, cell: title.first_text() });
         }
@@ -130,10 +145,13 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// The number of titles above the heading: rows with a single cell, above a heading with more than two.
+    /// The number of titles above the heading: rows with a single cell, above a heading with more
+    /// than two.
     fn titles(&self, first: &[TableRow]) -> Result<usize, RecordError> {
         let count = first.iter().take_while(|row| row.filled() == 1).count();
-        let (Some(last), Some(next)) = (count.checked_sub(1).and_then(|last| first.get(last)), first.get(count)) else {
+        let (Some(last), Some(next)) =
+            (count.checked_sub(1).and_then(|last| first.get(last)), first.get(count))
+        else {
             return Ok(0);
         };
         let is_heading = next.cells.iter().all(is_name);
@@ -154,7 +172,8 @@ impl<'a> Survey<'a> {
         Err(self.at_line(last.line, format!("{what} {}-{column}", next.line)))
     }
 
-    /// `12,50 EUR` in a field with that unit tells as much about decimal signs and totals as `12,50`.
+    /// `12,50 EUR` in a field with that unit tells as much about decimal signs and totals as
+    /// `12,50`.
     fn without_units(&self, mut row: TableRow) -> TableRow {
         for (cell, target) in row.cells.iter_mut().zip(&self.matching.targets) {
             if let Some(unit) = target.field.as_ref().and_then(|field| field.shape.unit.as_deref())
@@ -168,7 +187,10 @@ impl<'a> Survey<'a> {
     }
 
     /// Surveys all rows below the heading, and returns those at their end.
-    fn take_rows(&mut self, rows: impl Iterator<Item = Result<TableRow, RecordError>>) -> Result<End, RecordError> {
+    fn take_rows(
+        &mut self,
+        rows: impl Iterator<Item = Result<TableRow, RecordError>>,
+    ) -> Result<End, RecordError> {
         let last_line = self.options.rows.and_then(|(_, last)| last).unwrap_or(u64::MAX);
         let (mut end, mut faults) = (End::default(), Faults::default());
         for row in rows {
@@ -195,9 +217,15 @@ impl<'a> Survey<'a> {
         faults.into_result(self.file).map(|()| end)
     }
 
-    /// Refuses a table that would lose a row or a column, or get a record that is none. `top` is the heading or, with
-    /// `--names`, the first record. `below` is the row below a heading that was not given by `--rows`.
-    fn check_rows(&mut self, top: &TableRow, below: Option<TableRow>, end: &End) -> Result<(), RecordError> {
+    /// Refuses a table that would lose a row or a column, or get a record that is none. `top` is
+    /// the heading or, with `--names`, the first record. `below` is the row below a heading that
+    /// was not given by `--rows`.
+    fn check_rows(
+        &mut self,
+        top: &TableRow,
+        below: Option<TableRow>,
+        end: &End,
+    ) -> Result<(), RecordError> {
         let footing = self.footing(end);
         if self.options.rows.is_none() && self.matching.mark.is_none() {
             let checked = match self.options.names.is_empty() {
@@ -212,34 +240,47 @@ impl<'a> Survey<'a> {
             below.filter(|row| !self.is_exported(row) && is_second_heading(row, &self.evidence))
         {
             let what = "looks like a second heading, such as a row of units; remove it, or use";
-            let without = format!("--rows {}- {}", line + 1, proposed_names(&self.names, &self.evidence));
-            return Err(self.at_line(line, format!("{what} {without} without it, --rows {}- with it", top.line)));
+            let without =
+                format!("--rows {}- {}", line + 1, proposed_names(&self.names, &self.evidence));
+            return Err(self.at_line(
+                line,
+                format!("{what} {without} without it, --rows {}- with it", top.line),
+            ));
         }
         if let Some(line) = footing {
-            let what = "looks like a total or a note below the table; remove it, or select the rows:";
-            let rows = format!("--rows {0}-{1} without it, --rows {0}- with it", top.line, line - 1);
+            let what =
+                "looks like a total or a note below the table; remove it, or select the rows:";
+            let rows =
+                format!("--rows {0}-{1} without it, --rows {0}- with it", top.line, line - 1);
             return Err(self.at_line(line, format!("{what} {rows}")));
         }
         Ok(())
     }
 
-    /// Surveys the rows at the end. Returns the total or note among them, if there is one, and notes what may be a total.
+    /// Surveys the rows at the end. Returns the total or note among them, if there is one, and
+    /// notes what may be a total.
     fn footing(&mut self, end: &End) -> Option<u64> {
         let last = end.last.as_ref().filter(|row| !self.is_exported(row));
-        let likely = last.filter(|row| end.trailing.is_empty() && total::is_likely(row, &self.evidence, end.count));
+        let likely = last.filter(|row| {
+            end.trailing.is_empty() && total::is_likely(row, &self.evidence, end.count)
+        });
         let mut footing = None;
         for row in &end.trailing {
-            // A total also counts the last records, some of which may lack a value, too. So the last total counts.
+            // A total also counts the last records, some of which may lack a value, too. So the
+            // last total counts.
             if total::has_sum(row, &self.evidence) || (footing.is_none() && self.is_note(row)) {
                 footing = Some(row);
             }
             self.see(row);
         }
-        let is_at_end = |row: &TableRow| end.last.as_ref().is_some_and(|last| row.line >= last.line);
+        let is_at_end =
+            |row: &TableRow| end.last.as_ref().is_some_and(|last| row.line >= last.line);
         let (mut footing, mut doubtful) = (footing.cloned(), likely.cloned());
         match self.labelled.take() {
             Some((row, true)) if is_at_end(&row) => footing = Some(row),
-            Some((row, _)) if is_at_end(&row) || row.cells.iter().any(Cell::is_blank) => doubtful = Some(row),
+            Some((row, _)) if is_at_end(&row) || row.cells.iter().any(Cell::is_blank) => {
+                doubtful = Some(row)
+            }
             _ => {}
         }
         // Who says where the rows begin may not have looked at their end.
@@ -248,7 +289,8 @@ impl<'a> Survey<'a> {
             Some((_, None)) => doubtful = footing.take().or(doubtful),
             None => {}
         }
-        self.notes.extend(doubtful.map(|row| Note::Total { line: row.line, cell: row.first_text() }));
+        self.notes
+            .extend(doubtful.map(|row| Note::Total { line: row.line, cell: row.first_text() }));
         footing.map(|row| row.line)
     }
 
@@ -257,26 +299,47 @@ impl<'a> Survey<'a> {
         let too_many = row.cells.iter().skip(columns).any(|cell| !cell.is_blank());
         let too_few = self.names.iter().skip(has).any(|name| !name.is_empty());
         let names = if self.options.names.is_empty() { "the heading" } else { "--names" };
-        if too_many || too_few { Err(format!("{has} cells where {names} has {columns} columns")) } else { Ok(()) }
+        if too_many || too_few {
+            Err(format!("{has} cells where {names} has {columns} columns"))
+        } else {
+            Ok(())
+        }
     }
 
     /// Refuses columns that would be lost. `top` is the line of the first row.
     fn check_names(&self, top: u64) -> Result<(), RecordError> {
         let mut seen = BTreeSet::new();
-        let read = self.names.iter().zip(&self.matching.targets).filter(|(_, target)| !target.path.is_empty());
+        let read = self
+            .names
+            .iter()
+            .zip(&self.matching.targets)
+            .filter(|(_, target)| !target.path.is_empty());
         let repeated = read.map(|(name, _)| name).find(|name| !seen.insert(name.as_str()));
         let (line, what) = match (repeated, &self.nameless) {
-            (Some(name), _) => (top, format!("two columns have the name {name:?}, so one would be lost")),
-            (None, Some(Example { line, text })) => (*line, format!("{text:?} is in a column without a name")),
+            (Some(name), _) => {
+                (top, format!("two columns have the name {name:?}, so one would be lost"))
+            }
+            (None, Some(Example { line, text })) => {
+                (*line, format!("{text:?} is in a column without a name"))
+            }
             (None, None) => return Ok(()),
         };
         let names = proposed_names(&self.names, &self.evidence);
         if !self.options.names.is_empty() {
-            return Err(self.at_line(line, format!("{what}; give each a name of its own, such as {names}")));
+            return Err(
+                self.at_line(line, format!("{what}; give each a name of its own, such as {names}"))
+            );
         }
-        let last = self.options.rows.and_then(|(_, last)| last).map(|last| last.to_string()).unwrap_or_default();
-        let what =
-            format!("{what}. If the heading is not line {top}, use --rows. Otherwise, name each column there, or use");
+        let last = self
+            .options
+            .rows
+            .and_then(|(_, last)| last)
+            .map(|last| last.to_string())
+            .unwrap_or_default();
+        let what = format!(
+            "{what}. If the heading is not line {top}, use --rows. Otherwise, name each column \
+             there, or use"
+        );
         Err(self.at_line(line, format!("{what} --rows {}-{last} {names}", top + 1)))
     }
 
@@ -284,9 +347,14 @@ impl<'a> Survey<'a> {
         if total::has_label(row) && !self.is_exported(row) {
             self.labelled = Some((row.clone(), total::has_sum(row, &self.evidence)));
         }
-        for (at, ((evidence, name), cell)) in self.evidence.iter_mut().zip(&self.names).zip(&row.cells).enumerate() {
+        for (at, ((evidence, name), cell)) in
+            self.evidence.iter_mut().zip(&self.names).zip(&row.cells).enumerate()
+        {
             evidence.see(cell, name, row.line, at, &mut self.spellings);
-            if name.is_empty() && !cell.is_blank() && !self.options.map.iter().any(|(heading, _)| heading.is_empty()) {
+            if name.is_empty()
+                && !cell.is_blank()
+                && !self.options.map.iter().any(|(heading, _)| heading.is_empty())
+            {
                 self.nameless.get_or_insert_with(|| Example { line: row.line, text: cell.text() });
             }
         }
@@ -295,10 +363,15 @@ impl<'a> Survey<'a> {
                 evidence.currencies.see(currency, row.line);
             }
         }
-        for ((dates, target), cell) in self.dates.iter_mut().zip(&self.matching.targets).zip(&row.cells) {
-            let is_dated = |shape: &Shape| matches!(shape.moment, Some(Moment::Date | Moment::DateTime));
+        for ((dates, target), cell) in
+            self.dates.iter_mut().zip(&self.matching.targets).zip(&row.cells)
+        {
+            let is_dated =
+                |shape: &Shape| matches!(shape.moment, Some(Moment::Date | Moment::DateTime));
             match &target.field {
-                Some(Field { shape, .. }) if is_dated(shape) => dates.see(cell.text().trim(), row.line),
+                Some(Field { shape, .. }) if is_dated(shape) => {
+                    dates.see(cell.text().trim(), row.line)
+                }
                 Some(Field { item, .. }) if is_dated(item) => {
                     items(&cell.text(), item).for_each(|item| dates.see(item, row.line));
                 }
@@ -311,7 +384,8 @@ impl<'a> Survey<'a> {
     fn is_exported(&self, row: &TableRow) -> bool {
         self.matching.mark.and_then(|at| row.cells.get(at)).is_some_and(|cell| {
             // The first column may also have the label of a total.
-            !cell.is_blank() && (self.matching.mark != Some(0) || is_number(cell) || !total::has_label(row))
+            !cell.is_blank()
+                && (self.matching.mark != Some(0) || is_number(cell) || !total::has_label(row))
         })
     }
 
@@ -319,9 +393,12 @@ impl<'a> Survey<'a> {
     fn lacks(&self, row: &TableRow, rows: u64) -> bool {
         let Matching { grouping, targets, .. } = &self.matching;
         // Further lines of a record need not repeat its other fields.
-        let counts = |at: usize| grouping.as_ref().is_none_or(|it| targets[at].is_line || it.key.contains(&at));
+        let counts = |at: usize| {
+            grouping.as_ref().is_none_or(|it| targets[at].is_line || it.key.contains(&at))
+        };
         let mut columns = self.evidence.iter().zip(&row.cells).enumerate();
-        columns.any(|(at, (evidence, cell))| evidence.filled == rows && cell.is_blank() && counts(at))
+        columns
+            .any(|(at, (evidence, cell))| evidence.filled == rows && cell.is_blank() && counts(at))
     }
 
     /// Whether such a row is a note: it has a single cell.
@@ -330,18 +407,30 @@ impl<'a> Survey<'a> {
     }
 
     fn decide(&mut self) -> Result<Vec<Column>, RecordError> {
-        let is_column = |name| self.names.contains(name) || self.matching.targets.iter().any(|one| one.name() == *name);
+        let is_column = |name| {
+            self.names.contains(name) || self.matching.targets.iter().any(|one| one.name() == *name)
+        };
         if let Some(name) = self.options.kinds.keys().find(|name| !is_column(name)) {
-            let whole = self.names.iter().find(|whole| whole.split(',').any(|part| part.trim() == name));
-            let hint =
-                whole.map(|whole| format!("; a name with a comma is written {}", typed(&[whole]))).unwrap_or_default();
-            return Err(self.unclear(format!("it has no column {name:?}, for which a type was given{hint}")));
+            let whole =
+                self.names.iter().find(|whole| whole.split(',').any(|part| part.trim() == name));
+            let hint = whole
+                .map(|whole| format!("; a name with a comma is written {}", typed(&[whole])))
+                .unwrap_or_default();
+            return Err(self
+                .unclear(format!("it has no column {name:?}, for which a type was given{hint}")));
         }
         let decimal = self.decimal()?;
-        if self.may_have_commas() && self.options.decimal.is_none() && decimal == Some(Decimal::Point) {
+        if self.may_have_commas()
+            && self.options.decimal.is_none()
+            && decimal == Some(Decimal::Point)
+        {
             self.notes.extend(self.doubtful_fractions());
         }
-        self.notes.extend(self.matching.notes(&self.names, &self.options.map, self.options.schema.as_ref()));
+        self.notes.extend(self.matching.notes(
+            &self.names,
+            &self.options.map,
+            self.options.schema.as_ref(),
+        ));
         (0..self.names.len()).map(|at| self.column(at, decimal)).collect()
     }
 
@@ -354,11 +443,13 @@ impl<'a> Survey<'a> {
             target.field.get_or_insert_default();
         }
         let calendar = self.dates[at].decide(self.options.dates, self.options.offset.clone());
-        let calendar = calendar
-            .map_err(|(line, cell, what)| self.at_line(line, format!("{cell:?} in column {heading:?} {what}")))?;
+        let calendar = calendar.map_err(|(line, cell, what)| {
+            self.at_line(line, format!("{cell:?} in column {heading:?} {what}"))
+        })?;
         let (kind, is_said) = (said.unwrap_or(found), said.is_some());
         let has_decimals = self.has_decimals(at);
-        let column = Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar };
+        let column =
+            Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar };
         // With a unit, each cell is checked against that.
         if column.has_numbers() && column.unit().is_none() {
             self.check_currencies(at)?;
@@ -368,10 +459,18 @@ impl<'a> Survey<'a> {
 
     /// Refuses amounts in several currencies, unless another column keeps these.
     fn check_currencies(&self, at: usize) -> Result<(), RecordError> {
-        let Some((line, what)) = self.evidence[at].currencies.conflict(&self.names[at]) else { return Ok(()) };
+        let Some((line, what)) = self.evidence[at].currencies.conflict(&self.names[at]) else {
+            return Ok(());
+        };
         let is_kept = self.matching.targets.iter().zip(&self.evidence).any(|(target, column)| {
-            let has_texts = !column.has_only_numbers() && !column.has_only_amounts() && !column.has_mostly_dates();
-            let least = if self.matching.grouping.is_some() && !target.is_line { 2 } else { self.evidence[at].filled };
+            let has_texts = !column.has_only_numbers()
+                && !column.has_only_amounts()
+                && !column.has_mostly_dates();
+            let least = if self.matching.grouping.is_some() && !target.is_line {
+                2
+            } else {
+                self.evidence[at].filled
+            };
             currency::is_heading(&target.name()) && has_texts && column.filled >= least
         });
         if is_kept { Ok(()) } else { Err(self.at_line(line, what)) }
@@ -379,15 +478,20 @@ impl<'a> Survey<'a> {
 
     /// The type that the user gives to a column.
     fn said(&self, at: usize) -> Option<&Kind> {
-        self.options.kinds.get(&self.names[at]).or_else(|| self.options.kinds.get(&self.matching.targets[at].name()))
+        self.options
+            .kinds
+            .get(&self.names[at])
+            .or_else(|| self.options.kinds.get(&self.matching.targets[at].name()))
     }
 
     fn has_decimals(&self, at: usize) -> bool {
         let field = self.matching.targets[at].field.as_ref();
-        self.said(at).is_none() && field.is_some_and(|field| field.shape.is_decimal || field.item.is_decimal)
+        self.said(at).is_none()
+            && field.is_some_and(|field| field.shape.is_decimal || field.item.is_decimal)
     }
 
-    /// The type that the user or the schema gives to a column. One that is left out has no say about others.
+    /// The type that the user or the schema gives to a column. One that is left out has no say
+    /// about others.
     fn kind(&self, at: usize) -> Option<Kind> {
         let (target, is_exported) = (&self.matching.targets[at], self.matching.mark.is_some());
         match (self.said(at), &target.field) {
@@ -398,17 +502,25 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// The decimal sign, which is the same in the whole table. Without a clear fraction, `1,234` can be 1.234 or 1234.
+    /// The decimal sign, which is the same in the whole table. Without a clear fraction, `1,234`
+    /// can be 1.234 or 1234.
     fn decimal(&self) -> Result<Option<Decimal>, RecordError> {
         let comma_separates = self.separator.is_none_or(|separator| separator == b',');
         if self.options.decimal.is_some() {
             return Ok(self.options.decimal);
         }
         let clearest = |decimal| self.fractions(decimal).max_by_key(|fraction| fraction.is_clear);
-        let (point, comma) = (clearest(Decimal::Point), clearest(Decimal::Comma).filter(|_| !comma_separates));
+        let (point, comma) =
+            (clearest(Decimal::Point), clearest(Decimal::Comma).filter(|_| !comma_separates));
         let decimal = match (point, comma) {
-            (Some(Fraction { is_clear: true, .. }), None | Some(Fraction { is_clear: false, .. })) => Decimal::Point,
-            (None | Some(Fraction { is_clear: false, .. }), Some(Fraction { is_clear: true, .. })) => Decimal::Comma,
+            (
+                Some(Fraction { is_clear: true, .. }),
+                None | Some(Fraction { is_clear: false, .. }),
+            ) => Decimal::Point,
+            (
+                None | Some(Fraction { is_clear: false, .. }),
+                Some(Fraction { is_clear: true, .. }),
+            ) => Decimal::Comma,
             (None, None) => return Ok(None),
             (Some(_), None) if !self.may_have_commas() => Decimal::Point,
             (Some(found), _) | (None, Some(found)) => return Err(self.two_ways(&found)),
@@ -421,17 +533,21 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// Whether the table may come from a program that writes decimal commas. These rarely separate cells by commas.
+    /// Whether the table may come from a program that writes decimal commas. These rarely separate
+    /// cells by commas.
     fn may_have_commas(&self) -> bool {
         self.separator.is_some_and(|separator| separator != b',')
-            || (self.matching.mark.is_none() && self.evidence.iter().any(Evidence::suggests_grouping))
+            || (self.matching.mark.is_none()
+                && self.evidence.iter().any(Evidence::suggests_grouping))
     }
 
-    /// Notes on fractions that could be whole numbers. Where fractions may have a comma, a column of item numbers such as
-    /// `1.1` makes a fraction of `1.200`.
+    /// Notes on fractions that could be whole numbers. Where fractions may have a comma, a column
+    /// of item numbers such as `1.1` makes a fraction of `1.200`.
     fn doubtful_fractions(&self) -> Vec<Note> {
         let of_points = || self.fractions(Decimal::Point);
-        let Some(decider) = of_points().find(|fraction| fraction.is_clear) else { return Vec::new() };
+        let Some(decider) = of_points().find(|fraction| fraction.is_clear) else {
+            return Vec::new();
+        };
         let doubtful = of_points().filter(|fraction| !fraction.is_clear);
         let note = |Fraction { column, seen, .. }: Fraction<'_>| Note::Fraction {
             column: column.into(),
@@ -463,10 +579,13 @@ impl<'a> Survey<'a> {
         })
     }
 
-    fn two_ways(&self, Fraction { column, seen: Example { line, text }, .. }: &Fraction<'_>) -> RecordError {
+    fn two_ways(
+        &self,
+        Fraction { column, seen: Example { line, text }, .. }: &Fraction<'_>,
+    ) -> RecordError {
         let what = format!(
-            "{text:?} in column {column:?} can be read in two ways; use --decimal point or --decimal comma, or --text \
-             {}",
+            "{text:?} in column {column:?} can be read in two ways; use --decimal point or \
+             --decimal comma, or --text {}",
             typed(&[column])
         );
         self.at_line(*line, what)

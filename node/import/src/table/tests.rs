@@ -6,24 +6,34 @@ use super::*;
 use crate::{Format, Place};
 
 /// The records of a table, and the notes about it.
-pub fn read_with_notes(text: impl AsRef<[u8]>, options: &Options) -> Result<(Vec<Value>, Vec<String>), String> {
+pub fn read_with_notes(
+    text: impl AsRef<[u8]>,
+    options: &Options,
+) -> Result<(Vec<Value>, Vec<String>), String> {
     let mut source = Cursor::new(text.as_ref().to_vec());
     let looked = crate::look(&mut source, "f.csv", Format::Table, options);
     let (looked, notes) = looked.map_err(|error| error.to_string())?;
     source.set_position(0);
     let records = looked.records(source);
-    let records: Result<Vec<_>, _> = records.map(|record| record.map(|record| record.value)).collect();
-    Ok((records.map_err(|error| error.to_string())?, notes.iter().map(ToString::to_string).collect()))
+    let records: Result<Vec<_>, _> =
+        records.map(|record| record.map(|record| record.value)).collect();
+    Ok((
+        records.map_err(|error| error.to_string())?,
+        notes.iter().map(ToString::to_string).collect(),
+    ))
 }
 
 fn read(text: &str) -> Vec<Value> {
-    let (records, notes) = read_with_notes(text, &Options::default()).unwrap_or_else(|error| panic!("{text}: {error}"));
+    let (records, notes) = read_with_notes(text, &Options::default())
+        .unwrap_or_else(|error| panic!("{text}: {error}"));
     assert_eq!(notes, Vec::<String>::new(), "{text}");
     records
 }
 
 fn refused(text: &str) -> String {
-    read_with_notes(text, &Options::default()).map(|(records, _)| panic!("{text}: {records:?}")).unwrap_err()
+    read_with_notes(text, &Options::default())
+        .map(|(records, _)| panic!("{text}: {records:?}"))
+        .unwrap_err()
 }
 
 /// The options for a type with these fields.
@@ -37,17 +47,27 @@ fn kinds(of: &[(&str, Kind)]) -> BTreeMap<String, Kind> {
 
 #[test]
 fn table_columns_become_fields() {
-    let records = read("date,ISIN,price,volume\n2000-01-01,US5949181045,39.10,9200\n2000-02-01,007,28.5,-1\n");
-    let first = json!({"date": "2000-01-01", "ISIN": "US5949181045", "price": 39.1, "volume": 9200});
-    assert_eq!(records, [first, json!({"date": "2000-02-01", "ISIN": "007", "price": 28.5, "volume": -1})]);
+    let records = read(
+        "date,ISIN,price,volume\n2000-01-01,US5949181045,39.10,9200\n2000-02-01,007,28.5,-1\n",
+    );
+    let first =
+        json!({"date": "2000-01-01", "ISIN": "US5949181045", "price": 39.1, "volume": 9200});
+    assert_eq!(
+        records,
+        [first, json!({"date": "2000-02-01", "ISIN": "007", "price": 28.5, "volume": -1})]
+    );
     assert!(read("a,b\n").is_empty() && read("").is_empty() && read("\n\n").is_empty());
 }
 
 #[test]
 fn table_dialects_give_the_same_records() {
-    let plain = "day,ticker,price,note\n2026-03-02,DEKA,41.20,\"yes, \"\"now\"\"\"\n2026-03-03,DEKA,41.5,x\n";
+    let plain = "day,ticker,price,note\n2026-03-02,DEKA,41.20,\"yes, \"\"now\"\"\"\n\
+                 2026-03-03,DEKA,41.5,x\n";
     let records = read(plain);
-    assert_eq!(records[0], json!({"day": "2026-03-02", "ticker": "DEKA", "price": 41.2, "note": "yes, \"now\""}));
+    assert_eq!(
+        records[0],
+        json!({"day": "2026-03-02", "ticker": "DEKA", "price": 41.2, "note": "yes, \"now\""})
+    );
     let with = |separator: &str| {
         "day,ticker,price,note\n2026-03-02,DEKA,41.20,Q\n2026-03-03,DEKA,41.5,x\n"
             .replace(',', separator)
@@ -83,10 +103,22 @@ fn identifiers_in_tables_stay_text() {
 #[test]
 fn column_type_note_names_the_cell_that_decided() {
     for (text, column, why) in [
-        ("c,qty\n594918104,10\n037833100,20\n", "c", "\"c\" is text, as line 3 has \"037833100\"; use --number c"),
+        (
+            "c,qty\n594918104,10\n037833100,20\n",
+            "c",
+            "\"c\" is text, as line 3 has \"037833100\"; use --number c",
+        ),
         ("p,c\nA,0.25\nB,0.333333333333333333\n", "c", "as line 3 has \"0.333333333333333333\""),
-        ("c,a\n3.1,x\n3.2,x\n3.10,x\n", "c", "as line 4 has \"3.10\", a number that is written differently above"),
-        ("c,a\n3.9,x\n3.10,x\n3.11,x\n", "c", "as line 3 has \"3.10\", as in a list of clauses or versions"),
+        (
+            "c,a\n3.1,x\n3.2,x\n3.10,x\n",
+            "c",
+            "as line 4 has \"3.10\", a number that is written differently above",
+        ),
+        (
+            "c,a\n3.9,x\n3.10,x\n3.11,x\n",
+            "c",
+            "as line 3 has \"3.10\", as in a list of clauses or versions",
+        ),
         ("c,a\n1.5e3,x\n7,x\n", "c", "as line 2 has \"1.5e3\""),
         ("c,a\n\"9,200\",x\n\"7,900\",x\n", "c", "as line 2 has \"9,200\""),
         ("c,a\n4.120E+01,x\n", "c", "as line 2 has \"4.120E+01\""),
@@ -101,35 +133,49 @@ fn column_type_note_names_the_cell_that_decided() {
 
 #[test]
 fn fraction_that_may_be_a_whole_number_is_noted() {
-    let (records, notes) = read_with_notes("a;q\n1.1;1.200\n1.2;2.350\n", &Options::default()).unwrap();
+    let (records, notes) =
+        read_with_notes("a;q\n1.1;1.200\n1.2;2.350\n", &Options::default()).unwrap();
     assert_eq!(records[1]["q"], json!(2.35));
     assert!(
-        notes.len() == 1 && notes[0].contains("in column \"q\", \"1.200\", as another column has \"1.1\""),
+        notes.len() == 1
+            && notes[0].contains("in column \"q\", \"1.200\", as another column has \"1.1\""),
         "{notes:?}"
     );
 }
 
 #[test]
 fn decimal_commas_between_quotation_marks_are_text() {
-    let (records, notes) = read_with_notes("item,price\nA,\"12,50\"\nB,\"3,20\"\n", &Options::default()).unwrap();
+    let (records, notes) =
+        read_with_notes("item,price\nA,\"12,50\"\nB,\"3,20\"\n", &Options::default()).unwrap();
     assert_eq!(records[0]["price"], json!("12,50"));
     assert!(notes.len() == 1 && notes[0].contains("as line 2 has \"12,50\""), "{notes:?}");
-    assert_eq!(read("pos,weight,price\n01.02.003,1.250,9.99\n01.02.004,2.500,3.20\n")[0]["weight"], json!(1.25));
+    assert_eq!(
+        read("pos,weight,price\n01.02.003,1.250,9.99\n01.02.004,2.500,3.20\n")[0]["weight"],
+        json!(1.25)
+    );
 }
 
 #[test]
 fn missing_number_is_no_field_and_missing_text_is_empty() {
-    assert_eq!(read("a,n\nx,1\n,\ny,\n,2\n"), [json!({"a": "x", "n": 1}), json!({"a": "y"}), json!({"a": "", "n": 2})]);
+    assert_eq!(
+        read("a,n\nx,1\n,\ny,\n,2\n"),
+        [json!({"a": "x", "n": 1}), json!({"a": "y"}), json!({"a": "", "n": 2})]
+    );
 }
 
 #[test]
 fn column_types_can_be_given_by_name_or_schema() {
     let text = "c,n,open\n594918104,007,TRUE\n037833100,\"1,234.50\",false\n";
     let said = [("c", Kind::Text), ("n", Kind::Number), ("open", Kind::Boolean)];
-    let expected =
-        vec![json!({"c": "594918104", "n": 7, "open": true}), json!({"c": "037833100", "n": 1234.5, "open": false})];
-    let schema =
-        of_type(json!({"c": {"enum": ["a"]}, "n": {"type": ["integer", "null"]}, "open": {"type": "boolean"}}));
+    let expected = vec![
+        json!({"c": "594918104", "n": 7, "open": true}),
+        json!({"c": "037833100", "n": 1234.5, "open": false}),
+    ];
+    let schema = of_type(json!({
+        "c": {"enum": ["a"]},
+        "n": {"type": ["integer", "null"]},
+        "open": {"type": "boolean"},
+    }));
     for options in [Options { kinds: kinds(&said), ..Options::default() }, schema] {
         assert_eq!(read_with_notes(text, &options), Ok((expected.clone(), Vec::new())));
     }
@@ -145,7 +191,10 @@ fn decimal_comma_is_used_only_if_unambiguous() {
     assert_eq!(read("t;p;q\nA;41,20;1,500\nB;7,5;2\n")[0], json!({"t": "A", "p": 41.2, "q": 1.5}));
     for ambiguous in ["t;p\nA;1,234\nB;2,500\n", "t;p\nA;1.234\nB;2.500\n", "t;p;q\nA;1,23;4.5\n"] {
         let said = refused(ambiguous);
-        assert!(said.contains("line 2: ") && said.contains("--decimal") && said.contains("--text"), "{said}");
+        assert!(
+            said.contains("line 2: ") && said.contains("--decimal") && said.contains("--text"),
+            "{said}"
+        );
     }
     let decimal = |decimal| Options { decimal: Some(decimal), ..Options::default() };
     let value = |options| read_with_notes("t;p\nA;1,234\n", &options).unwrap().0[0]["p"].clone();
@@ -161,7 +210,9 @@ fn decimal_comma_is_used_only_if_unambiguous() {
     // Some of their cells may have one meaning only, and decide about the others.
     let quantities = |text: &str| {
         let read = read_with_notes(text, &numbers);
-        read.map(|(records, _)| records.iter().map(|record| record["q"].to_string()).collect::<Vec<_>>())
+        read.map(|(records, _)| {
+            records.iter().map(|record| record["q"].to_string()).collect::<Vec<_>>()
+        })
     };
     for (text, expected) in [
         ("t;q\nA;1,55\nB;1.500\nC;2,75\n", ["1.55", "1500", "2.75"]),
@@ -172,13 +223,23 @@ fn decimal_comma_is_used_only_if_unambiguous() {
         assert_eq!(quantities(text).unwrap(), expected, "{text}");
     }
     // Numbers of another column show that `1.234` may be 1234.
-    for text in ["t\tp\tq\nA\t1.027,18\t1.234\n", "t;p;q;r\nA;1.027,18;1.234;3.1\n", "t,p,q\nA,\"1.027,18\",1.234\n"] {
-        assert!(refused(text).contains("line 2: \"1.234\" in column \"q\" can be read in two ways"), "{text}");
+    for text in [
+        "t\tp\tq\nA\t1.027,18\t1.234\n",
+        "t;p;q;r\nA;1.027,18;1.234;3.1\n",
+        "t,p,q\nA,\"1.027,18\",1.234\n",
+    ] {
+        assert!(
+            refused(text).contains("line 2: \"1.234\" in column \"q\" can be read in two ways"),
+            "{text}"
+        );
     }
     assert_eq!(read("t,p,q\nA,\"see 4,5\",1.234\n")[0]["q"], json!(1.234));
     // With both signs in one column, nobody can say what `1.500` is.
     let said = quantities("t,q\nA,\"1,55\"\nB,4.5\nC,1.500\n").unwrap_err();
-    assert!(said.contains("line 4: \"1.500\" in column \"q\"") && said.contains("--decimal"), "{said}");
+    assert!(
+        said.contains("line 4: \"1.500\" in column \"q\"") && said.contains("--decimal"),
+        "{said}"
+    );
     let said = quantities("t,q\nA,1.55 %\n").unwrap_err();
     assert!(said.contains("\"1.55 %\"") && !said.contains("--decimal"), "{said}");
     let said = quantities("t;q\nA;12,50 EUR\n").unwrap_err();
@@ -187,11 +248,20 @@ fn decimal_comma_is_used_only_if_unambiguous() {
 
 #[test]
 fn point_that_may_separate_thousands_is_refused_with_any_separator() {
-    for text in ["t\tp\nA\t1.250\n", "t|p\nA|1.250\n", "t,p\n28.01.2026,1.250\n", "t,p\nA,1.250\nB,980\n"] {
-        assert!(refused(text).contains("\"1.250\" in column \"p\" can be read in two ways"), "{text}");
-    }
-    for text in ["t,p\n2026-01-28,1.250\n", "t,p\nA,1.250\nB,2\n", "t|p\nA|1.250\nB|0.980\n", "t,p\n28.01.2026,1.25\n"]
+    for text in
+        ["t\tp\nA\t1.250\n", "t|p\nA|1.250\n", "t,p\n28.01.2026,1.250\n", "t,p\nA,1.250\nB,980\n"]
     {
+        assert!(
+            refused(text).contains("\"1.250\" in column \"p\" can be read in two ways"),
+            "{text}"
+        );
+    }
+    for text in [
+        "t,p\n2026-01-28,1.250\n",
+        "t,p\nA,1.250\nB,2\n",
+        "t|p\nA|1.250\nB|0.980\n",
+        "t,p\n28.01.2026,1.25\n",
+    ] {
         assert_eq!(read(text)[0]["p"], json!(1.25), "{text}");
     }
 }
@@ -200,7 +270,8 @@ fn point_that_may_separate_thousands_is_refused_with_any_separator() {
 fn table_titles_are_skipped_and_totals_refused() {
     let table = "day,ticker,qty\n2026-03-02,DEKA,100\n2026-03-03,DEKA,50\n";
     for title in ["Trades,,\n", "Trades\n\n", "Trades,,\nMarch 2026,,\n,,\n"] {
-        let (records, notes) = read_with_notes(format!("{title}{table}"), &Options::default()).unwrap();
+        let (records, notes) =
+            read_with_notes(format!("{title}{table}"), &Options::default()).unwrap();
         assert_eq!(records, read(table));
         assert!(notes[0].contains("line 1 is skipped as a title: \"Trades\""), "{notes:?}");
     }
@@ -210,21 +281,31 @@ fn table_titles_are_skipped_and_totals_refused() {
     let options = Options { separator: Some(b';'), ..Options::default() };
     assert_eq!(read_with_notes(names, &options).unwrap().0[0], json!({"Name": "Müller, Hans"}));
     let two = ["Total,,150\nAverage,,75\n", "Source: the exchange,,\nTimes are CET,,\n"];
-    // The last record lacks a value, as the total does. In the second table, it also equals the sum above it.
+    // The last record lacks a value, as the total does. In the second table, it also equals the sum
+    // above it.
     for (last, total) in [(40, 75), (35, 70)] {
-        let said = refused(&format!("ticker,lot,qty,note\nT1,A1,10,x\nT2,A2,25,y\nT3,A3,{last},\nTotal,,{total},\n"));
+        let said = refused(&format!(
+            "ticker,lot,qty,note\nT1,A1,10,x\nT2,A2,25,y\nT3,A3,{last},\nTotal,,{total},\n"
+        ));
         assert!(said.contains("line 5: ") && said.contains("--rows 1-4 without it"), "{said}");
     }
-    for footing in [",,150\n", "Total,,150\n", "\nSource: the exchange,,\n"].into_iter().chain(two) {
+    for footing in [",,150\n", "Total,,150\n", "\nSource: the exchange,,\n"].into_iter().chain(two)
+    {
         let said = refused(&format!("{table}{footing}"));
         assert!(said.contains("looks like a total") && said.contains("--rows 1-"), "{said}");
-        assert!(said.contains("line 4: ") || footing.starts_with('\n'), "the first of them: {said}");
+        assert!(
+            said.contains("line 4: ") || footing.starts_with('\n'),
+            "the first of them: {said}"
+        );
     }
     // Where other records lack a value, too, the last one may be a record.
     let lacking = "ticker,price,qty\nDEKA,4,100\nVOD,,50\nVOD,5,70\nAll,,220\n";
     let (records, notes) = read_with_notes(lacking, &Options::default()).unwrap();
     assert_eq!((records.len(), notes.len()), (4, 1), "{notes:?}");
-    assert!(notes[0].contains("line 5 ") && notes[0].contains("if \"All\" is a total"), "{notes:?}");
+    assert!(
+        notes[0].contains("line 5 ") && notes[0].contains("if \"All\" is a total"),
+        "{notes:?}"
+    );
     assert_eq!(read(&lacking.replace("220", "221")).len(), 4);
     // It may also have a value in each column.
     for text in ["who,due\nA,5\nB,6\nC,7\nAll,18\n", "who,due,open\nA,5,1\nB,6,2\nAll,11,3\n"] {
@@ -233,20 +314,35 @@ fn table_titles_are_skipped_and_totals_refused() {
     }
     assert_eq!(read("who,due\nA,1\nB,2\nC,3\n").len(), 3);
     let rows = Options { rows: Some((2, Some(4))), ..Options::default() };
-    assert_eq!(read_with_notes(format!("Trades\n{table}Total,,150\n"), &rows).unwrap().0, read(table));
+    assert_eq!(
+        read_with_notes(format!("Trades\n{table}Total,,150\n"), &rows).unwrap().0,
+        read(table)
+    );
 }
 
 #[test]
 fn total_is_known_by_its_label_and_by_amounts() {
-    let broker = "Date,Action,Amount\n03/02/2026,Buy,\"-$1,200.00\"\n03/03/2026,,$2.50\n03/04/2026,Sell,$40.00\n";
+    let broker = "Date,Action,Amount\n03/02/2026,Buy,\"-$1,200.00\"\n03/03/2026,,$2.50\n\
+                  03/04/2026,Sell,$40.00\n";
     for total in ["Total,,\"-$1,157.50\"\n", ",,\"($1,157.50)\"\n"] {
-        assert!(refused(&format!("{broker}{total}")).contains("line 5: looks like a total"), "{total}");
+        assert!(
+            refused(&format!("{broker}{total}")).contains("line 5: looks like a total"),
+            "{total}"
+        );
     }
-    assert!(refused("wer;Betrag\nA;1.200,50\nB;2.000\nSumme:;3.200,50\n").contains("line 4: looks like a total"));
-    let notes = |text: &str, rows| read_with_notes(text, &Options { rows, ..Options::default() }).unwrap().1.concat();
+    assert!(
+        refused("wer;Betrag\nA;1.200,50\nB;2.000\nSumme:;3.200,50\n")
+            .contains("line 4: looks like a total")
+    );
+    let notes = |text: &str, rows| {
+        read_with_notes(text, &Options { rows, ..Options::default() }).unwrap().1.concat()
+    };
     // A firm may have this name, and rows may follow a subtotal.
     assert!(notes("who,due\nA,5\nTotal SE,6\n", None).contains("if \"Total SE\" is a total"));
-    assert!(notes("who,lot,due\nA,x,5\nSubtotal,,5\nB,y,6\n", None).contains("line 3 is taken as a record"));
+    assert!(
+        notes("who,lot,due\nA,x,5\nSubtotal,,5\nB,y,6\n", None)
+            .contains("line 3 is taken as a record")
+    );
     assert!(notes("who,due\nA,5\nTotal,5\n", Some((1, None))).contains("if \"Total\" is a total"));
     assert_eq!(notes("who,due\nA,5\nTotal,5\n", Some((1, Some(3)))), "");
     assert_eq!(read("lot,who,note\nx001,A,x\nx002,Total,y\nx003,C,\n").len(), 3);
@@ -255,22 +351,36 @@ fn total_is_known_by_its_label_and_by_amounts() {
 #[test]
 fn columns_can_be_named_in_place_of_a_heading() {
     let named = |text: &str, names: &str, rows| {
-        read_with_notes(text, &Options { names: crate::names::split(names), rows, ..Options::default() })
+        read_with_notes(
+            text,
+            &Options { names: crate::names::split(names), rows, ..Options::default() },
+        )
     };
     let bank = "02.03.2026;A-17;5\n03.03.2026;A-18;6\n";
-    let records =
-        vec![json!({"day": "02.03.2026", "no": "A-17", "kg": 5}), json!({"day": "03.03.2026", "no": "A-18", "kg": 6})];
+    let records = vec![
+        json!({"day": "02.03.2026", "no": "A-17", "kg": 5}),
+        json!({"day": "03.03.2026", "no": "A-18", "kg": 6}),
+    ];
     assert_eq!(named(bank, "day,no,kg", None), Ok((records.clone(), Vec::new())));
-    assert!(named("a,b\n", "x", None).unwrap_err().ends_with("line 1: 2 cells where --names has 1 columns"));
+    assert!(
+        named("a,b\n", "x", None)
+            .unwrap_err()
+            .ends_with("line 1: 2 cells where --names has 1 columns")
+    );
     assert!(named(bank, "day,no,no", None).unwrap_err().ends_with("such as --names 'day,no,no 3'"));
     for heading in ["Datum;Nr;Menge\n", "DAY;1;2\n"] {
         let headed = format!("{heading}{bank}");
         assert!(
-            named(&headed, "day,no,kg", None).unwrap_err().ends_with("--rows 2- without this line, --rows 1- with it")
+            named(&headed, "day,no,kg", None)
+                .unwrap_err()
+                .ends_with("--rows 2- without this line, --rows 1- with it")
         );
         assert_eq!(named(&headed, "day,no,kg", Some((2, None))), Ok((records.clone(), Vec::new())));
     }
-    assert!(named("a,b\nc,d\n", "x,y", None).unwrap().1[0].ends_with("if it is a heading, use --rows 2-"));
+    assert!(
+        named("a,b\nc,d\n", "x,y", None).unwrap().1[0]
+            .ends_with("if it is a heading, use --rows 2-")
+    );
 
     // As brokers export them. The refusal has the flags that read the file.
     let broker = "\"Price, net\",,Cur.,Cur.,\n5,EUR,BTC,ETH,\n";
@@ -279,10 +389,18 @@ fn columns_can_be_named_in_place_of_a_heading() {
         "{}",
         refused(broker)
     );
-    let (records, _) = named(broker, r"Price\, net,column 2,Cur.,Cur. 4,", Some((2, None))).unwrap();
-    assert_eq!(records, [json!({"Price, net": 5, "column 2": "EUR", "Cur.": "BTC", "Cur. 4": "ETH"})]);
+    let (records, _) =
+        named(broker, r"Price\, net,column 2,Cur.,Cur. 4,", Some((2, None))).unwrap();
+    assert_eq!(
+        records,
+        [json!({"Price, net": 5, "column 2": "EUR", "Cur.": "BTC", "Cur. 4": "ETH"})]
+    );
     let half = Options { kinds: kinds(&[("Price", Kind::Number)]), ..Options::default() };
-    assert!(read_with_notes("\"Price, net\",b\n5,x\n", &half).unwrap_err().ends_with(r"is written 'Price\, net'"));
+    assert!(
+        read_with_notes("\"Price, net\",b\n5,x\n", &half)
+            .unwrap_err()
+            .ends_with(r"is written 'Price\, net'")
+    );
 }
 
 #[test]
@@ -290,10 +408,14 @@ fn row_of_units_below_the_heading_is_refused() {
     let rows = "A,39.81,9200\nB,36.35,7900\n";
     let said = refused(&format!("lot,price,weight\n,$,kg\n{rows}"));
     assert!(
-        said.contains("line 2: looks like a second heading") && said.contains("--rows 3- --names lot,price,weight"),
+        said.contains("line 2: looks like a second heading")
+            && said.contains("--rows 3- --names lot,price,weight"),
         "{said}"
     );
-    assert!(read_with_notes(format!("lot,price,weight\nC,n/a,n/a\n{rows}"), &Options::default()).is_ok());
+    assert!(
+        read_with_notes(format!("lot,price,weight\nC,n/a,n/a\n{rows}"), &Options::default())
+            .is_ok()
+    );
 }
 
 #[test]
@@ -309,7 +431,10 @@ fn table_without_a_heading_is_refused() {
         "1.200,50",
     ] {
         let said = refused(&format!("Hamburg,\"{value}\"\nBremen,\"{value}\"\n"));
-        assert!(said.contains(&format!("line 1: {value:?} appears where")) && said.contains("--names"), "{said}");
+        assert!(
+            said.contains(&format!("line 1: {value:?} appears where")) && said.contains("--names"),
+            "{said}"
+        );
     }
     assert!(refused("2.3.26;A;1\n3.3.26;B;2\n4.3.26;C;3\nSumme;;6\n").contains("add a heading"));
     let (_, notes) = read_with_notes("A-17,Hamburg\nB-180,Kiel\n", &Options::default()).unwrap();
@@ -321,7 +446,8 @@ fn table_without_a_heading_is_refused() {
     assert!(refused("2026-01-02,Rent,-500.50\n").contains("add a heading"));
     assert!(read_with_notes("country,2024\nDE,1\n", &Options::default()).is_ok());
     // Years can be names, and so can dates above amounts.
-    let (records, notes) = read_with_notes("country,2023,2024\nDE,1,2\n", &Options::default()).unwrap();
+    let (records, notes) =
+        read_with_notes("country,2023,2024\nDE,1,2\n", &Options::default()).unwrap();
     assert_eq!(records, [json!({"country": "DE", "2023": 1, "2024": 2})]);
     assert!(notes[0].contains("if the heading is missing"), "{notes:?}");
     assert_eq!(read("t,2026-01-31\nA,5.5\n")[0], json!({"t": "A", "2026-01-31": 5.5}));
@@ -337,29 +463,45 @@ fn malformed_table_is_refused_with_the_line() {
     ] {
         assert_eq!(refused(text), said);
     }
-    assert!(refused("a,b,\n1,2,x\n").starts_with("f.csv: line 2: \"x\" is in a column without a name. "));
     assert!(
-        refused("a,b,a\n1,2,3\n").starts_with("f.csv: line 1: two columns have the name \"a\", so one would be lost. ")
+        refused("a,b,\n1,2,x\n")
+            .starts_with("f.csv: line 2: \"x\" is in a column without a name. ")
     );
-    assert!(refused("name,note\nAnn,\"left open\nBob,x\nCat,y\n").starts_with("f.csv: line 2: the quotation"));
+    assert!(
+        refused("a,b,a\n1,2,3\n")
+            .starts_with("f.csv: line 1: two columns have the name \"a\", so one would be lost. ")
+    );
+    assert!(
+        refused("name,note\nAnn,\"left open\nBob,x\nCat,y\n")
+            .starts_with("f.csv: line 2: the quotation")
+    );
 }
 
 #[test]
 fn table_encoding_guess_is_reported() {
     let (records, notes) =
-        read_with_notes(b"day,name\n2026-03-01,Weber\n2026-03-02,M\xfcller\n", &Options::default()).unwrap();
+        read_with_notes(b"day,name\n2026-03-01,Weber\n2026-03-02,M\xfcller\n", &Options::default())
+            .unwrap();
     assert_eq!(records[1]["name"], json!("Müller"));
-    assert!(notes[0].contains("line 3 is not UTF-8, so the file is read as windows-1252"), "{notes:?}");
+    assert!(
+        notes[0].contains("line 3 is not UTF-8, so the file is read as windows-1252"),
+        "{notes:?}"
+    );
     // In code page 850, \x81 is an ü, and \x94 an ö.
-    let dos = b"day,name,place\n2026-03-01,M\x81ller und S\x94hne,K\x94ln am Rhein\n2026-03-02,Weber,M\x81nchen\n";
+    let dos = b"day,name,place\n2026-03-01,M\x81ller und S\x94hne,K\x94ln am Rhein\n\
+               2026-03-02,Weber,M\x81nchen\n";
     let said = read_with_notes(dos, &Options::default()).unwrap_err();
-    assert!(said.contains("line 2 is not UTF-8 text") && said.contains("save the file as UTF-8"), "{said}");
+    assert!(
+        said.contains("line 2 is not UTF-8 text") && said.contains("save the file as UTF-8"),
+        "{said}"
+    );
 }
 
 #[test]
 fn titles_do_not_hide_the_separator() {
     let table = "ISIN;price;qty\nDE0007164600;27,18;100\nUS5949181045;39,10;200\n";
-    let (records, notes) = read_with_notes(format!("Trades of 2026\n\n{table}"), &Options::default()).unwrap();
+    let (records, notes) =
+        read_with_notes(format!("Trades of 2026\n\n{table}"), &Options::default()).unwrap();
     assert_eq!(records, read(table));
     assert!(notes[0].contains("as a title"), "{notes:?}");
 }
@@ -368,7 +510,8 @@ fn titles_do_not_hide_the_separator() {
 fn refused_rows_are_listed_up_to_a_limit() {
     let text = format!("a,b\n1,2\n{}", "1\n".repeat(30));
     let mut source = Cursor::new(text);
-    let Err(RecordError::Several { faults, .. }) = crate::look(&mut source, "f", Format::Table, &Options::default())
+    let Err(RecordError::Several { faults, .. }) =
+        crate::look(&mut source, "f", Format::Table, &Options::default())
     else {
         panic!("rows are refused")
     };

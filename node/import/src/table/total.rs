@@ -24,8 +24,9 @@ const LABELS: [&str; 16] = [
     "合计",
 ];
 /// The other words in labels such as `Grand total` or `Total incl. VAT`.
-const QUALIFIERS: &str = "grand sub net gross incl including excl excluding before after with vat gst tax taxes order \
-    invoice page amount due payable of for netto brutto inkl exkl mwst ust ht ttc tva iva btw";
+const QUALIFIERS: &str = "grand sub net gross incl including excl excluding before after with vat \
+                          gst tax taxes order invoice page amount due payable of for netto brutto \
+                          inkl exkl mwst ust ht ttc tva iva btw";
 /// Printed sums are rounded.
 const HALF_CENT: f64 = 0.005;
 /// A cell with more bytes is no label.
@@ -39,7 +40,10 @@ pub fn has_label(row: &TableRow) -> bool {
 fn is_label(cell: &Cell) -> bool {
     let (Cell::Spelled(text) | Cell::Text(text)) = cell else { return false };
     text.len() <= MAX_LABEL_BYTES
-        && text.to_lowercase().split(|sign: char| !sign.is_alphabetic()).any(|word| LABELS.contains(&word))
+        && text
+            .to_lowercase()
+            .split(|sign: char| !sign.is_alphabetic())
+            .any(|word| LABELS.contains(&word))
 }
 
 /// Whether a row that the survey has not seen yet has the sum of a column.
@@ -47,12 +51,15 @@ pub fn has_sum(row: &TableRow, evidence: &[Evidence]) -> bool {
     evidence.iter().zip(&row.cells).any(|(column, cell)| column.has_sum(cell, 1.0))
 }
 
-/// Whether the last of `count` records has a text, and the sum of all above it. It may be a record, though: other ones lack
-/// a value, too, or it has all values. In a short table, one sum may be a coincidence.
+/// Whether the last of `count` records has a text, and the sum of all above it. It may be a record,
+/// though: other ones lack a value, too, or it has all values. In a short table, one sum may be a
+/// coincidence.
 pub fn is_likely(row: &TableRow, evidence: &[Evidence], count: u64) -> bool {
-    let has_text = row.cells.iter().find(|cell| !cell.is_blank()).is_some_and(|cell| !is_number(cell));
+    let has_text =
+        row.cells.iter().find(|cell| !cell.is_blank()).is_some_and(|cell| !is_number(cell));
     // The survey has seen this row, so the sum is twice the total.
-    let sums = evidence.iter().zip(&row.cells).filter(|(column, cell)| column.has_sum(cell, 2.0)).count();
+    let sums =
+        evidence.iter().zip(&row.cells).filter(|(column, cell)| column.has_sum(cell, 2.0)).count();
     let expected = if count > 3 || row.cells.iter().any(Cell::is_blank) { 1 } else { 2 };
     count > 2 && has_text && sums >= expected
 }
@@ -88,22 +95,30 @@ impl LineSums {
             return false;
         }
         let numbers = line_numbers(columns, row);
-        let lacks_number = self.sums.iter().any(|(at, column)| column.cells == self.lines && !numbers.contains_key(at));
+        let lacks_number = self
+            .sums
+            .iter()
+            .any(|(at, column)| column.cells == self.lines && !numbers.contains_key(at));
         is_only_label(&row.first_text()) || lacks_number || self.has_sum(&numbers)
     }
 
-    /// The same for a row that repeats its record's key. Its line must have both signs: a mere label, and the sum.
+    /// The same for a row that repeats its record's key. Its line must have both signs: a mere
+    /// label, and the sum.
     pub fn is_total_with_key(&self, columns: &[Column], row: &TableRow) -> bool {
         let line = columns.iter().zip(&row.cells).filter(|(column, _)| column.target.is_line);
         let mut labels = line.map(|(_, cell)| cell).filter(|cell| is_label(cell));
         labels.any(|cell| is_only_label(&cell.text())) && self.has_sum(&line_numbers(columns, row))
     }
 
-    /// The amount is the last number or the largest. A quantity often equals the sum of those above by chance.
+    /// The amount is the last number or the largest. A quantity often equals the sum of those above
+    /// by chance.
     fn has_sum(&self, numbers: &BTreeMap<usize, f64>) -> bool {
-        let largest = numbers.iter().max_by(|(_, one), (_, other)| one.abs().total_cmp(&other.abs()));
+        let largest =
+            numbers.iter().max_by(|(_, one), (_, other)| one.abs().total_cmp(&other.abs()));
         let mut amounts = numbers.last_key_value().into_iter().chain(largest);
-        amounts.any(|(at, amount)| self.sums.get(at).is_some_and(|column| (column.sum - amount).abs() <= HALF_CENT))
+        amounts.any(|(at, amount)| {
+            self.sums.get(at).is_some_and(|column| (column.sum - amount).abs() <= HALF_CENT)
+        })
     }
 }
 
@@ -111,7 +126,9 @@ fn is_only_label(text: &str) -> bool {
     let text = text.to_lowercase();
     let mut words = text.split(|sign: char| !sign.is_alphabetic()).filter(|word| !word.is_empty());
     let is_qualifier = |word: &str| QUALIFIERS.split(' ').any(|qualifier| qualifier == word);
-    words.all(|word| LABELS.contains(&word) || is_qualifier(word) || currency::is_code(&word.to_uppercase()))
+    words.all(|word| {
+        LABELS.contains(&word) || is_qualifier(word) || currency::is_code(&word.to_uppercase())
+    })
 }
 
 /// The numbers of a row's line, by the position of their columns.
@@ -120,6 +137,9 @@ fn line_numbers(columns: &[Column], row: &TableRow) -> BTreeMap<usize, f64> {
         let value = column.value(row.cell(at)?).ok()??;
         Some((at, value.as_f64().or_else(|| value.as_str()?.parse().ok())?))
     };
-    let numeric = columns.iter().enumerate().filter(|(_, column)| column.target.is_line && column.has_numbers());
+    let numeric = columns
+        .iter()
+        .enumerate()
+        .filter(|(_, column)| column.target.is_line && column.has_numbers());
     numeric.filter_map(number).collect()
 }

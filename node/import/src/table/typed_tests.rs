@@ -23,7 +23,8 @@ fn mapped(options: &Options, map: &[(&str, &str)]) -> Options {
 
 /// The values of a field whose column has these cells.
 fn column(field: Value, cells: &[&str], options: Options) -> Result<Value, String> {
-    let rows: String = cells.iter().map(|cell| format!("x,\"{}\"\n", cell.replace('"', "\"\""))).collect();
+    let rows: String =
+        cells.iter().map(|cell| format!("x,\"{}\"\n", cell.replace('"', "\"\""))).collect();
     let options = Options { schema: of_type(json!({"f": field})).schema, ..options };
     let (records, _) = read_with_notes(format!("a,f\n{rows}"), &options)?;
     Ok(records.iter().map(|record| record["f"].clone()).collect())
@@ -31,28 +32,44 @@ fn column(field: Value, cells: &[&str], options: Options) -> Result<Value, Strin
 
 #[test]
 fn headings_match_fields_by_name_or_title() {
-    let lot = of_type(json!({"number": {"type": "string", "title": "Lot no."}, "kg": {"type": "number"}}));
+    let lot = of_type(
+        json!({"number": {"type": "string", "title": "Lot no."}, "kg": {"type": "number"}}),
+    );
     let (records, notes) = read_with_notes("\" LOT\nno. \",Kg,Remark\n007,5,x\n", &lot).unwrap();
     assert_eq!(records, [json!({"number": "007", "kg": 5, "Remark": "x"})]);
     assert!(
-        notes[0].contains(r#"is "number", "Kg" is "kg""#) && notes[1].contains(r#"for column "Remark""#),
+        notes[0].contains(r#"is "number", "Kg" is "kg""#)
+            && notes[1].contains(r#"for column "Remark""#),
         "{notes:?}"
     );
     assert_eq!(read("KG,kg\n1,2\n", &lot), Ok(json!([{"KG": 1, "kg": 2}])));
     let said = read("KG,Kg\n1,2\n", &lot).unwrap_err();
-    assert!(said.contains(r#""KG" and "Kg" are both for the field "kg""#) && said.contains("--map 'Kg='"), "{said}");
+    assert!(
+        said.contains(r#""KG" and "Kg" are both for the field "kg""#)
+            && said.contains("--map 'Kg='"),
+        "{said}"
+    );
 
     let two = of_type(json!({"name": {}, "label": {"title": "Name"}}));
-    assert!(read("NAME,b\nx,y\n", &two).unwrap_err().contains(r#""NAME" matches the fields "label" and "name""#));
+    assert!(
+        read("NAME,b\nx,y\n", &two)
+            .unwrap_err()
+            .contains(r#""NAME" matches the fields "label" and "name""#)
+    );
     assert_eq!(read("NAME,name\nx,y\n", &two), Ok(json!([{"label": "x", "name": "y"}])));
-    assert_eq!(read("NAME,b\nx,y\n", &mapped(&two, &[("name", "label"), ("b", "")])), Ok(json!([{"label": "x"}])));
+    assert_eq!(
+        read("NAME,b\nx,y\n", &mapped(&two, &[("name", "label"), ("b", "")])),
+        Ok(json!([{"label": "x"}]))
+    );
 }
 
 #[test]
 fn columns_are_mapped_without_a_type() {
     let with = |map| read_with_notes("a;b;c;c\n1;1,234;x;y\n", &mapped(&Options::default(), map));
     assert_eq!(with(&[("a", "b"), ("b", ""), ("c", "")]), Ok((vec![json!({"b": 1})], Vec::new())));
-    assert!(with(&[("d", "a")]).unwrap_err().ends_with(r#"no column "d"; its columns are a,b,c,c"#));
+    assert!(
+        with(&[("d", "a")]).unwrap_err().ends_with(r#"no column "d"; its columns are a,b,c,c"#)
+    );
     assert!(with(&[("a", "b")]).unwrap_err().contains("both for the field"));
     assert!(with(&[("a", "x"), ("A", "y")]).unwrap_err().contains("twice"));
 }
@@ -60,7 +77,11 @@ fn columns_are_mapped_without_a_type() {
 #[test]
 fn dates_are_read_if_their_column_allows_one_reading() {
     let dates = |cells: &[&str], dates| {
-        column(json!({"type": "string", "format": "date"}), cells, Options { dates, ..Options::default() })
+        column(
+            json!({"type": "string", "format": "date"}),
+            cells,
+            Options { dates, ..Options::default() },
+        )
     };
     for cells in [
         ["31.01.2024", "1.2.2024"],
@@ -73,11 +94,20 @@ fn dates_are_read_if_their_column_allows_one_reading() {
         assert_eq!(dates(&cells, None), Ok(json!(["2024-01-31", "2024-02-01"])), "{cells:?}");
     }
     assert_eq!(dates(&["2/2/2024", ""], None), Ok(json!(["2024-02-02", null])));
-    assert_eq!(dates(&["1/2/2024", "1/2/69"], Some(DateOrder::Mdy)), Ok(json!(["2024-01-02", "1969-01-02"])));
+    assert_eq!(
+        dates(&["1/2/2024", "1/2/69"], Some(DateOrder::Mdy)),
+        Ok(json!(["2024-01-02", "1969-01-02"]))
+    );
     for (cells, said) in [
-        (["2/2/2024", "1/2/2024"], r#"line 3: "1/2/2024" in column "f" can be read in two ways; use --dates dmy"#),
+        (
+            ["2/2/2024", "1/2/2024"],
+            r#"line 3: "1/2/2024" in column "f" can be read in two ways; use --dates dmy"#,
+        ),
         (["31.01.2024", "1/2/2024"], "two ways"),
-        (["31/1/2024", "1/31/2024"], r#"has the day first, but "1/31/2024" in line 3 has the month"#),
+        (
+            ["31/1/2024", "1/31/2024"],
+            r#"has the day first, but "1/31/2024" in line 3 has the month"#,
+        ),
         (["31.01.24", "2024-01-31"], "a two-digit year; use --dates"),
         (["2024-02-29", "2023-02-29"], r#"line 3: "2023-02-29" in column "f" is not a date"#),
         (["2024-01-31", "45322"], "is not a date"),
@@ -86,8 +116,15 @@ fn dates_are_read_if_their_column_allows_one_reading() {
         let refused = dates(&cells, None).unwrap_err();
         assert!(refused.contains(said), "{refused}");
     }
-    assert!(dates(&["1/31/2024"], Some(DateOrder::Dmy)).unwrap_err().contains("in the order of --dates"));
-    assert_eq!(["2024-01-31", "1900-01-31", "2024-1-31"].map(Day::serial), [Some(45_322), None, None]);
+    assert!(
+        dates(&["1/31/2024"], Some(DateOrder::Dmy))
+            .unwrap_err()
+            .contains("in the order of --dates")
+    );
+    assert_eq!(
+        ["2024-01-31", "1900-01-31", "2024-1-31"].map(Day::serial),
+        [Some(45_322), None, None]
+    );
 }
 
 #[test]
@@ -102,10 +139,12 @@ fn booleans_are_read_as_spreadsheets_write_them() {
 #[test]
 fn times_need_their_offset() {
     let times = |format: &str, cells: &[&str], offset: Option<&str>| {
-        let options = Options { offset: offset.map(|offset| offset.parse().unwrap()), ..Options::default() };
+        let options =
+            Options { offset: offset.map(|offset| offset.parse().unwrap()), ..Options::default() };
         column(json!({"type": "string", "format": format}), cells, options)
     };
-    let cells = ["2024-01-31t09:30:00.50z", "31.01.2024 9:30 +0100", "1/31/2024 12:05 AM", "2024-01-31"];
+    let cells =
+        ["2024-01-31t09:30:00.50z", "31.01.2024 9:30 +0100", "1/31/2024 12:05 AM", "2024-01-31"];
     let expected = [
         "2024-01-31t09:30:00.50z",
         "2024-01-31T09:30:00+01:00",
@@ -115,19 +154,27 @@ fn times_need_their_offset() {
     assert_eq!(times("date-time", &cells, Some("-5")), Ok(json!(expected)));
     let said = times("date-time", &cells, None).unwrap_err();
     assert!(said.contains("line 4") && said.contains("--utc-offset"), "{said}");
-    assert_eq!(times("time", &["9:30 pm", "09:30:01+02:00"], Some("Z")), Ok(json!(["21:30:00Z", "09:30:01+02:00"])));
+    assert_eq!(
+        times("time", &["9:30 pm", "09:30:01+02:00"], Some("Z")),
+        Ok(json!(["21:30:00Z", "09:30:01+02:00"]))
+    );
     assert!(times("time", &["25:00:00"], Some("Z")).is_err());
 }
 
 #[test]
 fn lists_come_from_cells() {
-    let list = |item: Value, cells: &[&str]| column(json!({"type": "array", "items": item}), cells, Options::default());
+    let list = |item: Value, cells: &[&str]| {
+        column(json!({"type": "array", "items": item}), cells, Options::default())
+    };
     for cell in ["L-1, 007", "L-1,007", "L-1; 007;", "L-1\r\n007", r#"["L-1", "007"]"#] {
         assert_eq!(list(json!({"type": "string"}), &[cell]), Ok(json!([["L-1", "007"]])), "{cell}");
     }
     assert_eq!(list(json!({}), &["Ott, Jo; 5", "", "[]"]), Ok(json!([["Ott, Jo", 5], null, []])));
     let numbers = |cells| list(json!({"type": "number"}), cells);
-    assert_eq!(numbers(&["1,2,3", "1,5; 2", "1,5, 2,5", "7"]), Ok(json!([[1, 2, 3], [1.5, 2], [1.5, 2.5], [7]])));
+    assert_eq!(
+        numbers(&["1,2,3", "1,5; 2", "1,5, 2,5", "7"]),
+        Ok(json!([[1, 2, 3], [1.5, 2], [1.5, 2.5], [7]]))
+    );
     assert!(numbers(&["1,5"]).unwrap_err().contains("one number or several"));
     assert!(numbers(&["1, x"]).unwrap_err().ends_with(r#""x" in column "f" is not a number"#));
     assert!(numbers(&["[1, 2"]).unwrap_err().contains("not JSON"));
@@ -137,28 +184,44 @@ fn lists_come_from_cells() {
 
 #[test]
 fn empty_cell_is_text_only_where_the_schema_takes_that() {
-    let options =
-        of_type(json!({"a": {}, "note": {"type": "string"}, "side": {"enum": ["buy"]}, "id": {"minLength": 1}}));
+    let options = of_type(json!({
+        "a": {},
+        "note": {"type": "string"},
+        "side": {"enum": ["buy"]},
+        "id": {"minLength": 1},
+    }));
     assert_eq!(read("a,note,side,id\nx,,,\n", &options), Ok(json!([{"a": "x", "note": ""}])));
 }
 
 #[test]
 fn objects_come_from_json_or_dotted_headings_and_keep_what_the_table_lacks() {
-    let to = json!({"type": "object", "properties": {"zip": {"type": "string"}, "city": {"title": "Town"}}});
+    let to = json!({
+        "type": "object",
+        "properties": {"zip": {"type": "string"}, "city": {"title": "Town"}},
+    });
     let options = of_type(json!({"no": {}, "to": to, "kg": {"type": "number"}}));
     assert_eq!(
         read("no,to\nA,\"{\"\"zip\"\": \"\"01\"\"}\"\n", &options),
         Ok(json!([{"no": "A", "to": {"zip": "01"}}]))
     );
-    assert!(read("to,to.zip\n{},1\n", &options).unwrap_err().contains(r#"both for the field "to""#));
+    assert!(
+        read("to,to.zip\n{},1\n", &options).unwrap_err().contains(r#"both for the field "to""#)
+    );
     let text = "no,To.zip,to.town,kg\nA,01067,Dresden,\nB,,,5\n";
     let rows = read(text, &options).unwrap();
-    assert_eq!(rows, json!([{"no": "A", "to": {"zip": "01067", "city": "Dresden"}}, {"no": "B", "kg": 5}]));
+    assert_eq!(
+        rows,
+        json!([{"no": "A", "to": {"zip": "01067", "city": "Dresden"}}, {"no": "B", "kg": 5}])
+    );
 
     let (layout, _) = crate::look(&mut Cursor::new(text), "f", Format::Table, &options).unwrap();
     assert_eq!(layout.fields().unwrap(), ["no", "to", "kg"]);
     let current = json!({"no": "A", "to": {"zip": "1", "street": "s"}, "kg": 1, "state": "packed"});
-    let merged = json!({"no": "A", "to": {"zip": "01067", "city": "Dresden", "street": "s"}, "state": "packed"});
+    let merged = json!({
+        "no": "A",
+        "to": {"zip": "01067", "city": "Dresden", "street": "s"},
+        "state": "packed",
+    });
     assert_eq!(layout.merge(&current, rows[0].clone()), merged);
     assert_eq!(layout.merge(&json!({"to": {"zip": "1"}}), rows[1].clone()), rows[1]);
     assert_eq!(layout.merge(&json!({"kg": ""}), rows[0].clone())["kg"], "");
@@ -166,22 +229,45 @@ fn objects_come_from_json_or_dotted_headings_and_keep_what_the_table_lacks() {
 
 #[test]
 fn exported_rows_have_their_revision_and_are_no_totals() {
-    let options = of_type(json!({"who": {"type": "string"}, "kg": {"type": "number"}, "note": {"type": "string"}}));
+    let options = of_type(
+        json!({"who": {"type": "string"}, "kg": {"type": "number"}, "note": {"type": "string"}}),
+    );
     let text = "who,kg,note,_revision,_owner\nA,1,x,1,Org01\nB,2,y,2,007\nTotal,3,,1,\n";
     let (records, notes) = read_with_notes(text, &options).unwrap();
-    assert_eq!(records[1], json!({"who": "B", "kg": 2, "note": "y", "_revision": 2, "_owner": "007"}));
+    assert_eq!(
+        records[1],
+        json!({"who": "B", "kg": 2, "note": "y", "_revision": 2, "_owner": "007"})
+    );
     assert_eq!((&records[2], notes.len()), (&json!({"who": "Total", "kg": 3, "_revision": 1}), 0));
-    assert_eq!(read(&format!("{text}C,7,z,,\n"), &options).unwrap()[3], json!({"who": "C", "kg": 7, "note": "z"}));
-    assert!(read(&format!("{text}Sum,6,,,\n"), &options).unwrap_err().contains("line 5: looks like a total"));
-    assert!(read(&format!("{text}C,7,z,1.5,\n"), &options).unwrap_err().contains("not the number of a revision"));
+    assert_eq!(
+        read(&format!("{text}C,7,z,,\n"), &options).unwrap()[3],
+        json!({"who": "C", "kg": 7, "note": "z"})
+    );
+    assert!(
+        read(&format!("{text}Sum,6,,,\n"), &options)
+            .unwrap_err()
+            .contains("line 5: looks like a total")
+    );
+    assert!(
+        read(&format!("{text}C,7,z,1.5,\n"), &options)
+            .unwrap_err()
+            .contains("not the number of a revision")
+    );
 }
 
 #[test]
 fn amounts_in_several_currencies_need_a_column_for_these() {
-    let options = of_type(json!({"sum": {"type": "number"}, "fees": {"type": "array", "items": {"type": "number"}}}));
-    for text in ["no,sum\nA,$120.00\nB,80 €\n", "no,fees\nA,$1\nB,$2; €3\n", "currency,sum\n,$1\n,€2\n"] {
+    let options = of_type(
+        json!({"sum": {"type": "number"}, "fees": {"type": "array", "items": {"type": "number"}}}),
+    );
+    for text in
+        ["no,sum\nA,$120.00\nB,80 €\n", "no,fees\nA,$1\nB,$2; €3\n", "currency,sum\n,$1\n,€2\n"]
+    {
         let said = read(text, &options).unwrap_err();
-        assert!(said.contains("line 3") && said.contains(r#"in "€", but one in "$" in line 2"#), "{said}");
+        assert!(
+            said.contains("line 3") && said.contains(r#"in "€", but one in "$" in line 2"#),
+            "{said}"
+        );
     }
     for text in ["note,sum\n$ or £,€1\nx,€2\ny,7\n", "Currency,sum\nUSD,$1\nEUR,€2\n"] {
         assert_eq!(read(text, &options).unwrap()[1]["sum"], 2);
@@ -190,8 +276,10 @@ fn amounts_in_several_currencies_need_a_column_for_these() {
 
 #[test]
 fn empty_cell_is_null_where_a_field_is_required_and_nullable() {
-    let (number, text) =
-        (json!({"type": ["number", "null"]}), json!({"anyOf": [{"type": "string"}, {"type": "null"}]}));
+    let (number, text) = (
+        json!({"type": ["number", "null"]}),
+        json!({"anyOf": [{"type": "string"}, {"type": "null"}]}),
+    );
     let to = json!({"properties": {"floor": number, "zip": number}, "required": ["floor"]});
     let properties = json!({"kg": number, "note": text, "optional": number, "to": to});
     let fields = Fields::of(&json!({"properties": properties, "required": ["kg", "note", "any"]}));
@@ -202,14 +290,18 @@ fn empty_cell_is_null_where_a_field_is_required_and_nullable() {
     assert_eq!(rows[1]["to"], json!({"floor": null, "zip": 3}));
     let (layout, _) = crate::look(&mut Cursor::new(table), "f", Format::Table, &options).unwrap();
     assert_eq!(layout.merge(&json!({"note": ""}), rows[0].clone())["note"], "");
-    assert_eq!(read("kg,note,_revision\n,,1\n", &options), Ok(json!([{"kg": null, "note": "", "_revision": 1}])));
+    assert_eq!(
+        read("kg,note,_revision\n,,1\n", &options),
+        Ok(json!([{"kg": null, "note": "", "_revision": 1}]))
+    );
     fields.assign(&mut rows[1], "kg", "").unwrap();
     assert_eq!(rows[1].get("kg"), Some(&Value::Null));
 }
 
 #[test]
 fn export_with_chosen_columns_is_read_without_its_own() {
-    let table = |names, cells| format!("{},{names}\n7,0,0,5,aa,x@O,lot,ok,{cells}\n", PLACE.join(","));
+    let table =
+        |names, cells| format!("{},{names}\n7,0,0,5,aa,x@O,lot,ok,{cells}\n", PLACE.join(","));
     let options = of_type(json!({"id": {}, "kg": {}}));
     for text in [table("kg,content.id", "4,A"), table("kg,content.id,content", "4,A,{}")] {
         assert_eq!(read(&text, &options), Ok(json!([{"id": "A", "kg": 4}])));

@@ -1,5 +1,6 @@
-//! How to reach PostgreSQL, read as `psql` reads it: from a URL, then from the variables `PG…`, then from `~/.pgpass`. The
-//! driver knows neither these, nor how to verify a server. No error repeats a value: it may be a part of a password.
+//! How to reach PostgreSQL, read as `psql` reads it: from a URL, then from the variables `PG…`,
+//! then from `~/.pgpass`. The driver knows neither these, nor how to verify a server. No error
+//! repeats a value: it may be a part of a password.
 
 use std::{
     collections::BTreeMap,
@@ -39,7 +40,8 @@ const VARIABLES: [(&str, &str); 18] = [
     ("sslkey", "PGSSLKEY"),
     ("sslnegotiation", "PGSSLNEGOTIATION"),
 ];
-/// Settings of libpq that restrict connections and that the driver lacks, each with the values that ask for nothing.
+/// Settings of libpq that restrict connections and that the driver lacks, each with the values that
+/// ask for nothing.
 const UNSUPPORTED: [(&str, &str, &[&str]); 11] = [
     ("gssencmode", "PGGSSENCMODE", &["disable", "prefer"]),
     ("min_protocol_version", "PGMINPROTOCOLVERSION", &["3.0"]),
@@ -53,7 +55,8 @@ const UNSUPPORTED: [(&str, &str, &[&str]); 11] = [
     ("sslcrldir", "PGSSLCRLDIR", &[]),
     ("sslsni", "PGSSLSNI", &["1"]),
 ];
-/// A server that is gone without a word is noticed within a minute. `tcp_user_timeout` is in milliseconds.
+/// A server that is gone without a word is noticed within a minute. `tcp_user_timeout` is in
+/// milliseconds.
 const DEFAULTS: [(&str, &str); 6] = [
     ("port", PORT),
     ("application_name", "minidlt mirror"),
@@ -95,23 +98,26 @@ pub struct Server {
 impl Address {
     /// `url` is without its scheme.
     pub fn parse(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, String> {
-        let mut all =
-            parameters(url).ok_or("this is not a PostgreSQL URL; write / ? @ in a password as %2F %3F %40")?;
+        let mut all = parameters(url)
+            .ok_or("this is not a PostgreSQL URL; write / ? @ in a password as %2F %3F %40")?;
         let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
         if variable("PGSERVICE").is_some() {
             return Err("PGSERVICE is set, but service files are not supported; unset it".into());
         }
         for (key, name, harmless) in UNSUPPORTED {
-            let (source, value) = all.remove(key).map_or_else(|| (name, variable(name)), |value| (key, Some(value)));
+            let (source, value) =
+                all.remove(key).map_or_else(|| (name, variable(name)), |value| (key, Some(value)));
             if value.is_some_and(|value| !harmless.contains(&value.as_str())) {
                 return Err(format!(
-                    "{source} is set, and the mirror cannot enforce it; remove it, and rely on sslmode=verify-full"
+                    "{source} is set, and the mirror cannot enforce it; remove it, and rely on \
+                     sslmode=verify-full"
                 ));
             }
         }
         translate(&mut all);
-        let mut add =
-            |key: &str, value: Option<String>| value.map(|value| all.entry(key.into()).or_insert(value).clone());
+        let mut add = |key: &str, value: Option<String>| {
+            value.map(|value| all.entry(key.into()).or_insert(value).clone())
+        };
         VARIABLES.iter().for_each(|(key, name)| drop(add(key, variable(name))));
         DEFAULTS.iter().for_each(|(key, value)| drop(add(key, Some((*value).into()))));
         add("user", variable("USER").or_else(|| variable("LOGNAME")));
@@ -126,16 +132,24 @@ impl Address {
             all.remove("target_session_attrs");
         }
         let hosts = by_host(&all)?;
-        let places = Vec::from_iter(hosts.iter().map(|one| format!("{}:{}", one["host"], one["port"]))).join(",");
+        let places =
+            Vec::from_iter(hosts.iter().map(|one| format!("{}:{}", one["host"], one["port"])))
+                .join(",");
         let database = all.get("dbname").or(all.get("user")).map_or("", String::as_str);
-        let servers = hosts.into_iter().map(|one| Server::new(one, database, &home)).collect::<Result<_, _>>()?;
+        let servers = hosts
+            .into_iter()
+            .map(|one| Server::new(one, database, &home))
+            .collect::<Result<_, _>>()?;
         Ok(Self { name: format!("database {database} at {places}"), servers, roles })
     }
 
     /// The servers in the order in which to try them, each with the role that it must have.
     pub fn attempts(&self) -> Vec<(&Server, Role)> {
         let mut servers = Vec::from_iter(&self.servers);
-        if servers.iter().any(|server| server.config.get_load_balance_hosts() == LoadBalanceHosts::Random) {
+        if servers
+            .iter()
+            .any(|server| server.config.get_load_balance_hosts() == LoadBalanceHosts::Random)
+        {
             servers.sort_by_cached_key(|_| RandomState::new().hash_one(0));
         }
         self.roles.iter().flat_map(|role| servers.iter().map(|server| (*server, *role))).collect()
@@ -147,15 +161,20 @@ impl Server {
         let passwords = all.remove("passfile").map_or_else(|| home.join(".pgpass"), Into::into);
         if !all.contains_key("password") {
             let host = if all["host"] == SOCKETS { "localhost" } else { &all["host"] };
-            let found =
-                password(&passwords, [host, &all["port"], database, all.get("user").map_or("", String::as_str)])?;
+            let found = password(
+                &passwords,
+                [host, &all["port"], database, all.get("user").map_or("", String::as_str)],
+            )?;
             all.extend(found.map(|found| ("password".into(), found)));
         }
         let tls = tls(&mut all, &home.join(".postgresql"))?;
-        let quoted =
-            |(key, value): (&String, &String)| format!("{key}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"));
+        let quoted = |(key, value): (&String, &String)| {
+            format!("{key}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"))
+        };
         let config = all.iter().map(quoted).collect::<String>().parse::<Config>();
-        let config = config.map_err(|error| error.source().map_or_else(|| error.to_string(), ToString::to_string))?;
+        let config = config.map_err(|error| {
+            error.source().map_or_else(|| error.to_string(), ToString::to_string)
+        })?;
         Ok(Self { config, tls })
     }
 }
@@ -173,20 +192,21 @@ fn translate(all: &mut Parameters) {
     }
 }
 
-/// The parameters for each item of the lists `host`, `hostaddr` and `port`. An empty item means the default.
+/// The parameters for each item of the lists `host`, `hostaddr` and `port`. An empty item means the
+/// default.
 fn by_host(all: &Parameters) -> Result<Vec<Parameters>, String> {
     let [hosts, addresses, ports] = ["host", "hostaddr", "port"]
         .map(|key| Vec::from_iter(all.get(key).into_iter().flat_map(|list| list.split(','))));
     let count = hosts.len().max(addresses.len()).max(1);
     let ports = if ports.len() == 1 { ports.repeat(count) } else { ports };
     if [&hosts, &addresses, &ports].iter().any(|list| !list.is_empty() && list.len() != count) {
-        return Err(
-            "host, hostaddr and port list different numbers of servers; give one of each for every server".into()
-        );
+        return Err("host, hostaddr and port list different numbers of servers; give one of each \
+                    for every server"
+            .into());
     }
     let of_host = |at: usize| {
-        let [host, address, port] =
-            [&hosts, &addresses, &ports].map(|list| list.get(at).copied().filter(|item| !item.is_empty()));
+        let [host, address, port] = [&hosts, &addresses, &ports]
+            .map(|list| list.get(at).copied().filter(|item| !item.is_empty()));
         let mut one = all.clone();
         one.remove("hostaddr");
         one.extend(address.map(|address| ("hostaddr".into(), address.into())));
@@ -211,22 +231,35 @@ fn parameters(url: &str) -> Option<Parameters> {
         None => split(server, ':'),
     });
     let (hosts, ports): (Vec<&str>, Vec<&str>) = servers.unzip();
-    let (hosts, ports) = (hosts.join(","), if ports.concat().is_empty() { String::new() } else { ports.join(",") });
+    let (hosts, ports) =
+        (hosts.join(","), if ports.concat().is_empty() { String::new() } else { ports.join(",") });
     let named = query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('='));
     let named: Vec<(&str, &str)> = named.collect::<Option<_>>()?;
     let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
     let is_port = ports.bytes().all(|byte| byte.is_ascii_digit() || byte == b',');
-    (is_port && !database.contains('@') && named.iter().all(|(key, _)| is_key(key))).then_some(())?;
-    let all = [("user", user), ("password", password), ("host", &hosts), ("port", &ports), ("dbname", database)];
+    (is_port && !database.contains('@') && named.iter().all(|(key, _)| is_key(key)))
+        .then_some(())?;
+    let all = [
+        ("user", user),
+        ("password", password),
+        ("host", &hosts),
+        ("port", &ports),
+        ("dbname", database),
+    ];
     let all = all.into_iter().chain(named).filter(|(_, value)| !value.is_empty());
-    all.map(|(key, value)| Some((key.into(), percent_decode_str(value).decode_utf8().ok()?.into()))).collect()
+    all.map(|(key, value)| Some((key.into(), percent_decode_str(value).decode_utf8().ok()?.into())))
+        .collect()
 }
 
-/// Lines are `HOST:PORT:DATABASE:USER:PASSWORD`, where `*` fits all, and a backslash takes the next character as it is.
+/// Lines are `HOST:PORT:DATABASE:USER:PASSWORD`, where `*` fits all, and a backslash takes the next
+/// character as it is.
 fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
     let Ok(text) = fs::read_to_string(file) else { return Ok(None) };
     if fs::metadata(file).is_ok_and(|about| about.permissions().mode() & 0o077 != 0) {
-        return Err(format!("others may read the passwords in {}; run chmod 600 on it", file.display()));
+        return Err(format!(
+            "others may read the passwords in {}; run chmod 600 on it",
+            file.display()
+        ));
     }
     let fields = |line: &str| {
         let (mut fields, mut field, mut letters) = (Vec::new(), String::new(), line.chars());
@@ -239,7 +272,9 @@ fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
         }
         [fields, vec![field]].concat()
     };
-    let fits = |fields: &Vec<String>| fields.iter().zip(wanted).all(|(field, wanted)| field == "*" || field == wanted);
+    let fits = |fields: &Vec<String>| {
+        fields.iter().zip(wanted).all(|(field, wanted)| field == "*" || field == wanted)
+    };
     Ok(text.lines().map(fields).filter(fits).find_map(|fields| fields.get(wanted.len()).cloned()))
 }
 
@@ -248,23 +283,37 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
     let mut file = |key: &str, name: &str| {
         all.remove(key).map(PathBuf::from).or(Some(usual.join(name)).filter(|file| file.exists()))
     };
-    let (roots, certificate, key) =
-        (file("sslrootcert", "root.crt"), file("sslcert", "postgresql.crt"), file("sslkey", "postgresql.key"));
+    let (roots, certificate, key) = (
+        file("sslrootcert", "root.crt"),
+        file("sslcert", "postgresql.crt"),
+        file("sslkey", "postgresql.key"),
+    );
     let of_system = roots.as_deref() == Some(Path::new("system"));
-    let mode = all.remove("sslmode").unwrap_or_else(|| if of_system { "verify-full" } else { "prefer" }.into());
+    let mode = all
+        .remove("sslmode")
+        .unwrap_or_else(|| if of_system { "verify-full" } else { "prefer" }.into());
     let known = match mode.as_str() {
         _ if all["host"].starts_with('/') => "disable",
         "disable" => "disable",
         "allow" | "prefer" => "prefer",
         "verify-ca" | "verify-full" if roots.is_none() => {
-            return Err(format!("sslmode={mode} needs sslrootcert: the file of the server's CA, or `system`"));
+            return Err(format!(
+                "sslmode={mode} needs sslrootcert: the file of the server's CA, or `system`"
+            ));
         }
         "require" | "verify-ca" | "verify-full" => "require",
-        _ => return Err("sslmode is one of disable, allow, prefer, require, verify-ca and verify-full".into()),
+        _ => {
+            return Err(
+                "sslmode is one of disable, allow, prefer, require, verify-ca and verify-full"
+                    .into(),
+            );
+        }
     };
     if known != "disable" && roots.is_some() && !of_system && usual.join("root.crl").exists() {
         return Err(
-            "the mirror cannot enforce the revocation list ~/.postgresql/root.crl; run it without that file".into()
+            "the mirror cannot enforce the revocation list ~/.postgresql/root.crl; run it without \
+             that file"
+                .into(),
         );
     }
     all.insert("sslmode".into(), known.into());
@@ -288,7 +337,9 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
     }
     if let Some(certificate) = certificate {
         builder.set_certificate_chain_file(&certificate).map_err(unread("sslcert"))?;
-        builder.set_private_key_file(key.unwrap_or(certificate), SslFiletype::PEM).map_err(unread("sslkey"))?;
+        builder
+            .set_private_key_file(key.unwrap_or(certificate), SslFiletype::PEM)
+            .map_err(unread("sslkey"))?;
     }
     let mut connector = MakeTlsConnector::new(builder.build());
     connector.set_callback(move |connection, _| {
@@ -305,13 +356,21 @@ mod tests {
     use super::*;
 
     fn parse(url: &str, variables: &[(&str, &str)]) -> Result<Address, String> {
-        Address::parse(url, |name| variables.iter().find(|(one, _)| *one == name).map(|(_, value)| (*value).into()))
+        Address::parse(url, |name| {
+            variables.iter().find(|(one, _)| *one == name).map(|(_, value)| (*value).into())
+        })
     }
 
     #[test]
     fn url_comes_before_variables_and_these_before_the_file_of_passwords() {
-        let variables = [("PGHOST", "other"), ("PGPORT", "6000"), ("PGUSER", "bi"), ("PGPASSWORD", "of variable")];
-        let address = parse("ann:a%2F'b%5C@db/books?options=-csearch_path%3Dx", &variables).unwrap();
+        let variables = [
+            ("PGHOST", "other"),
+            ("PGPORT", "6000"),
+            ("PGUSER", "bi"),
+            ("PGPASSWORD", "of variable"),
+        ];
+        let address =
+            parse("ann:a%2F'b%5C@db/books?options=-csearch_path%3Dx", &variables).unwrap();
         assert_eq!(address.name, "database books at db:6000");
         let config = &address.servers[0].config;
         assert_eq!((config.get_user(), config.get_password()), (Some("ann"), Some(&b"a/'b\\"[..])));
@@ -319,13 +378,18 @@ mod tests {
         assert_eq!(parse("[::1]:1,db", &variables).unwrap().name, "database bi at ::1:1,db:5432");
 
         let home = tempfile::tempdir().unwrap();
-        let (file, variables) =
-            (home.path().join(".pgpass"), [("HOME", home.path().to_str().unwrap()), ("USER", "bi")]);
+        let (file, variables) = (
+            home.path().join(".pgpass"),
+            [("HOME", home.path().to_str().unwrap()), ("USER", "bi")],
+        );
         fs::write(&file, "db:*:other:bi:wrong\nlocalhost:5432:*:bi:a\\:b\n").unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).unwrap();
         assert!(parse("/books", &variables).is_err_and(|said| said.contains("chmod 600")));
         fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
-        assert_eq!(parse("/books", &variables).unwrap().servers[0].config.get_password(), Some(&b"a:b"[..]));
+        assert_eq!(
+            parse("/books", &variables).unwrap().servers[0].config.get_password(),
+            Some(&b"a:b"[..])
+        );
         let servers = parse("db,localhost,third/other", &variables).unwrap().servers;
         let passwords = Vec::from_iter(servers.iter().map(|server| server.config.get_password()));
         assert_eq!(passwords, [Some(&b"wrong"[..]), Some(b"a:b"), None]);
@@ -333,16 +397,28 @@ mod tests {
 
     #[test]
     fn parameters_mean_what_they_mean_in_libpq() {
-        let servers = parse("%2Ftmp,db?keepalives_count=4&ssl=true&gssencmode=disable", &[]).unwrap().servers;
+        let servers =
+            parse("%2Ftmp,db?keepalives_count=4&ssl=true&gssencmode=disable", &[]).unwrap().servers;
         let modes = Vec::from_iter(servers.iter().map(|server| server.config.get_ssl_mode()));
         assert_eq!(modes, [SslMode::Disable, SslMode::Require], "only the socket goes without TLS");
         assert_eq!(servers[1].config.get_keepalives_retries(), Some(4));
         assert_eq!(servers[1].config.get_tcp_user_timeout().map(|time| time.as_secs()), Some(60));
 
         let address = parse("a:1,b:2?target_session_attrs=prefer-standby", &[]).unwrap();
-        let attempts = address.attempts().into_iter().map(|(server, role)| (server.config.get_ports()[0], role));
-        assert_eq!(Vec::from_iter(attempts), [(1, Role::Standby), (2, Role::Standby), (1, Role::Any), (2, Role::Any)]);
-        for url in ["a,b?port=1,2,3", "a,b?hostaddr=127.0.0.1", "a?target_session_attrs=main", "a?gssencmode=require"] {
+        let attempts = address
+            .attempts()
+            .into_iter()
+            .map(|(server, role)| (server.config.get_ports()[0], role));
+        assert_eq!(
+            Vec::from_iter(attempts),
+            [(1, Role::Standby), (2, Role::Standby), (1, Role::Any), (2, Role::Any)]
+        );
+        for url in [
+            "a,b?port=1,2,3",
+            "a,b?hostaddr=127.0.0.1",
+            "a?target_session_attrs=main",
+            "a?gssencmode=require",
+        ] {
             assert!(parse(url, &[]).is_err(), "{url}");
         }
     }
@@ -350,26 +426,43 @@ mod tests {
     #[test]
     fn restriction_that_cannot_be_enforced_is_refused() {
         for (key, name, _) in UNSUPPORTED {
-            assert!(parse("db", &[(name, "require")]).is_err_and(|said| said.starts_with(name)), "{name}");
-            assert!(parse(&format!("db?{key}=require"), &[]).is_err_and(|said| said.starts_with(key)), "{key}");
+            assert!(
+                parse("db", &[(name, "require")]).is_err_and(|said| said.starts_with(name)),
+                "{name}"
+            );
+            assert!(
+                parse(&format!("db?{key}=require"), &[]).is_err_and(|said| said.starts_with(key)),
+                "{key}"
+            );
         }
-        let harmless = [("PGGSSENCMODE", "require"), ("PGSSLCRL", ""), ("PGSSLMINPROTOCOLVERSION", "TLSv1.2")];
+        let harmless =
+            [("PGGSSENCMODE", "require"), ("PGSSLCRL", ""), ("PGSSLMINPROTOCOLVERSION", "TLSv1.2")];
         assert!(parse("db?gssencmode=disable", &harmless).is_ok());
 
         let home = tempfile::tempdir().unwrap();
         fs::create_dir(home.path().join(".postgresql")).unwrap();
         fs::write(home.path().join(".postgresql/root.crl"), "").unwrap();
         let variables = [("HOME", home.path().to_str().unwrap())];
-        assert!(parse("db?sslrootcert=ca.crt", &variables).is_err_and(|said| said.contains("root.crl")));
+        assert!(
+            parse("db?sslrootcert=ca.crt", &variables).is_err_and(|said| said.contains("root.crl"))
+        );
         assert!(parse("db", &variables).is_ok());
     }
 
     #[test]
     fn refused_url_does_not_show_its_password() {
-        for url in ["ann:12/secret@db/books", "ann:secret/x@db", "ann:1?secret@db", "ann:secret@db?sslmode=secret"] {
+        for url in [
+            "ann:12/secret@db/books",
+            "ann:secret/x@db",
+            "ann:1?secret@db",
+            "ann:secret@db?sslmode=secret",
+        ] {
             assert!(parse(url, &[]).is_err_and(|said| !said.contains("secret")), "{url}");
         }
-        assert!(parse("db?sslmode=verify-full", &[]).is_err_and(|said| said.contains("needs sslrootcert")));
+        assert!(
+            parse("db?sslmode=verify-full", &[])
+                .is_err_and(|said| said.contains("needs sslrootcert"))
+        );
         assert!(parse("db?colour=red", &[]).is_err_and(|said| said.contains("colour")));
     }
 }

@@ -17,8 +17,13 @@ pub struct Connection {
     _driver: Task<()>,
 }
 
-pub async fn in_time<T>(time: Duration, call: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
-    timeout(time, call).await.map_err(|_| Fault::Away(format!("no answer within {} s", time.as_secs())))?
+pub async fn in_time<T>(
+    time: Duration,
+    call: impl Future<Output = Result<T, Fault>>,
+) -> Result<T, Fault> {
+    timeout(time, call)
+        .await
+        .map_err(|_| Fault::Away(format!("no answer within {} s", time.as_secs())))?
 }
 
 impl Connection {
@@ -46,7 +51,9 @@ impl Connection {
             Role::Standby => ("select 1 where pg_is_in_recovery()", "standby"),
         };
         if connection.query(select).await?.is_empty() {
-            return Err(Fault::Away(format!("target_session_attrs asks for a {name}, and none was reached")));
+            return Err(Fault::Away(format!(
+                "target_session_attrs asks for a {name}, and none was reached"
+            )));
         }
         Ok(connection)
     }
@@ -56,10 +63,15 @@ impl Connection {
     }
 
     pub async fn query(&self, select: &str) -> Result<Vec<SqlRow>, Fault> {
-        let rows = self.client.simple_query(select).await?.into_iter().filter_map(|message| match message {
-            SimpleQueryMessage::Row(row) => Some((0..row.len()).map(|at| row.get(at).map(Into::into)).collect()),
-            _ => None,
-        });
+        let rows =
+            self.client.simple_query(select).await?.into_iter().filter_map(
+                |message| match message {
+                    SimpleQueryMessage::Row(row) => {
+                        Some((0..row.len()).map(|at| row.get(at).map(Into::into)).collect())
+                    }
+                    _ => None,
+                },
+            );
         Ok(rows.collect())
     }
 }
@@ -67,10 +79,14 @@ impl Connection {
 impl From<Error> for Fault {
     fn from(error: Error) -> Self {
         let Some(refusal) = error.as_db_error() else {
-            let said = error.source().map_or_else(|| error.to_string(), |cause| format!("{error}: {cause}"));
+            let said = error
+                .source()
+                .map_or_else(|| error.to_string(), |cause| format!("{error}: {cause}"));
             return match said {
                 _ if said.contains("password") => Self::Login(said),
-                _ if said.contains("TLS") => Self::Other(format!("{said}; check sslmode and sslrootcert")),
+                _ if said.contains("TLS") => {
+                    Self::Other(format!("{said}; check sslmode and sslrootcert"))
+                }
                 _ => Self::Away(said),
             };
         };
@@ -81,8 +97,12 @@ impl From<Error> for Fault {
             SqlState::READ_ONLY_SQL_TRANSACTION => Self::ReadOnly(said),
             SqlState::INSUFFICIENT_PRIVILEGE => Self::Rights(said),
             SqlState::LOCK_NOT_AVAILABLE => Self::Locked(said),
-            SqlState::INVALID_PASSWORD | SqlState::INVALID_AUTHORIZATION_SPECIFICATION => Self::Login(said),
-            SqlState::INVALID_CATALOG_NAME => Self::Other(format!("{said}; create it with createdb")),
+            SqlState::INVALID_PASSWORD | SqlState::INVALID_AUTHORIZATION_SPECIFICATION => {
+                Self::Login(said)
+            }
+            SqlState::INVALID_CATALOG_NAME => {
+                Self::Other(format!("{said}; create it with createdb"))
+            }
             SqlState::UNIQUE_VIOLATION => Self::Edited(said),
             SqlState::UNDEFINED_TABLE | SqlState::UNDEFINED_COLUMN => Self::lost(&said),
             _ => Self::Other(said),

@@ -40,7 +40,10 @@ impl FromStr for Target {
                 Ok(Self::Postgres(address.map_err(MirrorError::Address)?.into()))
             }
             // Errors name a file, so it must not be a misspelt address with a password.
-            None if !(text.is_empty() || text.contains('=') || (text.contains(':') && text.contains('@'))) => {
+            None if !(text.is_empty()
+                || text.contains('=')
+                || (text.contains(':') && text.contains('@'))) =>
+            {
                 Ok(Self::Sqlite(text.into()))
             }
             _ => Err(MirrorError::Address(refused.into())),
@@ -70,7 +73,8 @@ pub enum Dialect {
     Sqlite,
 }
 
-/// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to find the next.
+/// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to
+/// find the next.
 const SQLITE: [(&str, &str); 16] = [
     ("jsonb_array_elements", "json_each"),
     (
@@ -101,7 +105,9 @@ impl Dialect {
     pub fn of(self, step: &str) -> String {
         match self {
             Self::Postgres => step.into(),
-            Self::Sqlite => SQLITE.iter().fold(step.into(), |step, (from, to)| step.replace(from, to)),
+            Self::Sqlite => {
+                SQLITE.iter().fold(step.into(), |step, (from, to)| step.replace(from, to))
+            }
         }
     }
 }
@@ -141,7 +147,9 @@ macro_rules! call {
 impl Database {
     pub async fn open(target: &Target, access: Access) -> Result<Self, MirrorError> {
         let engine = match target {
-            Target::Postgres(address) => Postgres::open(address, access).await.map(Engine::Postgres),
+            Target::Postgres(address) => {
+                Postgres::open(address, access).await.map(Engine::Postgres)
+            }
             Target::Sqlite(path) => Sqlite::open(path, access).map(Engine::Sqlite),
         };
         let database = target.to_string();
@@ -189,7 +197,8 @@ impl Database {
         call!(self, is_taken(name))
     }
 
-    /// Takes deleted rows out of the database's log, where that is possible. `false` if it must be tried again.
+    /// Takes deleted rows out of the database's log, where that is possible. `false` if it must be
+    /// tried again.
     pub async fn clear_log(&self) -> Result<bool, MirrorError> {
         self.sqlite().map_or(Ok(true), Sqlite::clear_log).map_err(|fault| self.fault(fault))
     }
@@ -212,7 +221,12 @@ impl Database {
 
     /// From here on, it sees no more of what others write.
     pub async fn begin_snapshot(&self) -> Result<(), MirrorError> {
-        self.begin_by(if self.sqlite().is_some() { "begin" } else { "begin isolation level repeatable read" }).await
+        self.begin_by(if self.sqlite().is_some() {
+            "begin"
+        } else {
+            "begin isolation level repeatable read"
+        })
+        .await
     }
 
     async fn begin_by(&self, statement: &str) -> Result<(), MirrorError> {
@@ -233,7 +247,12 @@ impl Database {
     }
 
     /// Selects from `found` for each of the `wanted`, which is `w.value` there.
-    pub async fn look_up(&self, select: &str, wanted: Vec<Value>, found: &str) -> Result<Vec<SqlRow>, MirrorError> {
+    pub async fn look_up(
+        &self,
+        select: &str,
+        wanted: Vec<Value>,
+        found: &str,
+    ) -> Result<Vec<SqlRow>, MirrorError> {
         if wanted.is_empty() {
             return Ok(Vec::new());
         }

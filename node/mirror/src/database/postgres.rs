@@ -1,7 +1,9 @@
-//! A copy in PostgreSQL. It needs no right but that to make tables in its schema, the first of the `search_path`.
+//! A copy in PostgreSQL. It needs no right but that to make tables in its schema, the first of the
+//! `search_path`.
 //!
-//! A pooler such as PgBouncer may give the server's connection to another client after each transaction. So every
-//! statement runs in a transaction, and settings and prepared statements end with it.
+//! A pooler such as PgBouncer may give the server's connection to another client after each
+//! transaction. So every statement runs in a transaction, and settings and prepared statements end
+//! with it.
 
 use std::{
     pin::pin,
@@ -32,24 +34,28 @@ const OLDEST: u32 = 15;
 const LOCK_CLASS: i32 = 0x6d64_6c74;
 const SCHEMA: &str = "(select oid from pg_namespace where nspname = current_schema())";
 
-/// Whatever the role's settings are. All our queries go by an index, but fresh tables have no statistics that would tell
-/// the planner so. Servers before version 17 have no `transaction_timeout`.
+/// Whatever the role's settings are. All our queries go by an index, but fresh tables have no
+/// statistics that would tell the planner so. Servers before version 17 have no
+/// `transaction_timeout`.
 const SETTINGS: &str = "
     set local standard_conforming_strings = on; set local timezone = 'UTC'; set local datestyle = iso;
     set local client_min_messages = error; set local lock_timeout = '3s';
     set local statement_timeout = 0; set local idle_in_transaction_session_timeout = 0;
     set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off; set local jit = off;
     select set_config('transaction_timeout', '0', true) where current_setting('transaction_timeout', true) <> '0'";
-/// Makes a statement fail if a policy could hide rows from it. Otherwise a purge would silently delete nothing.
+/// Makes a statement fail if a policy could hide rows from it. Otherwise a purge would silently
+/// delete nothing.
 const FOR_WRITING: &str = "set local row_security = off";
-/// Only without a pooler. The server notices within a minute that a mirror's machine is gone, and frees its lock.
+/// Only without a pooler. The server notices within a minute that a mirror's machine is gone, and
+/// frees its lock.
 const SESSION: &str = "
     set idle_session_timeout = 0; set tcp_keepalives_idle = 30; set tcp_keepalives_interval = 10; set tcp_keepalives_count = 3";
 
 pub struct Postgres {
     connection: Connection,
-    /// Behind a pooler, the writer's lock belongs to a transaction that stays open on this second connection. That
-    /// transaction has no id and keeps no snapshot, so it does not hold back `VACUUM`.
+    /// Behind a pooler, the writer's lock belongs to a transaction that stays open on this second
+    /// connection. That transaction has no id and keeps no snapshot, so it does not hold back
+    /// `VACUUM`.
     lock: Option<Connection>,
     access: Access,
     is_in_transaction: AtomicBool,
@@ -58,11 +64,15 @@ pub struct Postgres {
 impl Postgres {
     pub async fn open(address: &Address, access: Access) -> Result<Self, Fault> {
         let (connection, server) = Connection::to_any(address).await?;
-        let mut database = Self { connection, lock: None, access, is_in_transaction: AtomicBool::new(false) };
+        let mut database =
+            Self { connection, lock: None, access, is_in_transaction: AtomicBool::new(false) };
         in_time(LOGIN_TIME, database.set_up(server)).await?;
         if database.lock.is_some() {
-            let said = "the pooler has no second connection free, and a mirror needs two; raise its pool_size";
-            timeout(LOGIN_TIME, database.execute("select 1")).await.map_err(|_| Fault::Other(said.into()))??;
+            let said = "the pooler has no second connection free, and a mirror needs two; raise \
+                        its pool_size";
+            timeout(LOGIN_TIME, database.execute("select 1"))
+                .await
+                .map_err(|_| Fault::Other(said.into()))??;
         }
         Ok(database)
     }
@@ -73,23 +83,31 @@ impl Postgres {
         if !is_pooled {
             self.execute(SESSION).await?;
         }
-        // It waits a moment for the lock: the server may not have noticed yet that the last mirror was killed.
+        // It waits a moment for the lock: the server may not have noticed yet that the last mirror
+        // was killed.
         let key = format!("{LOCK_CLASS}, {SCHEMA}::integer");
         let locked = match self.access {
             Access::Read => Ok(()),
             Access::Write if is_pooled => {
-                let script =
-                    format!("begin isolation level read committed; {SETTINGS}; select pg_advisory_xact_lock({key})");
+                let script = format!(
+                    "begin isolation level read committed; {SETTINGS}; select \
+                     pg_advisory_xact_lock({key})"
+                );
                 self.lock.insert(Connection::to(server, Role::Any).await?).execute(&script).await
             }
-            Access::Write => self.run(self.execute(&format!("select pg_advisory_lock({key})"))).await,
+            Access::Write => {
+                self.run(self.execute(&format!("select pg_advisory_lock({key})"))).await
+            }
         };
-        locked.map_err(|fault| if matches!(fault, Fault::Locked(_)) { Fault::Occupied } else { fault })
+        locked.map_err(
+            |fault| if matches!(fault, Fault::Locked(_)) { Fault::Occupied } else { fault },
+        )
     }
 
     /// A pooler logs in by itself, so the session did not begin with our `application_name`.
     async fn is_pooled(&self, server: &Server) -> Result<bool, Fault> {
-        let first = self.query("select reset_val from pg_settings where name = 'application_name'").await?;
+        let first =
+            self.query("select reset_val from pg_settings where name = 'application_name'").await?;
         Ok(first.first().and_then(|row| row[0].as_deref()) != server.config.get_application_name())
     }
 
@@ -115,15 +133,18 @@ impl Postgres {
     }
 
     async fn check(&self) -> Result<(), Fault> {
-        let select =
-            "select current_setting('server_version_num')::integer / 10000, getdatabaseencoding(), current_schema()";
+        let select = "select current_setting('server_version_num')::integer / 10000, \
+                      getdatabaseencoding(), current_schema()";
         let row = self.query(select).await?.pop().unwrap_or_default();
         match &row[..] {
             [Some(version), ..] if version.parse().is_ok_and(|version: u32| version < OLDEST) => {
-                Err(Fault::Unfit(format!("it is PostgreSQL {version}, and {OLDEST} or later is needed")))
+                Err(Fault::Unfit(format!(
+                    "it is PostgreSQL {version}, and {OLDEST} or later is needed"
+                )))
             }
             [_, Some(encoding), _] if encoding != "UTF8" => Err(Fault::Unfit(format!(
-                "its encoding is {encoding}, which cannot hold every text; use createdb --encoding UTF8 --template template0"
+                "its encoding is {encoding}, which cannot hold every text; use createdb --encoding \
+                 UTF8 --template template0"
             ))),
             [_, _, None] => Err(Fault::Rights("no schema in its search_path exists".into())),
             _ => Ok(()),
@@ -147,7 +168,8 @@ impl Postgres {
 
     pub async fn insert(&self, table: Table, rows: &[SqlRow]) -> Result<(), Fault> {
         let copy = format!("copy {} ({}) from stdin", table.name, table.columns);
-        let (mut sink, mut text) = (pin!(self.connection.client.copy_in::<_, Bytes>(&copy).await?), Vec::new());
+        let (mut sink, mut text) =
+            (pin!(self.connection.client.copy_in::<_, Bytes>(&copy).await?), Vec::new());
         for row in rows {
             put_line(&mut text, row);
             if text.len() >= PIECE_BYTES {
@@ -160,7 +182,10 @@ impl Postgres {
     }
 
     pub async fn has(&self, table: &str) -> Result<bool, Fault> {
-        let select = format!("select 1 from pg_class where relname = {} and relnamespace = {SCHEMA}", literal(table));
+        let select = format!(
+            "select 1 from pg_class where relname = {} and relnamespace = {SCHEMA}",
+            literal(table)
+        );
         Ok(!self.query(&select).await?.is_empty())
     }
 
@@ -179,13 +204,22 @@ impl Postgres {
         if rows.is_empty() {
             return Ok(());
         }
-        let statement =
-            self.connection.client.prepare(&format!("select {} from {}", table.columns, table.name)).await?;
+        let statement = self
+            .connection
+            .client
+            .prepare(&format!("select {} from {}", table.columns, table.name))
+            .await?;
         for (at, column) in statement.columns().iter().enumerate() {
             if [Type::JSONB, Type::TIMESTAMPTZ, Type::BOOL].contains(column.type_()) {
-                let cells = literal(&json!(Vec::from_iter(rows.iter().map(|row| &row[at]))).to_string());
-                let select = format!("select value::{} from json_array_elements_text({cells})", column.type_());
-                rows.iter_mut().zip(self.query(&select).await?).for_each(|(row, mut cell)| row[at] = cell.remove(0));
+                let cells =
+                    literal(&json!(Vec::from_iter(rows.iter().map(|row| &row[at]))).to_string());
+                let select = format!(
+                    "select value::{} from json_array_elements_text({cells})",
+                    column.type_()
+                );
+                rows.iter_mut()
+                    .zip(self.query(&select).await?)
+                    .for_each(|(row, mut cell)| row[at] = cell.remove(0));
             }
         }
         Ok(())

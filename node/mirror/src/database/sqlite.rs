@@ -8,7 +8,10 @@ use std::{
     time::Duration,
 };
 
-use rusqlite::{Connection, Error, ErrorCode, FileControl, MAIN_DB, OpenFlags, params_from_iter, types::ValueRef};
+use rusqlite::{
+    Connection, Error, ErrorCode, FileControl, MAIN_DB, OpenFlags, params_from_iter,
+    types::ValueRef,
+};
 
 use super::{Access, literal};
 use crate::{error::Fault, row::SqlRow, table::Table};
@@ -16,8 +19,9 @@ use crate::{error::Fault, row::SqlRow, table::Table};
 /// Limit: the wait for another program that writes to the file.
 const BUSY_TIME: Duration = Duration::from_secs(5);
 
-/// With a log, readers and the writer do not wait for each other. It is not synced at each commit: what a power cut takes
-/// from its end is read from the ledger again. Temporary tables may have private records.
+/// With a log, readers and the writer do not wait for each other. It is not synced at each commit:
+/// what a power cut takes from its end is read from the ledger again. Temporary tables may have
+/// private records.
 const FOR_WRITING: &str = "
     pragma journal_mode = wal; pragma synchronous = normal; pragma journal_size_limit = 67108864;
     pragma cache_size = -32768; pragma secure_delete = on; pragma temp_store = memory; pragma temp.max_page_count = 262144";
@@ -36,13 +40,21 @@ impl Sqlite {
         let (lock, flags) = match access {
             Access::Read if !path.exists() => return Err(Fault::Empty),
             Access::Read => (None, OpenFlags::SQLITE_OPEN_READ_ONLY),
-            Access::Write => (Some(lock(&path)?), OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE),
+            Access::Write => (
+                Some(lock(&path)?),
+                OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE,
+            ),
         };
         let connection = Connection::open_with_flags(&path, flags)?;
         connection.busy_timeout(BUSY_TIME)?;
-        // A reader who cannot write to the directory needs the files `-wal` and `-shm`. The log is still emptied on closing.
+        // A reader who cannot write to the directory needs the files `-wal` and `-shm`. The log is
+        // still emptied on closing.
         connection.file_control(Some(MAIN_DB), FileControl::PersistWal(&mut 1))?;
-        connection.execute_batch(if lock.is_some() { FOR_WRITING } else { "pragma temp_store = memory" })?;
+        connection.execute_batch(if lock.is_some() {
+            FOR_WRITING
+        } else {
+            "pragma temp_store = memory"
+        })?;
         Ok(Self { connection, path, _lock: lock })
     }
 
@@ -53,7 +65,8 @@ impl Sqlite {
     pub(super) fn query(&self, select: &str) -> Result<Vec<SqlRow>, Fault> {
         let mut statement = self.connection.prepare(select)?;
         let columns = statement.column_count();
-        let rows = statement.query_map([], |row| (0..columns).map(|at| row.get_ref(at).map(text_of)).collect())?;
+        let rows = statement
+            .query_map([], |row| (0..columns).map(|at| row.get_ref(at).map(text_of)).collect())?;
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
@@ -70,7 +83,10 @@ impl Sqlite {
 
     pub(super) fn has(&self, name: &str) -> Result<bool, Fault> {
         Ok(!self
-            .query(&format!("select 1 from sqlite_schema where name = {} collate nocase", literal(name)))?
+            .query(&format!(
+                "select 1 from sqlite_schema where name = {} collate nocase",
+                literal(name)
+            ))?
             .is_empty())
     }
 
@@ -82,14 +98,20 @@ impl Sqlite {
     pub(super) fn clear_log(&self) -> Result<bool, Fault> {
         self.connection.busy_timeout(Duration::ZERO)?;
         let is_busy =
-            self.connection.query_row("pragma main.wal_checkpoint(truncate)", [], |row| row.get::<_, bool>(0));
+            self.connection
+                .query_row("pragma main.wal_checkpoint(truncate)", [], |row| row.get::<_, bool>(0));
         self.connection.busy_timeout(BUSY_TIME)?;
         Ok(!is_busy?)
     }
 
     pub(super) fn hide_files(&self) -> Result<(), Fault> {
-        let mut files = ["", "-wal"].into_iter().map(|ending| beside(&self.path, ending)).filter(|file| file.exists());
-        files.try_for_each(|file| fs::set_permissions(file, Permissions::from_mode(0o600))).map_err(of_file)
+        let mut files = ["", "-wal"]
+            .into_iter()
+            .map(|ending| beside(&self.path, ending))
+            .filter(|file| file.exists());
+        files
+            .try_for_each(|file| fs::set_permissions(file, Permissions::from_mode(0o600)))
+            .map_err(of_file)
     }
 }
 
@@ -103,7 +125,8 @@ fn lock(path: &Path) -> Result<File, Fault> {
     if path.is_dir() {
         return Err(Fault::Unfit("it is a directory; name a file".into()));
     }
-    let file = File::options().append(true).create(true).open(beside(path, "-lock")).map_err(of_file)?;
+    let file =
+        File::options().append(true).create(true).open(beside(path, "-lock")).map_err(of_file)?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(Fault::Occupied),
@@ -124,8 +147,12 @@ fn text_of(value: ValueRef<'_>) -> Option<String> {
 fn of_file(error: io::Error) -> Fault {
     match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Fault::Full(error.to_string()),
-        io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => Fault::ReadOnly(error.to_string()),
-        io::ErrorKind::NotFound => Fault::Unfit("its directory does not exist; create it first".into()),
+        io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
+            Fault::ReadOnly(error.to_string())
+        }
+        io::ErrorKind::NotFound => {
+            Fault::Unfit("its directory does not exist; create it first".into())
+        }
         _ => Fault::Other(error.to_string()),
     }
 }
@@ -133,15 +160,27 @@ fn of_file(error: io::Error) -> Fault {
 impl From<Error> for Fault {
     fn from(error: Error) -> Self {
         // Without the statement, which may be long.
-        let said = if let Error::SqlInputError { msg, .. } = &error { msg.clone() } else { error.to_string() };
+        let said = if let Error::SqlInputError { msg, .. } = &error {
+            msg.clone()
+        } else {
+            error.to_string()
+        };
         match error.sqlite_error_code() {
             Some(ErrorCode::DiskFull) => Self::Full(said),
-            Some(ErrorCode::ReadOnly | ErrorCode::PermissionDenied | ErrorCode::CannotOpen) => Self::ReadOnly(said),
+            Some(ErrorCode::ReadOnly | ErrorCode::PermissionDenied | ErrorCode::CannotOpen) => {
+                Self::ReadOnly(said)
+            }
             Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => Self::Locked(said),
             Some(ErrorCode::ConstraintViolation) => Self::Edited(said),
-            Some(ErrorCode::NotADatabase) => Self::Unfit("it is not an SQLite database; use another file".into()),
-            Some(ErrorCode::DatabaseCorrupt) => Self::Unfit(format!("{said}; remove the file to rebuild it")),
-            _ if said.starts_with("no such ") || said.contains(" has no column ") => Self::lost(&said),
+            Some(ErrorCode::NotADatabase) => {
+                Self::Unfit("it is not an SQLite database; use another file".into())
+            }
+            Some(ErrorCode::DatabaseCorrupt) => {
+                Self::Unfit(format!("{said}; remove the file to rebuild it"))
+            }
+            _ if said.starts_with("no such ") || said.contains(" has no column ") => {
+                Self::lost(&said)
+            }
             _ => Self::Other(said),
         }
     }

@@ -1,5 +1,5 @@
-//! The tables of a mirror, and how far they reach. They are stored data: a released step is never changed, only followed
-//! by another one.
+//! The tables of a mirror, and how far they reach. They are stored data: a released step is never
+//! changed, only followed by another one.
 
 use minidlt_client_base::follower::Position;
 use minidlt_protocol::{genesis::Lineage, types::Height};
@@ -17,66 +17,94 @@ pub const IS_COPIED: &str = "exists (select 1 from ledger_private_extracts x whe
 
 /// Today's layout. The module `book_layout` takes the last step to it.
 const LATEST: usize = 3;
-/// Each step makes the next layout, and writes its number to `ledger_mirror`: for PostgreSQL, and for SQLite.
+/// Each step makes the next layout, and writes its number to `ledger_mirror`: for PostgreSQL, and
+/// for SQLite.
 const STEPS: [[&str; 2]; 2] = [
     [include_str!("1.sql"); 2],
     [
-        concat!(include_str!("2-postgres.sql"), include_str!("2.sql"), include_str!("balances.sql")),
+        concat!(
+            include_str!("2-postgres.sql"),
+            include_str!("2.sql"),
+            include_str!("balances.sql")
+        ),
         concat!(include_str!("2-sqlite.sql"), include_str!("2.sql"), include_str!("balances.sql")),
     ],
 ];
-/// PostgreSQL refuses to update a published table that has neither a primary key nor this. A new key would not do: the
-/// subscribers' tables would lack it.
+/// PostgreSQL refuses to update a published table that has neither a primary key nor this. A new
+/// key would not do: the subscribers' tables would lack it.
 pub const REPLICA_IDENTITY: &str = "alter table ledger_mirror replica identity full;";
-/// The indexes and triggers that users have added to the tables that SQLite rebuilds for layout 2, as a script.
-const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || ';', ''), '') from sqlite_master \
-    where type in ('index', 'trigger') and lower(tbl_name) in ('ledger_commitments', 'ledger_holders') \
-    and name != 'ledger_commitments_by_tag'";
+/// The indexes and triggers that users have added to the tables that SQLite rebuilds for layout 2,
+/// as a script.
+const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || ';', ''), '') from \
+                                sqlite_master where type in ('index', 'trigger') and \
+                                lower(tbl_name) in ('ledger_commitments', 'ledger_holders') and \
+                                name != 'ledger_commitments_by_tag'";
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
 pub const PRIVATE_KEYS_STEP: &str = include_str!("private-2.sql");
 
-pub const BLOCKS: Table = Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
+pub const BLOCKS: Table =
+    Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
 pub const TRANSACTIONS: Table = Table::new(
     "ledger_transactions",
     2,
     "height, position, id, author, organisation, operation, result, output, details, original",
 );
-pub const ENDORSEMENTS: Table = Table::new("ledger_endorsements", 3, "height, position, endorser, organisation");
-pub const RECORDS: Table =
-    Table::new("ledger_records", 3, "height, position, item, type, key, owner, revision, cancelled, content, original");
-pub const DOCUMENTS: Table = Table::new("ledger_documents", 4, "height, position, item, name, bytes, sha256");
+pub const ENDORSEMENTS: Table =
+    Table::new("ledger_endorsements", 3, "height, position, endorser, organisation");
+pub const RECORDS: Table = Table::new(
+    "ledger_records",
+    3,
+    "height, position, item, type, key, owner, revision, cancelled, content, original",
+);
+pub const DOCUMENTS: Table =
+    Table::new("ledger_documents", 4, "height, position, item, name, bytes, sha256");
 pub const REFERENCES: Table = Table::new(
     "ledger_references",
     7,
-    "height, position, item, field, target_type, target_key, target_owner, type, key, owner, revision",
+    "height, position, item, field, target_type, target_key, target_owner, type, key, owner, \
+     revision",
 );
 pub const POSTINGS: Table = Table::new(
     "ledger_public_postings",
     4,
-    "height, position, item, ordinal, book, account, asset, counterparty, amount, reserved, balance_after, \
-     reserved_after, available_after, date, forced, control, control_change, control_after",
+    "height, position, item, ordinal, book, account, asset, counterparty, amount, reserved, \
+     balance_after, reserved_after, available_after, date, forced, control, control_change, \
+     control_after",
 );
-pub const EVENTS: Table = Table::new("ledger_events", 3, "height, position, item, contract, name, data, original");
-pub const REGISTRY: Table =
-    Table::new("ledger_registry", 4, "height, position, kind, name, organisation, standing, entry, encoded, original");
+pub const EVENTS: Table =
+    Table::new("ledger_events", 3, "height, position, item, contract, name, data, original");
+pub const REGISTRY: Table = Table::new(
+    "ledger_registry",
+    4,
+    "height, position, kind, name, organisation, standing, entry, encoded, original",
+);
 pub const COMMITMENTS: Table = Table::new(
     "ledger_commitments",
     3,
-    "height, position, id, root, type, holders, tag, revision, cancelled, until, new_holders, readers",
+    "height, position, id, root, type, holders, tag, revision, cancelled, until, new_holders, \
+     readers",
 );
-pub const HOLDERS: Table = Table::new("ledger_holders", 4, "height, position, organisation, record");
-pub const EXTRACTS: Table =
-    Table::new("ledger_extracts", 4, "height, position, book, organisation, keeper, readers, id, root");
-pub const PURGES: Table = Table::new("ledger_purges", 2, "height, position, record, type, holders, tag");
+pub const HOLDERS: Table =
+    Table::new("ledger_holders", 4, "height, position, organisation, record");
+pub const EXTRACTS: Table = Table::new(
+    "ledger_extracts",
+    4,
+    "height, position, book, organisation, keeper, readers, id, root",
+);
+pub const PURGES: Table =
+    Table::new("ledger_purges", 2, "height, position, record, type, holders, tag");
 pub const VIEWS: Table = Table::new("ledger_views", 1, "type, name, initial, note");
-pub const COLUMNS: Table = Table::new("ledger_columns", 2, "type, ordinal, field, name, kind, note");
-pub const PRIVATE: Table = Table::new("ledger_private", 1, "id, until, content, attachments, key, mentions, original");
+pub const COLUMNS: Table =
+    Table::new("ledger_columns", 2, "type, ordinal, field, name, kind, note");
+pub const PRIVATE: Table =
+    Table::new("ledger_private", 1, "id, until, content, attachments, key, mentions, original");
 pub const PRIVATE_EXTRACTS: Table = Table::new("ledger_private_extracts", 1, "id");
 pub const PRIVATE_POSTINGS: Table = Table::new(
     "ledger_private_postings",
     2,
-    "extract_id, ordinal, height, position, item, private_id, book, account, asset, counterparty, amount, reserved, \
-     balance_after, reserved_after, available_after, date, forced, control, control_change, control_after",
+    "extract_id, ordinal, height, position, item, private_id, book, account, asset, counterparty, \
+     amount, reserved, balance_after, reserved_after, available_after, date, forced, control, \
+     control_change, control_after",
 );
 
 /// Those whose rows follow from the blocks. The last three are found among those before them.
@@ -120,7 +148,8 @@ pub async fn check_version(database: &Database) -> Result<(), MirrorError> {
     match version(database).await? {
         0 => Err(database.fault(Fault::Empty)),
         LATEST => Ok(()),
-        _ => Err(database.fault(Fault::Other("its layout is older; run minidlt mirror on it first".into()))),
+        _ => Err(database
+            .fault(Fault::Other("its layout is older; run minidlt mirror on it first".into()))),
     }
 }
 
@@ -132,9 +161,9 @@ pub async fn version(database: &Database) -> Result<usize, MirrorError> {
     match database.value::<usize>("select layout from ledger_mirror").await? {
         Some(found) if found > LATEST => Err(database.fault(Fault::Newer(found))),
         Some(found @ 1..) => Ok(found),
-        _ => {
-            Err(database.fault(Fault::Unfit("ledger_mirror has lost its row; restore it, or start a new copy".into())))
-        }
+        _ => Err(database.fault(Fault::Unfit(
+            "ledger_mirror has lost its row; restore it, or start a new copy".into(),
+        ))),
     }
 }
 
@@ -149,7 +178,9 @@ pub async fn check_network(database: &Database, lineage: &Lineage) -> Result<(),
 
 /// The last block. `None` before the genesis.
 pub async fn position(database: &Database) -> Result<Option<Position>, MirrorError> {
-    let last = database.query("select network, height, hash from ledger_blocks order by height desc limit 1").await?;
+    let last = database
+        .query("select network, height, hash from ledger_blocks order by height desc limit 1")
+        .await?;
     let read = |row| {
         let (network, hash) = (database.cell(row, 0)?, database.cell(row, 2)?);
         Ok(Position { network, height: Height::new(database.cell(row, 1)?), hash })
@@ -171,7 +202,8 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
         Height::GENESIS => "true".into(),
         _ => format!("height >= {height}"),
     };
-    let mut script: String = CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
+    let mut script: String =
+        CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
     if database.has(GAPS).await? {
         script += &insert_extract_gaps(IS_COPIED);
     }
@@ -194,11 +226,18 @@ mod tests {
     fn migration_keeps_the_indexes_of_users() {
         let directory = tempfile::tempdir().unwrap();
         minidlt_client_base::block_on(async {
-            let database = Database::open(&Target::Sqlite(directory.path().join("db")), Access::Write).await.unwrap();
-            let own = "create index mine1 on ledger_holders (record); create index mine2 on ledger_commitments (root);";
+            let database =
+                Database::open(&Target::Sqlite(directory.path().join("db")), Access::Write)
+                    .await
+                    .unwrap();
+            let own = "create index mine1 on ledger_holders (record); create index mine2 on \
+                       ledger_commitments (root);";
             database.execute_atomically(&(Dialect::Sqlite.of(STEPS[0][1]) + own)).await.unwrap();
             migrate(&database).await.unwrap();
-            let kept = database.value("select count(*) from sqlite_master where name like 'mine_'").await.unwrap();
+            let kept = database
+                .value("select count(*) from sqlite_master where name like 'mine_'")
+                .await
+                .unwrap();
             assert_eq!((version(&database).await.unwrap(), kept), (2, Some(2_usize)));
         });
     }
@@ -206,8 +245,10 @@ mod tests {
     /// If this fails for a released step, undo the change, and add a step.
     #[test]
     fn steps_of_the_layout_stay_as_they_are() {
-        let statements = |step: &str| step.lines().filter(|line| !line.starts_with("--")).collect::<String>();
-        let hashes = [STEPS[0][0], PRIVATE_STEP].map(|step| leaf_hash(statements(step).as_bytes()).to_string());
+        let statements =
+            |step: &str| step.lines().filter(|line| !line.starts_with("--")).collect::<String>();
+        let hashes = [STEPS[0][0], PRIVATE_STEP]
+            .map(|step| leaf_hash(statements(step).as_bytes()).to_string());
         assert_eq!(hashes.map(|hash| hash[..8].to_owned()), ["682e1749", "06accde0"]);
     }
 }

@@ -1,5 +1,5 @@
-//! Makes columns of times and numbers compare with quoted values as they do in PostgreSQL. Temporary views hide the
-//! stored ones, so the file needs nothing that other programs lack.
+//! Makes columns of times and numbers compare with quoted values as they do in PostgreSQL.
+//! Temporary views hide the stored ones, so the file needs nothing that other programs lack.
 
 use std::{
     borrow::Cow,
@@ -42,50 +42,66 @@ const STORED_TIME: &str = "
     select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
     where date(substr(?1, 1, 10), '+0 days') = substr(?1, 1, 10)";
 
-/// Changes only the columns that `query` names, because there may be thousands. Returns whether a column of amounts
-/// became text.
+/// Changes only the columns that `query` names, because there may be thousands. Returns whether a
+/// column of amounts became text.
 pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
     let parser = Connection::open_in_memory()?;
-    connection.create_collation("instant", move |a, b| stored_time(&parser, a).cmp(&stored_time(&parser, b)))?;
+    connection.create_collation("instant", move |a, b| {
+        stored_time(&parser, a).cmp(&stored_time(&parser, b))
+    })?;
     let query = query.to_ascii_lowercase();
-    let words: BTreeSet<&str> = query.split(|letter: char| !letter.is_alphanumeric() && letter != '_').collect();
-    // Integers from 2^63 on are text, which a numeric affinity may round. So only queries that need one get it.
-    let quotes_number =
-        query.split('\'').any(|part| part.trim().parse::<f64>().is_ok_and(|n| n.abs() < i64::MAX as f64));
+    let words: BTreeSet<&str> =
+        query.split(|letter: char| !letter.is_alphanumeric() && letter != '_').collect();
+    // Integers from 2^63 on are text, which a numeric affinity may round. So only queries that need
+    // one get it.
+    let quotes_number = query
+        .split('\'')
+        .any(|part| part.trim().parse::<f64>().is_ok_and(|n| n.abs() < i64::MAX as f64));
     let wrap = |(name, kind): &(String, Option<String>)| {
         let column = identifier(name);
         match kind.as_deref().filter(|_| words.contains(name.as_str()))? {
             "timestamptz" => Some(format!("{column} collate instant as {column}")),
-            // The first term gives the value, and the last one the affinity. A cast would round those integers.
-            "numeric" if quotes_number => {
-                Some(format!("(select {column} union all select cast(null as numeric)) as {column}"))
-            }
+            // The first term gives the value, and the last one the affinity. A cast would round
+            // those integers.
+            "numeric" if quotes_number => Some(format!(
+                "(select {column} union all select cast(null as numeric)) as {column}"
+            )),
             _ => None,
         }
     };
-    let selects_all =
-        query.split('*').any(|part| ["select", "distinct", ",", "."].iter().any(|end| part.trim_end().ends_with(end)));
+    let selects_all = query.split('*').any(|part| {
+        ["select", "distinct", ",", "."].iter().any(|end| part.trim_end().ends_with(end))
+    });
     let mut has_text = long_balances(connection, &words)?;
-    for (name, sql) in pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str())) {
+    for (name, sql) in
+        pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str()))
+    {
         let (view, columns) = (identifier(name), pairs(connection, COLUMNS, [name])?);
         let long = long_decimals(connection, name, |column| selects_all || words.contains(column))?;
-        let wrap = |column: &(String, Option<String>)| long.get(&column.0).cloned().or_else(|| wrap(column));
+        let wrap = |column: &(String, Option<String>)| {
+            long.get(&column.0).cloned().or_else(|| wrap(column))
+        };
         has_text |= !long.is_empty();
         if columns.iter().any(|column| wrap(column).is_some()) {
-            let list =
-                Vec::from_iter(columns.iter().map(|one| wrap(one).unwrap_or_else(|| identifier(&one.0)))).join(", ");
+            let list = Vec::from_iter(
+                columns.iter().map(|one| wrap(one).unwrap_or_else(|| identifier(&one.0))),
+            )
+            .join(", ");
             let select = sql.as_ref().and_then(|sql| sql.get(sql.find("select ")?..));
-            let source = select.map_or_else(|| format!("main.{view}"), |select| format!("({select})"));
+            let source =
+                select.map_or_else(|| format!("main.{view}"), |select| format!("({select})"));
             connection.execute_batch(&format!(
-                "drop view if exists temp.{view}; create temp view {view} as select {list} from {source}"
+                "drop view if exists temp.{view}; create temp view {view} as select {list} from \
+                 {source}"
             ))?;
         }
     }
     Ok(has_text)
 }
 
-/// The columns in which the stored view rounds a value, each as text that sorts and compares by its exact value. Others
-/// stay numbers, because SQLite compares an expression such as `max(text)` with a number only by its type.
+/// The columns in which the stored view rounds a value, each as text that sorts and compares by its
+/// exact value. Others stay numbers, because SQLite compares an expression such as `max(text)` with
+/// a number only by its type.
 fn long_decimals(
     connection: &Connection,
     view: &str,
@@ -93,13 +109,18 @@ fn long_decimals(
 ) -> Result<BTreeMap<String, String>, Error> {
     let finds = |rows: &str| connection.prepare(&format!("select 1 from {rows}"))?.exists([]);
     // An offline copy may still have layout 1, in which decimals are text anyway.
-    let decimals = if finds("ledger_mirror where layout > 1")? { pairs(connection, DECIMALS, [view])? } else { vec![] };
+    let decimals = if finds("ledger_mirror where layout > 1")? {
+        pairs(connection, DECIMALS, [view])?
+    } else {
+        vec![]
+    };
     let mut long = BTreeMap::new();
     for (name, path) in decimals.into_iter().filter(|(name, _)| is_read(name)) {
         let (view, column, path) = (identifier(view), identifier(&name), path.unwrap_or_default());
         let is_long = is_long_text(&format!("_content ->> {path}"));
         if finds(&format!("{view} where {is_long} and typeof({column}) = 'real'"))? {
-            let digits = format!("case when {column} is not null then trim(_content -> {path}, '\"') end");
+            let digits =
+                format!("case when {column} is not null then trim(_content -> {path}, '\"') end");
             long.insert(name, format!("cast({digits} as text) collate decimal as {column}"));
         }
     }
@@ -112,16 +133,24 @@ fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool
     views.retain(|(name, _)| words.contains(name.as_str()));
     // Not `ledger_postings`, which fails if any book has a gap.
     let mut is_needed = false;
-    for table in ["ledger_public_postings", "ledger_private_postings"].into_iter().filter(|_| !views.is_empty()) {
-        let is_long = Vec::from_iter(pairs(connection, AMOUNTS, [table])?.iter().map(|(name, _)| is_long_text(name)));
+    for table in ["ledger_public_postings", "ledger_private_postings"]
+        .into_iter()
+        .filter(|_| !views.is_empty())
+    {
+        let is_long = Vec::from_iter(
+            pairs(connection, AMOUNTS, [table])?.iter().map(|(name, _)| is_long_text(name)),
+        );
         if !is_long.is_empty() {
-            is_needed |=
-                connection.prepare(&format!("select 1 from {table} where {}", is_long.join(" or ")))?.exists([])?;
+            is_needed |= connection
+                .prepare(&format!("select 1 from {table} where {}", is_long.join(" or ")))?
+                .exists([])?;
         }
     }
     for (name, select) in views.into_iter().filter(|_| is_needed) {
         let select = select.unwrap_or_default();
-        connection.execute_batch(&format!("drop view if exists temp.{name}; create temp view {name} as {select}"))?;
+        connection.execute_batch(&format!(
+            "drop view if exists temp.{name}; create temp view {name} as {select}"
+        ))?;
     }
     Ok(is_needed)
 }
@@ -136,7 +165,10 @@ fn pairs(
 
 /// SQLite parses the time, as it does in the views. Other text stays as it is.
 fn stored_time<'a>(parser: &Connection, text: &'a str) -> Cow<'a, str> {
-    if matches!(text.as_bytes().get(10..), Some([b' ', _, _, b':', _, _, b':', _, _, b'.', _, _, b'0'..=b'9'])) {
+    if matches!(
+        text.as_bytes().get(10..),
+        Some([b' ', _, _, b':', _, _, b':', _, _, b'.', _, _, b'0'..=b'9'])
+    ) {
         return text.into();
     }
     let time = parser

@@ -33,7 +33,8 @@ use crate::{
 
 /// Limit: rows that wait for their reader. Then the query waits.
 const WAITING_ROWS: usize = 64;
-/// Limit: the memory of SQLite, also for sorting. It uses no temporary files, because rows may be private.
+/// Limit: the memory of SQLite, also for sorting. It uses no temporary files, because rows may be
+/// private.
 const QUERY_BYTES: u64 = 4 << 30;
 
 pub struct LocalCopy(pub(crate) Connection);
@@ -58,15 +59,19 @@ impl LocalCopy {
         database.into_sqlite().map(Self).ok_or(empty)
     }
 
-    /// Begins one query, on a thread of its own. That ends with the next row after the answer is dropped.
+    /// Begins one query, on a thread of its own. That ends with the next row after the answer is
+    /// dropped.
     pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
-        let ((to_begin, begun), (to_reader, rows)) = (oneshot::channel(), mpsc::channel(WAITING_ROWS));
+        let ((to_begin, begun), (to_reader, rows)) =
+            (oneshot::channel(), mpsc::channel(WAITING_ROWS));
         let [is_rounded, has_text]: [Arc<AtomicBool>; 2] = Default::default();
         let private_view = Arc::new(OnceLock::new());
         let (flags, found) = ([is_rounded.clone(), has_text.clone()], private_view.clone());
         thread::spawn(move || {
             let (Self(mut connection), mut to_begin) = (self, Some(to_begin));
-            let mut begin = |columns, omissions| drop(to_begin.take().map(|sender| sender.send((columns, omissions))));
+            let mut begin = |columns, omissions| {
+                drop(to_begin.take().map(|sender| sender.send((columns, omissions))))
+            };
             let ended = prepare(&mut connection, &select, flags, found).and_then(|omissions| {
                 run(
                     &connection,
@@ -97,7 +102,8 @@ impl Answer {
         self.rows.recv().await.transpose()
     }
 
-    /// A private type's view of which the query reads only the public records, and whether there can be any.
+    /// A private type's view of which the query reads only the public records, and whether there
+    /// can be any.
     pub fn private_view(&self) -> Option<&(String, bool)> {
         self.private_view.get()
     }
@@ -129,16 +135,22 @@ fn prepare(
     sum::add_to(connection, is_rounded)?;
     arithmetic::add_to(connection, &has_text)?;
     has_text.store(comparison::add_to(connection, select)?, Ordering::Relaxed);
-    connection.execute_batch(&format!("pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"))?;
+    connection.execute_batch(&format!(
+        "pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"
+    ))?;
     // A misspelt column in quotes would otherwise be taken for a text.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;
     let (to_sources, sources) = std::sync::mpsc::channel();
     // Also against `attach` and `vacuum into`, which write other files.
     connection.authorizer(Some(move |context: AuthContext<'_>| match context.action {
-        AuthAction::Select | AuthAction::Read { .. } | AuthAction::Function { .. } | AuthAction::Recursive => {
+        AuthAction::Select
+        | AuthAction::Read { .. }
+        | AuthAction::Function { .. }
+        | AuthAction::Recursive => {
             let read = context.accessor.unwrap_or_default().to_ascii_lowercase();
-            if let Some(view) =
-                private.iter().find(|(view, _)| matches!(read.strip_prefix(view.as_str()), Some("" | "_history")))
+            if let Some(view) = private
+                .iter()
+                .find(|(view, _)| matches!(read.strip_prefix(view.as_str()), Some("" | "_history")))
             {
                 private_view.get_or_init(|| view.clone());
             }
@@ -181,23 +193,35 @@ fn value_of(value: ValueRef<'_>) -> Value {
         ValueRef::Null => Value::Null,
         ValueRef::Integer(number) => number.into(),
         // As PostgreSQL shows a sum of whole numbers.
-        ValueRef::Real(number) if number.fract() == 0.0 && number.abs() < 1e15 => (number as i64).into(),
-        ValueRef::Real(number) => Number::from_f64(number).map_or_else(|| number.to_string().into(), Value::Number),
+        ValueRef::Real(number) if number.fract() == 0.0 && number.abs() < 1e15 => {
+            (number as i64).into()
+        }
+        ValueRef::Real(number) => {
+            Number::from_f64(number).map_or_else(|| number.to_string().into(), Value::Number)
+        }
         ValueRef::Text(text) => String::from_utf8_lossy(text).into(),
         ValueRef::Blob(bytes) => hex::encode(bytes).into(),
     }
 }
 
 fn explain(connection: &Connection, error: &Error) -> MirrorError {
-    let said = if let Error::SqlInputError { msg, .. } = error { msg.clone() } else { error.to_string() };
+    let said =
+        if let Error::SqlInputError { msg, .. } = error { msg.clone() } else { error.to_string() };
     let list = |select: &str| {
-        connection.query_row(select, [], |row| row.get::<_, String>(0)).unwrap_or_else(|_| "none".into())
+        connection
+            .query_row(select, [], |row| row.get::<_, String>(0))
+            .unwrap_or_else(|_| "none".into())
     };
     if let Some(at) = said.find(UNKNOWN_BALANCES) {
-        return MirrorError::Query(format!("{}, or select another book", said[at..].trim_end_matches('\'')));
+        return MirrorError::Query(format!(
+            "{}, or select another book",
+            said[at..].trim_end_matches('\'')
+        ));
     }
     let quoted = said.split('"').nth(1);
-    let writes = matches!(error, Error::InvalidQuery) || said == "not authorized" || said.starts_with("cannot modify");
+    let writes = matches!(error, Error::InvalidQuery)
+        || said == "not authorized"
+        || said.starts_with("cannot modify");
     MirrorError::Query(match error {
         _ if writes => "queries are read-only: begin with `select` or `with`".into(),
         Error::MultipleStatement => "give one statement at a time".into(),
@@ -208,17 +232,24 @@ fn explain(connection: &Connection, error: &Error) -> MirrorError {
             "{said}; the views of record types are {}, and the tables are {}",
             list("select group_concat(name, ', ' order by name) from ledger_views"),
             list(
-                "select group_concat(name, ', ' order by name) from sqlite_schema where type <> 'index' and name glob 'ledger_*'"
+                "select group_concat(name, ', ' order by name) from sqlite_schema where type <> \
+                 'index' and name glob 'ledger_*'"
             )
         ),
-        _ if quoted.is_some_and(is_keyword) => format!("{said}; as a name, a keyword has _ after it, such as from_"),
+        _ if quoted.is_some_and(is_keyword) => {
+            format!("{said}; as a name, a keyword has _ after it, such as from_")
+        }
         _ if said.starts_with("no such column") || said.starts_with("near ") => {
             format!(
-                "{said}; \"pragma table_list\" names the tables and views, and \"pragma table_info(NAME)\" the columns of one"
+                "{said}; \"pragma table_list\" names the tables and views, and \"pragma \
+                 table_info(NAME)\" the columns of one"
             )
         }
         _ if error.sqlite_error_code() == Some(ErrorCode::OutOfMemory) => {
-            format!("it needs more than {} GiB of memory; narrow it, or mirror to PostgreSQL", QUERY_BYTES >> 30)
+            format!(
+                "it needs more than {} GiB of memory; narrow it, or mirror to PostgreSQL",
+                QUERY_BYTES >> 30
+            )
         }
         _ => said,
     })

@@ -18,7 +18,11 @@ pub struct Omissions {
 
 impl Omissions {
     /// `sources` are the tables and views that the query reads, in lower case.
-    pub(super) fn of(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Result<Self, Error> {
+    pub(super) fn of(
+        connection: &Connection,
+        query: &str,
+        sources: &BTreeSet<String>,
+    ) -> Result<Self, Error> {
         let has = |table: &str| connection.prepare(&format!("select 1 from {table}")).is_ok();
         let mut omissions = Self::default();
         if sources.contains("ledger_private") && has(GAPS) {
@@ -29,9 +33,12 @@ impl Omissions {
             && has("ledger_extracts")
             && !has("ledger_private_postings")
         {
-            let mut select = connection.prepare("select distinct book from ledger_extracts order by 1")?;
-            let books: Vec<String> = select.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
-            omissions.named_book = books.iter().find(|book| query.contains(&format!("'{book}'"))).cloned();
+            let mut select =
+                connection.prepare("select distinct book from ledger_extracts order by 1")?;
+            let books: Vec<String> =
+                select.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
+            omissions.named_book =
+                books.iter().find(|book| query.contains(&format!("'{book}'"))).cloned();
             if reads_any(&["ledger_balances", "ledger_movements", "ledger_controls"]) {
                 omissions.books = books;
             }
@@ -42,7 +49,9 @@ impl Omissions {
 
 /// Those of the types whose views it reads, or else of all.
 fn gaps(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Result<Gaps, Error> {
-    let views = sources.iter().filter_map(|name| name.trim_end_matches("_history").strip_suffix("_private"));
+    let views = sources
+        .iter()
+        .filter_map(|name| name.trim_end_matches("_history").strip_suffix("_private"));
     let views = BTreeSet::from_iter(views.filter(|name| *name != "ledger"));
     let reads_all = views.is_empty() || query.to_ascii_lowercase().contains("ledger_private");
     let mut select = connection.prepare(&format!(

@@ -1,5 +1,5 @@
-//! Exact sums. SQLite adds binary fractions, so that 0.1 and 0.2 make 0.30000000000000004. These add the decimals that the
-//! ledger shows: the shortest ones that stand for each number.
+//! Exact sums. SQLite adds binary fractions, so that 0.1 and 0.2 make 0.30000000000000004. These
+//! add the decimals that the ledger shows: the shortest ones that stand for each number.
 
 use std::sync::{
     Arc,
@@ -30,8 +30,14 @@ struct Total {
 }
 
 pub fn add_to(connection: &Connection, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
-    let all = [("sum", Function::Sum(is_rounded)), ("decimal_sum", Function::DecimalSum), ("avg", Function::Average)];
-    all.into_iter().try_for_each(|(name, function)| connection.create_window_function(name, 1, FLAGS, function))
+    let all = [
+        ("sum", Function::Sum(is_rounded)),
+        ("decimal_sum", Function::DecimalSum),
+        ("avg", Function::Average),
+    ];
+    all.into_iter().try_for_each(|(name, function)| {
+        connection.create_window_function(name, 1, FLAGS, function)
+    })
 }
 
 impl Total {
@@ -84,22 +90,32 @@ mod tests {
 
     #[test]
     fn sums_of_decimals_are_exact_or_say_that_they_are_not() {
-        let (connection, is_rounded) = (Connection::open_in_memory().unwrap(), Arc::new(AtomicBool::new(false)));
+        let (connection, is_rounded) =
+            (Connection::open_in_memory().unwrap(), Arc::new(AtomicBool::new(false)));
         add_to(&connection, is_rounded.clone()).unwrap();
         let of = |select: &str, list: &str| {
-            connection.query_row(&format!("select {select} from json_each('{list}')"), [], |row| row.get::<_, Value>(0))
+            connection.query_row(&format!("select {select} from json_each('{list}')"), [], |row| {
+                row.get::<_, Value>(0)
+            })
         };
         assert_eq!(of("sum(value)", "[0.1, 0.2, null]"), Ok(Value::Real(0.3)));
         assert_eq!(of("avg(value)", "[0.1, 0.2]"), Ok(Value::Real(0.15)));
-        assert_eq!(of("sum(value)", "[9007199254740993, 2]"), Ok(Value::Integer(9_007_199_254_740_995)));
+        assert_eq!(
+            of("sum(value)", "[9007199254740993, 2]"),
+            Ok(Value::Integer(9_007_199_254_740_995))
+        );
         assert_eq!(of("sum(value) / 2", "[0, 1]"), Ok(Value::Real(0.5)));
         assert_eq!(of("sum(value)", "[]"), Ok(Value::Null));
-        let window = "sum(value) over (order by key rows 1 preceding) as s from json_each('[1e20, 0.1, 0.2]') order by key desc --";
+        let window = "sum(value) over (order by key rows 1 preceding) as s from json_each('[1e20, \
+                      0.1, 0.2]') order by key desc --";
         assert!(!is_rounded.load(Ordering::Relaxed));
         assert_eq!(of(window, ""), Ok(Value::Real(0.3)));
         assert!(is_rounded.load(Ordering::Relaxed), "1e20 + 0.1");
         let all = of("decimal_sum(value)", r#"["18446744073709551615", 0.01]"#);
         assert_eq!(all, Ok(Value::Text("18446744073709551615.01".into())));
-        assert!(of("sum(value)", r#"["1e999999999"]"#).is_err() && of("sum(value)", r#"["wheat"]"#).is_err());
+        assert!(
+            of("sum(value)", r#"["1e999999999"]"#).is_err()
+                && of("sum(value)", r#"["wheat"]"#).is_err()
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! The SQL that reads a field from `r.content`. It never fails: a value of another kind is null, and is named in `_flaws`.
+//! The SQL that reads a field from `r.content`. It never fails: a value of another kind is null,
+//! and is named in `_flaws`.
 
 use std::str::FromStr;
 
@@ -8,11 +9,12 @@ use minidlt_protocol::values::MAX_AMOUNT_BYTES;
 use crate::database::{Dialect, literal};
 
 /// All days from 0001 to 9999. PostgreSQL 15 has no cast that tolerates another one.
-const DAY: &str = "(?!0000)([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|\
-                   ([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)";
+const DAY: &str = "(?!0000)([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|3\
+                   0)|(0[13578]|1[02])-31)|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[\
+                   13579][26])00)-02-29)";
 /// The times of RFC 3339 that it takes.
-const TIME: &str =
-    "[Tt]([01][0-9]|2[0-3]):[0-5][0-9]:([0-5][0-9]([.][0-9]{1,30})?|60)([Zz]|[+-](0[0-9]|1[0-5]):[0-5][0-9])";
+const TIME: &str = "[Tt]([01][0-9]|2[0-3]):[0-5][0-9]:([0-5][0-9]([.][0-9]{1,\
+                    30})?|60)([Zz]|[+-](0[0-9]|1[0-5]):[0-5][0-9])";
 /// The texts that are an `Amount`.
 const DECIMAL: &str = "-?(0|[1-9][0-9]*)([.][0-9]+)?";
 
@@ -27,7 +29,8 @@ pub enum Kind {
 }
 
 impl Kind {
-    const ALL: [Self; 6] = [Self::Text, Self::Number, Self::Boolean, Self::Date, Self::Time, Self::Json];
+    const ALL: [Self; 6] =
+        [Self::Text, Self::Number, Self::Boolean, Self::Date, Self::Time, Self::Json];
 
     pub fn of(Field { shape, .. }: &Field, is_decimal: bool) -> Self {
         match (&shape.types[..], shape.moment) {
@@ -85,7 +88,10 @@ impl Column {
             Kind::Json => return format!("nullif(r.content -> {field}, 'null')"),
             Kind::Text => format!("{of_type} = 'string'"),
             Kind::Number if self.is_decimal => {
-                format!("{of_type} = 'number' or length({text}) <= {MAX_AMOUNT_BYTES} and {text} ~ '^{DECIMAL}$'")
+                format!(
+                    "{of_type} = 'number' or length({text}) <= {MAX_AMOUNT_BYTES} and {text} ~ \
+                     '^{DECIMAL}$'"
+                )
             }
             Kind::Number => format!("{of_type} = 'number'"),
             Kind::Boolean => format!("{of_type} = 'boolean'"),
@@ -107,22 +113,26 @@ impl Column {
             Kind::Boolean => format!("case when {of_type} in ('true', 'false') then {value} end"),
             Kind::Date => format!("case when {is_day} and length({value}) = 10 then {value} end"),
             Kind::Time => format!(
-                "case when {is_day} and upper({value}) glob '??????????T[0-2]?:??:??*[Z+-]*' \
-                 then strftime('%Y-%m-%d %H:%M:%f', upper({value})) end"
+                "case when {is_day} and upper({value}) glob '??????????T[0-2]?:??:??*[Z+-]*' then \
+                 strftime('%Y-%m-%d %H:%M:%f', upper({value})) end"
             ),
             Kind::Number => {
-                // An integer from 2^63 on would be rounded, so it stays text. With two paths, it comes as it was written.
-                let twice = self.path().map(|path| format!("json_extract(r.content, {path}, {path})"));
-                let digits =
-                    twice.map_or("null".into(), |twice| format!("substr({twice}, 2, instr({twice}, ',') - 2)"));
+                // An integer from 2^63 on would be rounded, so it stays text. With two paths, it
+                // comes as it was written.
+                let twice =
+                    self.path().map(|path| format!("json_extract(r.content, {path}, {path})"));
+                let digits = twice.map_or("null".into(), |twice| {
+                    format!("substr({twice}, 2, instr({twice}, ',') - 2)")
+                });
                 let decimal = format!(
-                    "when 'text' then case when length({value}) <= {MAX_AMOUNT_BYTES} and {value} not glob '*[^0-9.-]*' \
-                     and json_valid({value}) then json_extract({value}, '$') end"
+                    "when 'text' then case when length({value}) <= {MAX_AMOUNT_BYTES} and {value} \
+                     not glob '*[^0-9.-]*' and json_valid({value}) then json_extract({value}, '$') \
+                     end"
                 );
                 let decimal = if self.is_decimal { &decimal } else { "" };
                 format!(
-                    "case {of_type} when 'real' then {value} {decimal} \
-                     when 'integer' then case typeof({value}) when 'integer' then {value} else {digits} end end"
+                    "case {of_type} when 'real' then {value} {decimal} when 'integer' then case \
+                     typeof({value}) when 'integer' then {value} else {digits} end end"
                 )
             }
         }
@@ -130,7 +140,8 @@ impl Column {
 
     /// The field's value in SQLite, of whatever kind.
     fn extracted(&self) -> String {
-        self.path().map_or_else(|| self.member("value"), |path| format!("json_extract(r.content, {path})"))
+        self.path()
+            .map_or_else(|| self.member("value"), |path| format!("json_extract(r.content, {path})"))
     }
 
     /// Whether it lacks the field's value, or some of its digits.
@@ -147,9 +158,10 @@ impl Column {
     fn json_type(&self, dialect: Dialect) -> String {
         match dialect {
             Dialect::Postgres => format!("jsonb_typeof(r.content -> {})", literal(&self.field)),
-            Dialect::Sqlite => {
-                self.path().map_or_else(|| self.member("type"), |path| format!("json_type(r.content, {path})"))
-            }
+            Dialect::Sqlite => self.path().map_or_else(
+                || self.member("type"),
+                |path| format!("json_type(r.content, {path})"),
+            ),
         }
     }
 
@@ -160,7 +172,10 @@ impl Column {
     }
 
     fn member(&self, what: &str) -> String {
-        format!("(select m.{what} from json_each(r.content) m where m.key = {})", literal(&self.field))
+        format!(
+            "(select m.{what} from json_each(r.content) m where m.key = {})",
+            literal(&self.field)
+        )
     }
 }
 
@@ -169,15 +184,20 @@ pub fn is_long_text(value: &str) -> String {
     format!("typeof({value}) = 'text' and length(trim(replace({value}, '.', ''), '-0')) > 15")
 }
 
-/// `NUL` if one was replaced, and the fields whose value none of their columns shows. Null if all is well.
+/// `NUL` if one was replaced, and the fields whose value none of their columns shows. Null if all
+/// is well.
 pub fn flaws(columns: &[Column], dialect: Dialect) -> String {
     let mut parts = vec!["case when r.original is null then '' else ', NUL' end".to_owned()];
     for (at, column) in columns.iter().enumerate() {
         let is_twin = |other: &&Column| other.field == column.field;
         if !columns[..at].iter().any(|other| is_twin(&other)) {
-            let unshown: String =
-                columns.iter().filter(is_twin).map(|twin| format!(" and {}", twin.is_flawed(dialect))).collect();
-            let (of_type, name) = (column.json_type(dialect), literal(&format!(", {}", column.name)));
+            let unshown: String = columns
+                .iter()
+                .filter(is_twin)
+                .map(|twin| format!(" and {}", twin.is_flawed(dialect)))
+                .collect();
+            let (of_type, name) =
+                (column.json_type(dialect), literal(&format!(", {}", column.name)));
             parts.push(format!("case when {of_type} <> 'null'{unshown} then {name} else '' end"));
         }
     }

@@ -1,5 +1,6 @@
-//! Typed views for each record type. Columns are only ever added, under names that are stored: PostgreSQL refuses anything else
-//! once somebody has built a view on ours. They are made apart from the rows, so that nothing here can hold those up.
+//! Typed views for each record type. Columns are only ever added, under names that are stored:
+//! PostgreSQL refuses anything else once somebody has built a view on ours. They are made apart
+//! from the rows, so that nothing here can hold those up.
 
 mod column;
 mod names;
@@ -44,7 +45,13 @@ struct Form {
 }
 
 const FORMS: [Form; 4] = [
-    Form { ending: "", source: "ledger_current", keyed: "key owner revision", is_history: false, is_private: false },
+    Form {
+        ending: "",
+        source: "ledger_current",
+        keyed: "key owner revision",
+        is_history: false,
+        is_private: false,
+    },
     Form {
         ending: "_history",
         source: "ledger_revisions",
@@ -80,10 +87,12 @@ struct Plan {
     columns: Vec<Column>,
     /// So many columns come before those that all types have.
     initial: usize,
-    /// So many come before the key, owner and readers of private views, which layout 1 did not have.
+    /// So many come before the key, owner and readers of private views, which layout 1 did not
+    /// have.
     migrated: usize,
     is_keyed: bool,
-    /// Columns in which release 0.3.0 did not read decimals as numbers, each with the one just added for that.
+    /// Columns in which release 0.3.0 did not read decimals as numbers, each with the one just
+    /// added for that.
     superseded: Vec<(String, String)>,
 }
 
@@ -101,7 +110,11 @@ impl Views {
         self.outdated.is_empty()
     }
 
-    pub async fn update(&mut self, database: &Database, notices: &Notices) -> Result<(), MirrorError> {
+    pub async fn update(
+        &mut self,
+        database: &Database,
+        notices: &Notices,
+    ) -> Result<(), MirrorError> {
         if self.next_try > Instant::now() {
             return Ok(());
         }
@@ -114,14 +127,15 @@ impl Views {
                     self.outdated.remove(&name);
                     for (old, new) in superseded {
                         notices.warn(format_args!(
-                            "{view}.{old} has decimals but stays non-numeric, because your views may depend on it; \
-                             compare, sort and sum by the new column {new}"
+                            "{view}.{old} has decimals but stays non-numeric, because your views \
+                             may depend on it; compare, sort and sum by the new column {new}"
                         ));
                     }
                 }
                 Err(error) => {
                     database.execute("rollback").await?;
-                    (failure, self.next_try) = (Some(MirrorError::View(name, error.into())), Instant::now() + PAUSE);
+                    (failure, self.next_try) =
+                        (Some(MirrorError::View(name, error.into())), Instant::now() + PAUSE);
                 }
             }
         }
@@ -132,7 +146,12 @@ impl Views {
         let (mut plan, dialect) = (plan_of(database, name).await?, database.dialect());
         if dialect == Dialect::Sqlite && !plan.superseded.is_empty() {
             // SQLite lets a column change its kind, so the type gets the columns of a fresh copy.
-            database.execute(&format!("delete from ledger_columns where type = {}", literal(name.as_str()))).await?;
+            database
+                .execute(&format!(
+                    "delete from ledger_columns where type = {}",
+                    literal(name.as_str())
+                ))
+                .await?;
             plan = plan_of(database, name).await?;
         }
         if dialect == Dialect::Postgres {
@@ -140,7 +159,9 @@ impl Views {
             database.execute("set local lock_timeout = '200ms'").await?;
         }
         for form in FORMS.iter().filter(|form| plan.is_keyed || !form.is_history) {
-            let Some(keeping) = (if form.is_private { self.private } else { Some(PrivateStorage::Database) }) else {
+            let Some(keeping) =
+                (if form.is_private { self.private } else { Some(PrivateStorage::Database) })
+            else {
                 continue;
             };
             let view = identifier(&format!("{}{}", plan.view, form.ending));
@@ -151,11 +172,16 @@ impl Views {
                 }
                 Dialect::Sqlite => format!("drop view if exists {view}; create view"),
             };
-            let rights = if form.is_private && dialect == Dialect::Postgres { " with (security_invoker)" } else { "" };
+            let rights = if form.is_private && dialect == Dialect::Postgres {
+                " with (security_invoker)"
+            } else {
+                ""
+            };
             let (columns, of_type) = (plan.select(form, dialect), literal(name.as_str()));
             database
                 .execute(&format!(
-                    "{create} {view}{rights} as select {columns} from {} r where r.type = {of_type}",
+                    "{create} {view}{rights} as select {columns} from {} r where r.type = \
+                     {of_type}",
                     form.source
                 ))
                 .await?;
@@ -166,17 +192,23 @@ impl Views {
 
 impl Plan {
     fn select(&self, form: &Form, dialect: Dialect) -> String {
-        let field = |column: &Column| format!("{} as {}", column.value(dialect), identifier(&column.name));
+        let field =
+            |column: &Column| format!("{} as {}", column.value(dialect), identifier(&column.name));
         let (initial, later) = self.columns.split_at(self.initial.min(self.columns.len()));
         let keyed = form.keyed.split(' ').filter(|_| self.is_keyed);
         let held = ["holders", "until", "attachments"].into_iter().filter(|_| form.is_private);
         let common = keyed.chain(held).chain(["created", "author", "height", "id", "content"]);
         let common = common.map(|name| format!("r.{name} as _{name}"));
         let flaws = format!("{} as _flaws", column::flaws(&self.columns, dialect));
-        let (earlier, later) = later.split_at(self.migrated.saturating_sub(self.initial).min(later.len()));
-        let added = ["key", "owner", "readers"].into_iter().filter(|_| form.is_private && self.is_keyed);
-        let all = initial.iter().map(field).chain(common).chain([flaws]).chain(earlier.iter().map(field));
-        let all = all.chain(added.map(|name| format!("r.{name} as _{name}"))).chain(later.iter().map(field));
+        let (earlier, later) =
+            later.split_at(self.migrated.saturating_sub(self.initial).min(later.len()));
+        let added =
+            ["key", "owner", "readers"].into_iter().filter(|_| form.is_private && self.is_keyed);
+        let all =
+            initial.iter().map(field).chain(common).chain([flaws]).chain(earlier.iter().map(field));
+        let all = all
+            .chain(added.map(|name| format!("r.{name} as _{name}")))
+            .chain(later.iter().map(field));
         all.collect::<Vec<_>>().join(",\n")
     }
 }
@@ -184,7 +216,9 @@ impl Plan {
 /// Reads the names of a type, and stores new ones for what its revisions have added.
 async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
     let of_type = literal(name.as_str());
-    let stored = format!("select field, name, kind from ledger_columns where type = {of_type} order by ordinal");
+    let stored = format!(
+        "select field, name, kind from ledger_columns where type = {of_type} order by ordinal"
+    );
     let read = |row: &SqlRow| {
         Ok(Column {
             field: database.cell(row, 0)?,
@@ -196,7 +230,8 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
     let mut columns: Vec<Column> =
         database.query(&stored).await?.iter().map(read).collect::<Result<_, MirrorError>>()?;
     let revisions = format!(
-        "select entry from ledger_registry where kind = 'record-type' and name = {of_type} order by height, position"
+        "select entry from ledger_registry where kind = 'record-type' and name = {of_type} order \
+         by height, position"
     );
     let (mut added, mut initial, mut is_keyed) = (Vec::new(), None, false);
     let (mut seen, mut superseded, mut units) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
@@ -210,13 +245,19 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
             let is_decimal = is_decimal && kind == Kind::Number;
             units.insert(field.clone(), fields.get(&field).shape.unit.as_deref().map(literal));
             let began_as_decimal = seen.insert(field.clone()) && is_decimal;
-            if let Some(column) = columns.iter_mut().find(|column| column.field == field && column.kind == kind) {
+            if let Some(column) =
+                columns.iter_mut().find(|column| column.field == field && column.kind == kind)
+            {
                 column.is_decimal |= is_decimal;
             } else if columns.len() < MOST_COLUMNS {
                 let (column, note) = names::of_column(&field, &columns);
                 let old = columns.iter().find(|old| began_as_decimal && old.field == field);
                 superseded.extend(old.map(|old| (old.name.clone(), column.clone())));
-                let cells = Cells::default().plain(name).plain(columns.len() + 1).plain(&field).plain(&column);
+                let cells = Cells::default()
+                    .plain(name)
+                    .plain(columns.len() + 1)
+                    .plain(&field)
+                    .plain(&column);
                 added.push(cells.plain(kind.name()).optional(note).row());
                 columns.push(Column { field, name: column, kind, is_decimal });
             }
@@ -228,11 +269,16 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
     let describe = |Column { field, name, is_decimal, .. }: &Column| {
         let unit = units.get(field).and_then(Option::as_deref).unwrap_or("null");
         let (format, name) = (if *is_decimal { "'decimal'" } else { "null" }, literal(name));
-        format!("update ledger_columns set unit = {unit}, format = {format} where type = {of_type} and name = {name};")
+        format!(
+            "update ledger_columns set unit = {unit}, format = {format} where type = {of_type} and \
+             name = {name};"
+        )
     };
     database.execute(&columns.iter().map(describe).collect::<String>()).await?;
     if let Some(row) = database
-        .query(&format!("select name, initial, coalesce(migrated, 0) from ledger_views where type = {of_type}"))
+        .query(&format!(
+            "select name, initial, coalesce(migrated, 0) from ledger_views where type = {of_type}"
+        ))
         .await?
         .first()
     {
@@ -246,15 +292,24 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         });
     }
     let ((view, note), initial) = (free_name(database, name).await?, initial.unwrap_or_default());
-    database.insert(VIEWS, &[Cells::default().plain(name).plain(&view).plain(initial).optional(note).row()]).await?;
+    database
+        .insert(
+            VIEWS,
+            &[Cells::default().plain(name).plain(&view).plain(initial).optional(note).row()],
+        )
+        .await?;
     Ok(Plan { view, columns, initial, migrated: 0, is_keyed, superseded })
 }
 
 /// A name under which all views of a type can be, also those that are not made yet.
-async fn free_name(database: &Database, name: &Name) -> Result<(String, Option<&'static str>), MirrorError> {
+async fn free_name(
+    database: &Database,
+    name: &Name,
+) -> Result<(String, Option<&'static str>), MirrorError> {
     let forms = |view: &str| FORMS.map(|form| format!("{view}{}", form.ending));
     let others = database.query("select name from ledger_views").await?;
-    let promised: BTreeSet<String> = others.iter().flatten().flatten().flat_map(|view| forms(view)).collect();
+    let promised: BTreeSet<String> =
+        others.iter().flatten().flatten().flat_map(|view| forms(view)).collect();
     let longest = FORMS.iter().map(|form| form.ending.len()).max().unwrap_or_default();
     let mut number = 1;
     loop {

@@ -9,14 +9,19 @@ const MOST_BYTES: usize = 63;
 /// Our tables, and those of the databases.
 const OWN_BEGINNINGS: [&str; 6] = ["ledger_", "pg_", "sqlite_", "pragma_", "json_", "jsonb_"];
 /// What one of the databases does not take as a plain name, or takes for something else.
-const KEYWORDS: &str = "add all alter analyse analyze and any array as asc asymmetric authorization autoincrement between binary \
-    both case cast check collate collation column commit concurrently constraint create cross current_catalog current_date \
-    current_role current_schema current_time current_timestamp current_user default deferrable delete desc distinct do drop \
-    else end escape except exists false fetch for foreign freeze from full grant group having if ilike in index initially \
-    inner insert intersect into is isnull join lateral leading left like limit localtime localtimestamp natural not nothing \
-    notnull null offset on only or order outer overlaps placing primary raise references returning right select session_user \
-    set similar some symmetric system_user table tablesample then to trailing transaction true union unique update user using \
-    values variadic verbose when where window with";
+const KEYWORDS: &str = "add all alter analyse analyze and any array as asc asymmetric \
+                        authorization autoincrement between binary both case cast check collate \
+                        collation column commit concurrently constraint create cross \
+                        current_catalog current_date current_role current_schema current_time \
+                        current_timestamp current_user default deferrable delete desc distinct do \
+                        drop else end escape except exists false fetch for foreign freeze from \
+                        full grant group having if ilike in index initially inner insert intersect \
+                        into is isnull join lateral leading left like limit localtime \
+                        localtimestamp natural not nothing notnull null offset on only or order \
+                        outer overlaps placing primary raise references returning right select \
+                        session_user set similar some symmetric system_user table tablesample then \
+                        to trailing transaction true union unique update user using values \
+                        variadic verbose when where window with";
 
 /// A name, and why it is not what it stands for.
 type Choice = (String, Option<&'static str>);
@@ -38,7 +43,10 @@ pub fn of_view(record_type: &Name, number: usize, room: usize) -> Choice {
     let choice = plain(record_type.as_str(), number, MOST_BYTES - room);
     // With an ending, `ledger` would be one of ours, too.
     match OWN_BEGINNINGS.iter().any(|own| format!("{}_", choice.0).starts_with(own)) {
-        true => (plain(&format!("type_{record_type}"), number, MOST_BYTES - room).0, Some("such names are reserved")),
+        true => (
+            plain(&format!("type_{record_type}"), number, MOST_BYTES - room).0,
+            Some("such names are reserved"),
+        ),
         false => choice,
     }
 }
@@ -50,7 +58,8 @@ pub fn is_keyword(word: &str) -> bool {
 fn plain(text: &str, number: usize, most: usize) -> Choice {
     // Both databases ignore the case of ASCII alone.
     let lower = text.to_ascii_lowercase();
-    let words = lower.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+    let words =
+        lower.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
     let mut name = words.collect::<Vec<_>>().join("_");
     if name.is_empty() || name.starts_with(|first: char| first.is_ascii_digit()) {
         name.insert(0, '_');

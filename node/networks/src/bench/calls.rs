@@ -1,9 +1,10 @@
 //! Calls of a contract as the load of the bench: `--contract NAME`, which reads two files.
 //!
-//! `NAME.wasm` is the module. `NAME.bench.json` says who deploys it and under which policies, which calls are made once
-//! before the load (`before`), and which calls are the load (`each`): they take turns, each in a transaction of its
-//! own. Users are named like their directories in the network. The first signs as the author, the others endorse. In
-//! strings of the load's arguments, `#` is replaced by a value that no other call has, in any run on the network.
+//! `NAME.wasm` is the module. `NAME.bench.json` says who deploys it and under which policies, which
+//! calls are made once before the load (`before`), and which calls are the load (`each`): they take
+//! turns, each in a transaction of its own. Users are named like their directories in the network.
+//! The first signs as the author, the others endorse. In strings of the load's arguments, `#` is
+//! replaced by a value that no other call has, in any run on the network.
 
 use std::{fmt::Display, path::Path};
 
@@ -72,35 +73,46 @@ impl Contract {
     pub fn read(name: Name, directory: &Path) -> Result<Self, ClientError> {
         let module = read_module(&directory.join(format!("{name}.wasm")))?;
         let path = directory.join(format!("{name}.bench.json"));
-        let file: File = serde_json::from_str(&read_text(&path, MAX_FILE_BYTES)?)
-            .map_err(|error| ClientError::Content { path: path.clone(), what: error.to_string() })?;
-        match file.each.is_empty() || file.each.iter().chain(&file.before).any(|call| call.by.is_empty()) {
-            true => Err(ClientError::Content { path, what: "'each' and 'by' name at least one".into() }),
+        let file: File =
+            serde_json::from_str(&read_text(&path, MAX_FILE_BYTES)?).map_err(|error| {
+                ClientError::Content { path: path.clone(), what: error.to_string() }
+            })?;
+        match file.each.is_empty()
+            || file.each.iter().chain(&file.before).any(|call| call.by.is_empty())
+        {
+            true => {
+                Err(ClientError::Content { path, what: "'each' and 'by' name at least one".into() })
+            }
             false => Ok(Self { name, module, file }),
         }
     }
 
-    /// Deploys the contract and makes the calls of `before`, unless an earlier run on this network did. Then simulates
-    /// the calls of the load.
+    /// Deploys the contract and makes the calls of `before`, unless an earlier run on this network
+    /// did. Then simulates the calls of the load.
     pub async fn deploy(self, directory: &Path, notices: &Notices) -> Result<Calls, BenchError> {
-        let Self { name, module, file: File { deployed_by, policy, invokers, before, each } } = self;
+        let Self { name, module, file: File { deployed_by, policy, invokers, before, each } } =
+            self;
         let mut users = Users::of(directory.to_owned(), notices.clone());
         let version: Name = VERSION.parse().expect("it is a name");
 
         let (node, _) = users.session(&deployed_by)?.first_alive().await?;
         let there = node.contract(&name).await?;
-        if there.as_ref().is_some_and(|there| there.version != version || there.module.hash != module.hash()) {
+        if there
+            .as_ref()
+            .is_some_and(|there| there.version != version || there.module.hash != module.hash())
+        {
             return Err(BenchError::AnotherContract(name));
         }
         let is_new = there.is_none();
         if is_new {
-            let deploy = Deploy { name: name.clone(), version, module, policy, invokers, in_force: true };
+            let deploy =
+                Deploy { name: name.clone(), version, module, policy, invokers, in_force: true };
             let deploy = Operation::Contract(ContractChange::Deploy(deploy).into());
             commit(&mut users, &deployed_by, deploy, "deploying it").await?;
         }
         let mut calls = Calls { contract: name, run: now().millis(), each: Vec::new() };
-        // A contract from an earlier run is ready, unless that run was interrupted before it had made the calls of
-        // `before`.
+        // A contract from an earlier run is ready, unless that run was interrupted before it had
+        // made the calls of `before`.
         let ready = !is_new
             && match calls.try_all(&each, &mut users).await {
                 Err(BenchError::Client(ClientError::WouldFail { .. })) => false,
@@ -109,7 +121,14 @@ impl Contract {
         if !ready {
             for call in before {
                 let (by, function) = (call.by.clone(), call.function.clone());
-                match commit(&mut users, &by, call.invoke(&calls.contract, MAX_FUEL), function.as_str()).await {
+                match commit(
+                    &mut users,
+                    &by,
+                    call.invoke(&calls.contract, MAX_FUEL),
+                    function.as_str(),
+                )
+                .await
+                {
                     // The earlier run may have made this call, and some calls succeed only once.
                     Err(BenchError::Preparing { .. }) if !is_new => {}
                     other => other?,
@@ -161,11 +180,17 @@ impl Call {
     }
 
     /// The fuel that the call needs, as a simulation by its author shows.
-    async fn fuel(&self, contract: &Name, number: &str, users: &mut Users) -> Result<u64, BenchError> {
+    async fn fuel(
+        &self,
+        contract: &Name,
+        number: &str,
+        users: &mut Users,
+    ) -> Result<u64, BenchError> {
         let session = users.session(&self.by)?;
         all_reach(&session.nodes, users.height).await;
         let (node, _) = &session.first_alive().await?;
-        let endorsers = self.by.iter().skip(1).map(|name| Ok(users.settings(name)?.identity.to_string()));
+        let endorsers =
+            self.by.iter().skip(1).map(|name| Ok(users.settings(name)?.identity.to_string()));
         let endorsers = endorsers.collect::<Result<Vec<_>, BenchError>>()?.join(",");
         let arguments = numbered(&self.arguments, number);
         let simulation = CallSimulation {
@@ -183,7 +208,9 @@ fn numbered(value: &Value, number: &str) -> Value {
     match value {
         Value::String(text) => text.replace('#', number).into(),
         Value::Array(values) => values.iter().map(|value| numbered(value, number)).collect(),
-        Value::Object(fields) => fields.iter().map(|(name, value)| (name.clone(), numbered(value, number))).collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(name, value)| (name.clone(), numbered(value, number))).collect()
+        }
         Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
     }
 }
@@ -197,13 +224,17 @@ mod tests {
     #[test]
     fn call_placeholder_is_replaced_in_all_string_values() {
         let call = json!({"reference": "T-#", "parts": ["#", 1, null], "#": false});
-        assert_eq!(numbered(&call, "7"), json!({"reference": "T-7", "parts": ["7", 1, null], "#": false}));
+        assert_eq!(
+            numbered(&call, "7"),
+            json!({"reference": "T-7", "parts": ["7", 1, null], "#": false})
+        );
     }
 
     #[test]
     fn missing_contract_file_is_named() {
         let directory = tempfile::tempdir().unwrap();
-        let said = Contract::read("keeper".parse().unwrap(), directory.path()).unwrap_err().to_string();
+        let said =
+            Contract::read("keeper".parse().unwrap(), directory.path()).unwrap_err().to_string();
         assert!(said.contains("keeper.wasm"), "{said}");
     }
 }

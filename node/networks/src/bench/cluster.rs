@@ -1,5 +1,5 @@
-//! A throwaway cluster: real node processes of this program, in a directory of their own. Dropping the value ends them
-//! and removes the directory, also after a panic.
+//! A throwaway cluster: real node processes of this program, in a directory of their own. Dropping
+//! the value ends them and removes the directory, also after a panic.
 
 use std::{
     env,
@@ -23,7 +23,8 @@ use crate::{
     nodes::{self, CtrlC, Node, READY_WITHIN, Unready, first_ended},
 };
 
-/// Each node has `PORT_STRIDE` ports to itself, and uses the first ones. At the last of these it listens behind a relay.
+/// Each node has `PORT_STRIDE` ports to itself, and uses the first ones. At the last of these it
+/// listens behind a relay.
 const PORTS_USED: u16 = 4;
 const FIRST_PORT: u16 = 21_000;
 /// Below the range that systems use for outgoing connections.
@@ -64,9 +65,14 @@ impl Cluster {
     /// Only makes the directory.
     pub fn empty(notices: Notices) -> Result<Self, BenchError> {
         let directory = env::temp_dir().join(format!("minidlt-bench-{}", std::process::id()));
-        // The directory must be new: on drop it is removed, and one that exists may belong to somebody else.
+        // The directory must be new: on drop it is removed, and one that exists may belong to
+        // somebody else.
         let made = DirBuilder::new().mode(PRIVATE_DIRECTORY).create(&directory);
-        made.map_err(|reason| BenchError::File { path: directory.clone(), action: "be made", reason })?;
+        made.map_err(|reason| BenchError::File {
+            path: directory.clone(),
+            action: "be made",
+            reason,
+        })?;
         Ok(Self { directory, nodes: Vec::new(), notices })
     }
 
@@ -85,12 +91,19 @@ impl Cluster {
             .and_then(|text| fs::write(&genesis, scale_timeouts(&text, count, cores)))
             .map_err(|reason| BenchError::File { path: genesis, action: "be changed", reason })?;
         for node in &network.nodes {
-            let taken = |_| BenchError::NoPorts { wanted: usize::from(PORTS_USED), from: node.port };
+            let taken =
+                |_| BenchError::NoPorts { wanted: usize::from(PORTS_USED), from: node.port };
             let behind = delay.map(|delay| relay_for(node, delay)).transpose().map_err(taken)?;
             let settings = behind.map(|address| ("MINIDLT_PEERS_LISTEN", address));
             let directory = root.join(node.name.as_str());
             let health = loopback(node.health_port());
-            self.nodes.push(Node::start(program, &directory, health, settings, CtrlC::ReachesNodes)?);
+            self.nodes.push(Node::start(
+                program,
+                &directory,
+                health,
+                settings,
+                CtrlC::ReachesNodes,
+            )?);
         }
         Ok(())
     }
@@ -100,7 +113,8 @@ impl Cluster {
     }
 
     pub fn processes(&self) -> Vec<Process> {
-        let process = |node: &Node| Process { id: node.process.id(), health_port: node.health.port() };
+        let process =
+            |node: &Node| Process { id: node.process.id(), health_port: node.health.port() };
         self.nodes.iter().map(process).collect()
     }
 
@@ -117,7 +131,8 @@ impl Cluster {
         }
     }
 
-    /// Kills all nodes but the first ones. Nothing of the cluster is kept, so they need no clean shutdown.
+    /// Kills all nodes but the first ones. Nothing of the cluster is kept, so they need no clean
+    /// shutdown.
     pub fn keep_first(&mut self, count: usize) {
         let mut others = self.nodes.split_off(count);
         // Both fail only if the process has ended.
@@ -145,22 +160,27 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         self.keep_first(0);
         if let Err(error) = fs::remove_dir_all(&self.directory) {
-            self.notices.warn(format_args!("{}: cannot be removed: {error}", self.directory.display()));
+            self.notices
+                .warn(format_args!("{}: cannot be removed: {error}", self.directory.display()));
         }
     }
 }
 
-/// With more than two nodes for each core, rounds would time out while nodes wait for the processor. The genesis is
-/// changed as text, because it may be that of an earlier program.
+/// With more than two nodes for each core, rounds would time out while nodes wait for the
+/// processor. The genesis is changed as text, because it may be that of an earlier program.
 fn scale_timeouts(genesis: &str, nodes: usize, cores: usize) -> String {
     let factor = (nodes / (2 * cores)).clamp(1, MAX_TIMEOUT_FACTOR) as u64;
     let Timeouts { propose_ms, vote_ms, .. } = Timeouts::default();
-    [("propose_ms", propose_ms), ("vote_ms", vote_ms)].into_iter().fold(genesis.to_owned(), |text, (key, ms)| {
-        text.replace(&format!("{key}: {ms}\n"), &format!("{key}: {}\n", ms * factor))
-    })
+    [("propose_ms", propose_ms), ("vote_ms", vote_ms)].into_iter().fold(
+        genesis.to_owned(),
+        |text, (key, ms)| {
+            text.replace(&format!("{key}: {ms}\n"), &format!("{key}: {}\n", ms * factor))
+        },
+    )
 }
 
-/// Puts a relay at a node's address for peers. `delay` is that there and back. Returns where the node must listen.
+/// Puts a relay at a node's address for peers. `delay` is that there and back. Returns where the
+/// node must listen.
 fn relay_for(node: &NetworkNode, delay: Duration) -> io::Result<SocketAddr> {
     let behind = loopback(node.port + PORTS_USED - 1);
     relay(TcpListener::bind(loopback(node.peers_port()))?, behind, delay / 2);
@@ -172,21 +192,39 @@ fn loopback(port: u16) -> SocketAddr {
 }
 
 /// An earlier program cannot run a network with today's rules.
-fn init_by(program: &Path, plan: &Plan, base_port: u16, directory: &Path) -> Result<(), BenchError> {
-    let failed = |reason| BenchError::File { path: program.into(), action: "lay out a network", reason };
-    let flags = format!("init --nodes {} {} --dir", plan.nodes, init_flags(plan.consensus, plan.keys, base_port));
-    let ended = Command::new(program).args(flags.split(' ')).arg(directory).output().map_err(failed)?;
+fn init_by(
+    program: &Path,
+    plan: &Plan,
+    base_port: u16,
+    directory: &Path,
+) -> Result<(), BenchError> {
+    let failed =
+        |reason| BenchError::File { path: program.into(), action: "lay out a network", reason };
+    let flags = format!(
+        "init --nodes {} {} --dir",
+        plan.nodes,
+        init_flags(plan.consensus, plan.keys, base_port)
+    );
+    let ended =
+        Command::new(program).args(flags.split(' ')).arg(directory).output().map_err(failed)?;
     if ended.status.success() && directory.join("genesis.yaml").exists() {
         return Ok(());
     }
     let said = String::from_utf8_lossy(&ended.stderr);
-    let reason = if said.is_empty() { "it is not a minidlt executable; check --program" } else { said.trim() };
+    let reason = if said.is_empty() {
+        "it is not a minidlt executable; check --program"
+    } else {
+        said.trim()
+    };
     Err(failed(io::Error::other(reason)))
 }
 
 pub fn init_flags(consensus: ConsensusMode, keys: KeyKind, base_port: u16) -> String {
     let consensus = serde_json::json!(consensus);
-    format!("--consensus {} --keys {keys} --base-port {base_port}", consensus.as_str().unwrap_or_default())
+    format!(
+        "--consensus {} --keys {keys} --base-port {base_port}",
+        consensus.as_str().unwrap_or_default()
+    )
 }
 
 /// The last lines of a log.
@@ -199,8 +237,12 @@ pub fn tail(log: &Path) -> String {
 
 /// The first port of a range that has free ports for all nodes.
 pub fn free_ports(nodes: usize) -> Result<u16, BenchError> {
-    let none = BenchError::NoPorts { wanted: nodes.saturating_mul(usize::from(PORT_STRIDE)), from: FIRST_PORT };
-    let Some(row) = u16::try_from(nodes).ok().and_then(|nodes| nodes.checked_mul(PORT_STRIDE)) else {
+    let none = BenchError::NoPorts {
+        wanted: nodes.saturating_mul(usize::from(PORT_STRIDE)),
+        from: FIRST_PORT,
+    };
+    let Some(row) = u16::try_from(nodes).ok().and_then(|nodes| nodes.checked_mul(PORT_STRIDE))
+    else {
         return Err(none);
     };
     let free = |port: u16| TcpListener::bind(loopback(port)).is_ok();
@@ -219,7 +261,8 @@ mod tests {
     #[test]
     fn ports_in_use_are_skipped() {
         let base = free_ports(2).unwrap();
-        let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, base + PORT_STRIDE + PORTS_USED - 1)).unwrap();
+        let _taken =
+            TcpListener::bind((Ipv4Addr::LOCALHOST, base + PORT_STRIDE + PORTS_USED - 1)).unwrap();
         assert_ne!(free_ports(2).unwrap(), base);
         assert!(free_ports(usize::MAX).is_err() && free_ports(5000).is_err());
     }
@@ -228,7 +271,8 @@ mod tests {
     fn timeouts_grow_when_many_nodes_share_a_core() {
         let genesis = yaml_serde::to_string(&Timeouts::default()).unwrap();
         for (nodes, cores, factor) in [(1, 8, 1), (7, 2, 1), (32, 2, 8), (100, 1, 16)] {
-            let scaled: Timeouts = yaml_serde::from_str(&scale_timeouts(&genesis, nodes, cores)).unwrap();
+            let scaled: Timeouts =
+                yaml_serde::from_str(&scale_timeouts(&genesis, nodes, cores)).unwrap();
             assert_eq!((scaled.propose_ms, scaled.vote_ms), (1_000 * factor, 500 * factor));
         }
     }

@@ -16,12 +16,18 @@ use tokio::time::sleep;
 
 use super::{error::BenchError, users::Users};
 
-/// How long the bench waits for the next block of a node that is behind. Then it goes on without that node.
+/// How long the bench waits for the next block of a node that is behind. Then it goes on without
+/// that node.
 const BEHIND: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Commits a transaction that must succeed, and waits until the author's nodes have its block.
-pub async fn commit(users: &mut Users, by: &[String], operation: Operation, what: &str) -> Result<(), BenchError> {
+pub async fn commit(
+    users: &mut Users,
+    by: &[String],
+    operation: Operation,
+    what: &str,
+) -> Result<(), BenchError> {
     let (id, bytes) = users.sign(by, operation, now())?;
     let nodes = users.session(by)?.nodes;
     // The previous transaction may have gone to another organisation's node.
@@ -46,8 +52,8 @@ pub async fn succeed(
     }
 }
 
-/// Waits until the nodes that answer have the block at this height. A quorum needs no slow node, so after a long load one
-/// may be minutes behind.
+/// Waits until the nodes that answer have the block at this height. A quorum needs no slow node, so
+/// after a long load one may be minutes behind.
 pub async fn all_reach(nodes: &[NodeClient], height: Height) {
     for node in nodes {
         let (mut reached, mut since) = (Height::GENESIS, Instant::now());

@@ -18,7 +18,8 @@ impl Counters {
         let http = awc::Client::default();
         let mut all = Self::default();
         for port in ports {
-            let mut answer = http.get(format!("http://127.0.0.1:{port}/metrics")).send().await.ok()?;
+            let mut answer =
+                http.get(format!("http://127.0.0.1:{port}/metrics")).send().await.ok()?;
             let body = answer.body().await.ok()?;
             let one = Self::parse(std::str::from_utf8(&body).ok()?)?;
             all = all.with(&one, |a, b| a + b);
@@ -44,10 +45,16 @@ impl Counters {
     /// Parses the OpenMetrics text format. A part that was not counted yet has no line.
     fn parse(text: &str) -> Option<Self> {
         let find = |name: &str| {
-            let mut lines = text.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-            lines.next().map(|value| value.split(' ').next().and_then(|value| value.parse::<f64>().ok()))
+            let mut lines =
+                text.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+            lines
+                .next()
+                .map(|value| value.split(' ').next().and_then(|value| value.parse::<f64>().ok()))
         };
-        let part = |part| find(&format!("minidlt_commit_cpu_seconds_total{{part=\"{part}\"}}")).unwrap_or(Some(0.0));
+        let part = |part| {
+            find(&format!("minidlt_commit_cpu_seconds_total{{part=\"{part}\"}}"))
+                .unwrap_or(Some(0.0))
+        };
         Some(Self {
             committed: find("minidlt_transactions_committed_total")??,
             failed: find("minidlt_transactions_failed_total")??,
@@ -64,11 +71,15 @@ mod tests {
 
     #[test]
     fn counters_are_parsed_and_subtracted() {
-        let text = "# TYPE minidlt_transactions_committed counter\nminidlt_transactions_committed_total 12\n\
+        let text = "# TYPE minidlt_transactions_committed counter\n\
+                    minidlt_transactions_committed_total 12\n\
                     minidlt_transactions_failed_total 1\n\
                     minidlt_commit_cpu_seconds_total{part=\"state\"} 0.5\n";
         let counted = Counters::parse(text).unwrap();
-        assert_eq!(counted, Counters { committed: 12.0, failed: 1.0, state_s: 0.5, ..Counters::default() });
+        assert_eq!(
+            counted,
+            Counters { committed: 12.0, failed: 1.0, state_s: 0.5, ..Counters::default() }
+        );
         let before = Counters { committed: 2.0, ..Counters::default() };
         assert_eq!(counted.since(&before).committed, 10.0);
         assert_eq!(Counters::parse(""), None);

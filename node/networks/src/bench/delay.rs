@@ -1,5 +1,5 @@
-//! Delays all that passes between nodes, as the distance between sites does. A relay takes a node's port for peers, and
-//! the node listens behind it.
+//! Delays all that passes between nodes, as the distance between sites does. A relay takes a node's
+//! port for peers, and the node listens behind it.
 
 use std::{
     io::{self, Read as _, Write as _},
@@ -13,8 +13,8 @@ use std::{
 const PIECES: usize = 1_024;
 const PIECE_BYTES: usize = 64 << 10;
 
-/// Passes each connection on to `behind`, until the process ends. It has threads: a runtime's timers would add a
-/// millisecond to each way.
+/// Passes each connection on to `behind`, until the process ends. It has threads: a runtime's
+/// timers would add a millisecond to each way.
 pub fn relay(listener: TcpListener, behind: SocketAddr, one_way: Duration) {
     let connect = move |near: TcpStream| {
         let far = TcpStream::connect(behind)?;
@@ -54,7 +54,8 @@ mod tests {
         let (address, one_way) = (front.local_addr().unwrap(), Duration::from_millis(40));
         relay(front, node.local_addr().unwrap(), one_way);
         let sent: Vec<u8> = (0..1_000_000_u32).map(|at| (at % 251) as u8).collect();
-        let (mut peer, began, mut came) = (TcpStream::connect(address).unwrap(), Instant::now(), vec![0; sent.len()]);
+        let (mut peer, began, mut came) =
+            (TcpStream::connect(address).unwrap(), Instant::now(), vec![0; sent.len()]);
         peer.write_all(&sent).unwrap();
         let (mut accepted, _) = node.accept().unwrap();
         accepted.read_exact(&mut came).unwrap();

@@ -27,11 +27,15 @@ pub enum BenchError {
     Stalled { node: String, goal: &'static str, seconds: u64, log: String },
     #[error("`minidlt {arguments}` failed ({status}); the end of its output:\n{output}")]
     Command { arguments: String, status: String, output: String },
-    #[error("all commands succeeded, but the result on {node} is wrong: {what}; report this as a bug")]
+    #[error(
+        "all commands succeeded, but the result on {node} is wrong: {what}; report this as a bug"
+    )]
     WrongOutcome { node: String, what: String },
     #[error("no range of {wanted} free ports was found starting at {from}")]
     NoPorts { wanted: usize, from: u16 },
-    #[error("a transaction of the load would not be accepted: {0}; try fewer --records-per-transaction")]
+    #[error(
+        "a transaction of the load would not be accepted: {0}; try fewer --records-per-transaction"
+    )]
     Transaction(Refusal),
     #[error("a transaction of the load has no signer, or its signer has no gateway")]
     Unsigned,
@@ -39,7 +43,10 @@ pub enum BenchError {
     Preparing { what: String, reason: String },
     #[error("the network has another contract {0}; give this one's files another name")]
     AnotherContract(Name),
-    #[error("{url} does not have the record {key} as it was committed; check its ledger with `minidlt verify`")]
+    #[error(
+        "{url} does not have the record {key} as it was committed; check its ledger with `minidlt \
+         verify`"
+    )]
     Unread { url: String, key: String },
     #[error("signals cannot be caught: {0}")]
     Signals(io::Error),

@@ -1,6 +1,7 @@
 //! Records with a key as the load of the bench: `--keyed` and `--moves`.
 //!
-//! Each record is new. Its key is made from its number and from a series that no earlier run on the network has used.
+//! Each record is new. Its key is made from its number and from a series that no earlier run on the
+//! network has used.
 
 use std::{
     cell::RefCell,
@@ -79,7 +80,8 @@ pub struct Series {
 }
 
 impl Series {
-    /// Sets the book and the record types, unless an earlier run on this network did, and finds a series that is free.
+    /// Sets the book and the record types, unless an earlier run on this network did, and finds a
+    /// series that is free.
     pub async fn begin(
         keyed: Keyed,
         directory: &Path,
@@ -87,17 +89,34 @@ impl Series {
         notices: &Notices,
     ) -> Result<Self, BenchError> {
         // Separate types, so that different runs can share a network.
-        let variant = [if keyed.dated { "-dated" } else { "" }, if keyed.private { "-private" } else { "" }].concat();
-        let suffix =
-            [if keyed.checks { "-checked" } else { "" }, keyed.accounts.map_or("", |_| "-moves"), &variant].concat();
+        let variant =
+            [if keyed.dated { "-dated" } else { "" }, if keyed.private { "-private" } else { "" }]
+                .concat();
+        let suffix = [
+            if keyed.checks { "-checked" } else { "" },
+            keyed.accounts.map_or("", |_| "-moves"),
+            &variant,
+        ]
+        .concat();
         let [issue_type, book] = [ISSUE_TYPE, BOOK].map(|stem| name(&format!("{stem}{variant}")));
-        let [record_type, basket_type] = [TYPE, BASKET_TYPE].map(|stem| name(&format!("{stem}{suffix}")));
+        let [record_type, basket_type] =
+            [TYPE, BASKET_TYPE].map(|stem| name(&format!("{stem}{suffix}")));
         let mut users = Users::of(directory.to_owned(), notices.clone());
         let organisation = users.settings(TRADER)?.identity.organisation.clone();
         let holders = if keyed.private { private::holders(&mut users)? } else { vec![] };
         let past = iter::successors(Day::of(now()).previous(), |day| day.previous());
         let days = if keyed.dated { past.take(PAST_DAYS).collect() } else { vec![] };
-        let mut series = Self { record_type, basket_type, issue_type, book, holders, organisation, days, id: 1, keyed };
+        let mut series = Self {
+            record_type,
+            basket_type,
+            issue_type,
+            book,
+            holders,
+            organisation,
+            days,
+            id: 1,
+            keyed,
+        };
         for (key, change) in series.definitions() {
             if node.revision(&key).await?.is_none() {
                 let change = Operation::Change(change.into());
@@ -121,15 +140,19 @@ impl Series {
 
     fn definitions(&self) -> Vec<(EntryKey, Change)> {
         let record_type = |name: &Name, keyed, checks| {
-            let set = SetRecordType::new(name.clone(), Content::from_json(&json!({"type": "object"})));
+            let set =
+                SetRecordType::new(name.clone(), Content::from_json(&json!({"type": "object"})));
             let set = SetRecordType { keyed: Some(keyed), tally: self.keyed.tally, checks, ..set };
             (EntryKey::RecordType(name.clone()), Change::SetRecordType(set))
         };
         let check = |rule: &str| Check { rule: rule.into(), message: None, field: None };
         let checks = if self.keyed.checks { CHECKS.map(check).to_vec() } else { vec![] };
-        let (mut trades, mut all) = (KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() }, Vec::new());
-        let baskets =
-            KeyRules { references: [(BASKET_FIELD.into(), self.record_type.clone())].into(), ..trades.clone() };
+        let (mut trades, mut all) =
+            (KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() }, Vec::new());
+        let baskets = KeyRules {
+            references: [(BASKET_FIELD.into(), self.record_type.clone())].into(),
+            ..trades.clone()
+        };
         let holders = self.holders.iter().map(Name::to_string).collect();
         trades.private = self.keyed.private.then(|| Privacy { holders, ..Privacy::default() });
         if self.keyed.accounts.is_some() {
@@ -140,9 +163,14 @@ impl Series {
                 ..Move::new(self.book.clone(), "/volume".into())
             };
             all.push((EntryKey::Book(self.book.clone()), Change::SetBook(self.new_book())));
-            trades.moves = vec![Move { control: dated.then_some(Control::Limit), ..credit.clone() }];
+            trades.moves =
+                vec![Move { control: dated.then_some(Control::Limit), ..credit.clone() }];
             all.push(record_type(&self.issue_type, trades.clone(), vec![]));
-            trades.moves = vec![Move { from: Some("/seller".into()), date: dated.then(|| "/date".into()), ..credit }];
+            trades.moves = vec![Move {
+                from: Some("/seller".into()),
+                date: dated.then(|| "/date".into()),
+                ..credit
+            }];
         }
         all.push(record_type(&self.record_type, trades, checks));
         // A public record cannot name a private one.
@@ -151,7 +179,8 @@ impl Series {
     }
 
     fn new_book(&self) -> SetBook {
-        let member = |of: &Name, role: Role| Policy::Leaf { organisation: of.clone(), role: role.into() };
+        let member =
+            |of: &Name, role: Role| Policy::Leaf { organisation: of.clone(), role: role.into() };
         let book = Book {
             keeper: self.holders.last().cloned(),
             issue: Some(member(&self.organisation, Role::Submitter)),
@@ -168,17 +197,38 @@ impl Series {
     }
 
     /// Funds the accounts, and commits the records that the ledger is to have before the load.
-    pub async fn fill(&self, directory: &Path, nodes: &[NodeClient], notices: &Notices) -> Result<(), BenchError> {
-        // An interrupted run may have funded accounts and left its series free, so these keys have the time.
+    pub async fn fill(
+        &self,
+        directory: &Path,
+        nodes: &[NodeClient],
+        notices: &Notices,
+    ) -> Result<(), BenchError> {
+        // An interrupted run may have funded accounts and left its series free, so these keys have
+        // the time.
         let time = now().millis();
         let issue = |number: usize| {
-            let content =
-                json!({KEY_FIELD: format!("{time}-{number:07}"), "buyer": self.account(number), "volume": FUNDS});
+            let content = json!({
+                KEY_FIELD: format!("{time}-{number:07}"),
+                "buyer": self.account(number),
+                "volume": FUNDS,
+            });
             self.create(&self.issue_type, &content)
         };
         let admin = self.authority().map(|of| admin_of(of, directory)).transpose()?;
-        self.commit_all(self.keyed.accounts.unwrap_or(0), issue, admin.as_deref(), (directory, nodes, notices)).await?;
-        self.commit_all(self.keyed.fill, |number| self.trade(number), None, (directory, nodes, notices)).await
+        self.commit_all(
+            self.keyed.accounts.unwrap_or(0),
+            issue,
+            admin.as_deref(),
+            (directory, nodes, notices),
+        )
+        .await?;
+        self.commit_all(
+            self.keyed.fill,
+            |number| self.trade(number),
+            None,
+            (directory, nodes, notices),
+        )
+        .await
     }
 
     async fn commit_all(
@@ -193,23 +243,30 @@ impl Series {
             let edits = Vec::from_iter((first..(first + FILL_RECORDS).min(total)).map(&edit));
             let count = edits.len();
             let (id, mut bytes) = match nodes.first().filter(|_| self.keyed.private) {
-                Some(node) => {
-                    private::changes(edits, node).await.and_then(|all| users.borrow_mut().sign_changes(TRADER, &all))?
+                Some(node) => private::changes(edits, node)
+                    .await
+                    .and_then(|all| users.borrow_mut().sign_changes(TRADER, &all))?,
+                None => {
+                    users.borrow_mut().sign(&[TRADER.into()], Operation::Revise(edits), now())?
                 }
-                None => users.borrow_mut().sign(&[TRADER.into()], Operation::Revise(edits), now())?,
             };
             if let Some(endorser) = endorser {
                 bytes = users.borrow_mut().endorse(endorser, bytes)?;
             }
             Ok::<_, BenchError>((count, succeed(nodes, &id, &bytes, "filling the ledger").await?))
         };
-        let mut commits = pin!(stream::iter((0..total).step_by(FILL_RECORDS)).map(&send).buffered(FILL_UNDER_WAY));
-        let (began, mut told, mut done, mut head) = (Instant::now(), Instant::now(), 0, Height::GENESIS);
+        let mut commits = pin!(
+            stream::iter((0..total).step_by(FILL_RECORDS)).map(&send).buffered(FILL_UNDER_WAY)
+        );
+        let (began, mut told, mut done, mut head) =
+            (Instant::now(), Instant::now(), 0, Height::GENESIS);
         while let Some((count, height)) = commits.next().await.transpose()? {
             (done, head) = (done + count, head.max(height));
             if told.elapsed() >= PROGRESS_EVERY || done == total {
                 let per_s = done as f64 / began.elapsed().as_secs_f64();
-                notices.note(format_args!("filling the ledger: {done} of {total} records, {per_s:.0} a second"));
+                notices.note(format_args!(
+                    "filling the ledger: {done} of {total} records, {per_s:.0} a second"
+                ));
                 told = Instant::now();
             }
         }
@@ -231,8 +288,9 @@ impl Series {
         self.holders.len()
     }
 
-    /// Reads records from all over the series, one after another and from each node in turn, and checks their contents.
-    /// Then it reads their links. `sent` are the transactions of the load, each with so many `records`.
+    /// Reads records from all over the series, one after another and from each node in turn, and
+    /// checks their contents. Then it reads their links. `sent` are the transactions of the load,
+    /// each with so many `records`.
     pub async fn read(
         &self,
         users: &mut Users,
@@ -246,25 +304,30 @@ impl Series {
         }
         all_reach(nodes, head).await;
         let is_committed = |number: &usize| {
-            let of_load = number.checked_sub(self.keyed.fill).map(|number| sent[number / records].outcome);
+            let of_load =
+                number.checked_sub(self.keyed.fill).map(|number| sent[number / records].outcome);
             matches!(of_load, None | Some(Outcome::Committed(_)))
         };
         let count = (self.keyed.fill + sent.len() * records) as u64;
-        let numbers = (0..READS).filter_map(|read| scattered(read).checked_rem(count)).map(|number| number as usize);
+        let numbers = (0..READS)
+            .filter_map(|read| scattered(read).checked_rem(count))
+            .map(|number| number as usize);
         let numbers: Vec<usize> = numbers.filter(is_committed).collect();
         let mut by_key = Vec::new();
         for (&number, node) in numbers.iter().zip(nodes.iter().cycle()) {
             let (key, began) = (self.key(number), Instant::now());
             let found = self.find(node, &key).await?;
             by_key.push(began.elapsed());
-            if found.is_none_or(|found| found.content != Content::from_json(&self.content(number))) {
+            if found.is_none_or(|found| found.content != Content::from_json(&self.content(number)))
+            {
                 return Err(BenchError::Unread { url: node.url().to_string(), key });
             }
         }
         Ok(Reads { by_key, links: self.read_links(users, nodes, &numbers).await? })
     }
 
-    /// Puts these records into baskets, and asks for one step of links: of each basket, and of each record.
+    /// Puts these records into baskets, and asks for one step of links: of each basket, and of each
+    /// record.
     async fn read_links(
         &self,
         users: &mut Users,
@@ -272,15 +335,24 @@ impl Series {
         numbers: &[usize],
     ) -> Result<Vec<Duration>, BenchError> {
         let trades: Vec<String> = numbers.iter().map(|number| self.key(*number)).collect();
-        let baskets: Vec<_> =
-            trades.chunks(BASKET_TRADES).enumerate().map(|(number, of)| (self.key(number), of)).collect();
+        let baskets: Vec<_> = trades
+            .chunks(BASKET_TRADES)
+            .enumerate()
+            .map(|(number, of)| (self.key(number), of))
+            .collect();
         if baskets.is_empty() || self.keyed.private {
             return Ok(vec![]);
         }
-        let content = |(key, trades): &(String, _)| Content::from_json(&json!({KEY_FIELD: key, BASKET_FIELD: trades}));
-        let edits = baskets.iter().map(|basket| Edit::create(self.basket_type.clone(), content(basket))).collect();
+        let content = |(key, trades): &(String, _)| {
+            Content::from_json(&json!({KEY_FIELD: key, BASKET_FIELD: trades}))
+        };
+        let edits = baskets
+            .iter()
+            .map(|basket| Edit::create(self.basket_type.clone(), content(basket)))
+            .collect();
         commit(users, &[TRADER.into()], Operation::Revise(edits), "making baskets").await?;
-        let (step, basket_type) = (LinksQuery { depth: Some(1), ..LinksQuery::default() }, &self.basket_type);
+        let (step, basket_type) =
+            (LinksQuery { depth: Some(1), ..LinksQuery::default() }, &self.basket_type);
         // The first answer of a node waits until its index has the baskets.
         for node in nodes {
             node.record_links(basket_type, &baskets[0].0, &step).await?;
@@ -356,12 +428,16 @@ fn scattered(number: usize) -> u64 {
     step(step(step(number as u64 + 1)))
 }
 
-/// The users that `minidlt init` makes to administer the organisations, in the order of their names.
+/// The users that `minidlt init` makes to administer the organisations, in the order of their
+/// names.
 fn admins(directory: &Path) -> Result<Vec<String>, BenchError> {
-    let unreadable = |reason| BenchError::File { path: directory.to_owned(), action: "be read", reason };
-    let names =
-        fs::read_dir(directory).map_err(unreadable)?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-    let mut admins: Vec<String> = names.filter(|name| name == "admin" || name.starts_with("admin-")).collect();
+    let unreadable =
+        |reason| BenchError::File { path: directory.to_owned(), action: "be read", reason };
+    let names = fs::read_dir(directory)
+        .map_err(unreadable)?
+        .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let mut admins: Vec<String> =
+        names.filter(|name| name == "admin" || name.starts_with("admin-")).collect();
     admins.sort_unstable();
     Ok(admins)
 }

@@ -1,6 +1,7 @@
 //! Sends the transactions that are due, and notes when each was committed.
 //!
-//! The commit time is when the event stream of one node reported the block. By then the block is on that node's disk.
+//! The commit time is when the event stream of one node reported the block. By then the block is on
+//! that node's disk.
 
 use std::{
     cell::RefCell,
@@ -81,13 +82,18 @@ impl Measurement {
 
     /// The number of commits in the measured time.
     pub fn commits(&self) -> usize {
-        self.sent.iter().filter(|sent| matches!(sent.outcome, Outcome::Committed(at) if self.includes(at))).count()
+        self.sent
+            .iter()
+            .filter(|sent| matches!(sent.outcome, Outcome::Committed(at) if self.includes(at)))
+            .count()
     }
 
     /// Of the committed transactions that were due in the measured time.
     pub fn latencies(&self) -> Vec<Duration> {
         let latency = |sent: &Sample| match sent.outcome {
-            Outcome::Committed(at) if self.includes(sent.from) => Some(at.saturating_sub(sent.from)),
+            Outcome::Committed(at) if self.includes(sent.from) => {
+                Some(at.saturating_sub(sent.from))
+            }
             _ => None,
         };
         self.sent.iter().filter_map(latency).collect()
@@ -95,18 +101,22 @@ impl Measurement {
 
     /// Why nothing was committed in the measured time, and what to do. `None` if something was.
     pub fn why_idle(&self) -> Option<String> {
-        let is_late = |sent: &Sample| matches!(sent.outcome, Outcome::Committed(at) if at >= self.to);
+        let is_late =
+            |sent: &Sample| matches!(sent.outcome, Outcome::Committed(at) if at >= self.to);
         let waiting = self.sent.iter().filter(|sent| sent.outcome == Outcome::UnderWay).count();
         Some(match &self.complaint {
             _ if self.commits() > 0 => return None,
-            _ if self.sent.iter().any(is_late) => {
-                "blocks took longer than that; use a longer --duration, or limit the load with --rate".into()
-            }
+            _ if self.sent.iter().any(is_late) => "blocks took longer than that; use a longer \
+                --duration, or limit the load with --rate"
+                .into(),
             Some(complaint) => format!("the nodes did not accept the transactions: {complaint}"),
             None if waiting > 0 => format!(
-                "no block came for the {waiting} that were sent; check with minidlt status that enough validators run"
+                "no block came for the {waiting} that were sent; check with minidlt status that \
+                 enough validators run"
             ),
-            None if self.ran_out => "all signed transactions were committed during the warm-up; set a --rate".into(),
+            None if self.ran_out => {
+                "all signed transactions were committed during the warm-up; set a --rate".into()
+            }
             None => "no transaction was due; use a higher --rate, or a longer --duration".into(),
         })
     }
@@ -140,7 +150,11 @@ struct LoadState {
 }
 
 /// Loads `nodes` during the warm-up and the measured time. `head` is the height of their chain.
-pub async fn run(nodes: Vec<NodeClient>, head: Height, load: Load) -> Result<Measurement, BenchError> {
+pub async fn run(
+    nodes: Vec<NodeClient>,
+    head: Height,
+    load: Load,
+) -> Result<Measurement, BenchError> {
     let Load { presigned, pace, duration, tracker, processes } = load;
     let events = Events::new(nodes.clone(), View::Ids, Some(head.next())).with_patience(TIMEOUT);
     let measured = Measurement { from: WARM_UP, to: WARM_UP + duration, ..Measurement::default() };
@@ -155,12 +169,16 @@ pub async fn run(nodes: Vec<NodeClient>, head: Height, load: Load) -> Result<Mea
     let watching = actix_rt::spawn(watch(shared.clone(), events));
     let usage = actix_rt::spawn(sample(shared.clone(), processes));
     send_all(&shared, &nodes, pace).await;
-    // It fails only if the task panicked or was aborted, and neither happens here. Then there would be no samples.
+    // It fails only if the task panicked or was aborted, and neither happens here. Then there would
+    // be no samples.
     let _ = usage.await;
 
     let deadline = Instant::now() + DRAIN;
     while *shared.under_way.borrow() > 0 && !watching.is_finished() {
-        if timeout(deadline.saturating_duration_since(Instant::now()), shared.settled.notified()).await.is_err() {
+        if timeout(deadline.saturating_duration_since(Instant::now()), shared.settled.notified())
+            .await
+            .is_err()
+        {
             break;
         }
     }
@@ -203,10 +221,15 @@ async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
             continue;
         }
         // Never fails: the semaphore is never closed.
-        let (Ok(permit), Some(node)) = (requests.clone().acquire_owned().await, nodes.next()) else { return };
+        let (Ok(permit), Some(node)) = (requests.clone().acquire_owned().await, nodes.next())
+        else {
+            return;
+        };
         let now = shared.now();
-        let sent =
-            (next..next + due).map(|number| Sample { from: pace.counts_from(number, now), outcome: Outcome::UnderWay });
+        let sent = (next..next + due).map(|number| Sample {
+            from: pace.counts_from(number, now),
+            outcome: Outcome::UnderWay,
+        });
         shared.measured.borrow_mut().sent.extend(sent);
         shared.tracker.submitted(due);
         *shared.under_way.borrow_mut() += due;
@@ -219,7 +242,8 @@ async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
     }
 }
 
-/// Sleeps as exactly as the system can. The timers of the runtime are up to 2 ms late, which would count as latency.
+/// Sleeps as exactly as the system can. The timers of the runtime are up to 2 ms late, which would
+/// count as latency.
 async fn sleep_exactly(time: Duration) {
     // It fails only if the thread panics, which it does not.
     let _ = spawn_blocking(move || std::thread::sleep(time)).await;
@@ -231,7 +255,10 @@ impl LoadState {
     }
 
     async fn send(&self, node: &NodeClient, range: std::ops::Range<usize>) {
-        let sequence = self.presigned.transactions[range.clone()].iter().flat_map(|bytes| bytes.as_slice()).copied();
+        let sequence = self.presigned.transactions[range.clone()]
+            .iter()
+            .flat_map(|bytes| bytes.as_slice())
+            .copied();
         match node.submit(sequence.collect()).await {
             Ok(submitted) => {
                 for (number, item) in range.zip(submitted.transactions) {
@@ -296,10 +323,17 @@ async fn watch(shared: Rc<LoadState>, mut events: Events) -> Result<(), ClientEr
     }
 }
 
-/// Samples what all processes have used, at the start of the measured time, halfway, and at its end.
+/// Samples what all processes have used, at the start of the measured time, halfway, and at its
+/// end.
 async fn sample(shared: Rc<LoadState>, processes: Vec<Process>) {
     let (from, to) = (shared.measured.borrow().from, shared.measured.borrow().to);
-    let all = || processes.iter().map(|process| Usage::of(process.id)).chain([Usage::own()]).collect::<Vec<_>>();
+    let all = || {
+        processes
+            .iter()
+            .map(|process| Usage::of(process.id))
+            .chain([Usage::own()])
+            .collect::<Vec<_>>()
+    };
     let ports: Vec<u16> = processes.iter().map(|process| process.health_port).collect();
     let (mut samples, mut counted) = (Vec::new(), Vec::new());
     for at in [from, (from + to) / 2, to] {

@@ -1,8 +1,9 @@
-//! `minidlt bench`: measures how fast a cluster is, and how near this is to what the machine allows.
+//! `minidlt bench`: measures how fast a cluster is, and how near this is to what the machine
+//! allows.
 //!
 //! Every node checks each signature once. So a cluster on one machine cannot commit more than
-//! `bound = cores / (nodes × verify time)` transactions a second, if each has one signature. The bench first measures
-//! the verify time, and then compares what was committed with that bound.
+//! `bound = cores / (nodes × verify time)` transactions a second, if each has one signature. The
+//! bench first measures the verify time, and then compares what was committed with that bound.
 //!
 //! | module | holds |
 //! |---|---|
@@ -22,9 +23,10 @@
 //! | `throughput` | the rate, also of a run that is too short for its queue |
 //! | `report` | the result: flat keys with units |
 //!
-//! With a rate, transactions are scheduled beforehand, and latency counts from the scheduled moment. So the time that
-//! transactions wait for a stalled cluster is measured, too (no coordinated omission). Without a rate, a fixed number
-//! of transactions is kept under way, to find the highest throughput.
+//! With a rate, transactions are scheduled beforehand, and latency counts from the scheduled
+//! moment. So the time that transactions wait for a stalled cluster is measured, too (no
+//! coordinated omission). Without a rate, a fixed number of transactions is kept under way, to find
+//! the highest throughput.
 
 mod calls;
 mod cluster;
@@ -77,13 +79,16 @@ use crate::interrupt::Interrupts;
 
 /// Transactions that are kept under way if no rate is given.
 const MAX_UNDER_WAY: usize = 4_000;
-/// Records that are kept under way: about three full blocks. More would only wait, and delay the first blocks.
+/// Records that are kept under way: about three full blocks. More would only wait, and delay the
+/// first blocks.
 const MAX_RECORDS_UNDER_WAY: usize = 100_000;
-/// Keyed records that are kept under way. Gateways execute each on arrival, so more would only delay the first block.
+/// Keyed records that are kept under way. Gateways execute each on arrival, so more would only
+/// delay the first block.
 const MAX_KEYED_UNDER_WAY: usize = 6_000;
 /// Private transactions that are kept under way. More would not be endorsed in time.
 const MAX_PRIVATE_UNDER_WAY: usize = 500;
-/// Transactions that are signed beforehand if no rate is given, as a multiple of what the bound allows.
+/// Transactions that are signed beforehand if no rate is given, as a multiple of what the bound
+/// allows.
 const RESERVE: f64 = 1.1;
 const PROBES_PER_S: f64 = 20.0;
 
@@ -105,7 +110,8 @@ async fn until_signal(
     let mut interrupts = Interrupts::listen().map_err(BenchError::Signals)?;
     let tracker = Tracker::default();
     tokio::select! {
-        // The signal comes first: Ctrl-C also ends the nodes, and the error must name the signal, not an ended node.
+        // The signal comes first: Ctrl-C also ends the nodes, and the error must name the signal,
+        // not an ended node.
         biased;
         signal = interrupts.next() => {
             Err(BenchError::Interrupted { signal, reached: tracker.reached(), throwaway })
@@ -114,20 +120,29 @@ async fn until_signal(
     }
 }
 
-async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<Report, BenchError> {
+async fn measure(
+    mut plan: Plan,
+    tracker: Tracker,
+    notices: &Notices,
+) -> Result<Report, BenchError> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     if let Some(network) = &plan.network {
-        let trader = user::load(&network.join("users").join(TRADER)).and_then(|trader| trader.signing_key());
+        let trader =
+            user::load(&network.join("users").join(TRADER)).and_then(|trader| trader.signing_key());
         plan.keys = trader.map_err(ClientError::from)?.0.public_key().kind();
     }
     let verify_time = verify::median_time(plan.keys);
-    notices.note(format_args!("one signature check takes {:.1} µs", verify_time.as_secs_f64() * 1e6));
+    notices
+        .note(format_args!("one signature check takes {:.1} µs", verify_time.as_secs_f64() * 1e6));
 
     let mut cluster = match &plan.network {
         Some(_) => None,
         None => Some(Cluster::start(&plan, notices.clone())?),
     };
-    let directory = plan.network.clone().or_else(|| cluster.as_ref().map(|cluster| cluster.directory().to_owned()));
+    let directory = plan
+        .network
+        .clone()
+        .or_else(|| cluster.as_ref().map(|cluster| cluster.directory().to_owned()));
     let users = directory.unwrap_or_default().join("users");
     if let Some(cluster) = &mut cluster {
         notices.note(format_args!("waiting for {} nodes to be ready", plan.nodes));
@@ -153,15 +168,18 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
         }
     };
     let signatures = work.signatures();
-    let bound_per_s = cores as f64 / (running.len() as f64 * signatures * verify_time.as_secs_f64());
+    let bound_per_s =
+        cores as f64 / (running.len() as f64 * signatures * verify_time.as_secs_f64());
 
     let most = if is_private { MAX_PRIVATE_UNDER_WAY } else { MAX_UNDER_WAY };
-    let most_records = if plan.keyed.is_some() { MAX_KEYED_UNDER_WAY } else { MAX_RECORDS_UNDER_WAY };
+    let most_records =
+        if plan.keyed.is_some() { MAX_KEYED_UNDER_WAY } else { MAX_RECORDS_UNDER_WAY };
     let under_way = most_records.div_ceil(plan.records_per_transaction).min(most);
     let pace = plan.rate_per_s.map_or(Pace::Closed { under_way }, |per_s| Pace::Open { per_s });
     let seconds = (WARM_UP + plan.duration).as_secs_f64();
     let by_records = cores as f64 / (running.len() as f64 * work.least_time().as_secs_f64());
-    let wanted = (plan.rate_per_s.unwrap_or(by_records.min(bound_per_s * RESERVE)) * seconds).ceil() as usize;
+    let wanted = (plan.rate_per_s.unwrap_or(by_records.min(bound_per_s * RESERVE)) * seconds).ceil()
+        as usize;
     tracker.enter(Stage::Signing);
     notices.note(format_args!("signing up to {wanted} transactions beforehand"));
     let mut signers = Users::of(users.clone(), notices.clone());
@@ -188,15 +206,20 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     let (_, status) = session.first_alive().await?;
     let processes = cluster.as_ref().map(Cluster::processes).unwrap_or_default();
     let load = load::Load { presigned, pace, duration: plan.duration, tracker, processes };
-    let probing = OptionFuture::from(probe.map(|(node, load)| load::run(vec![node], status.height, load)));
-    let (measured, probed) = join(load::run(session.nodes.clone(), status.height, load), probing).await;
+    let probing =
+        OptionFuture::from(probe.map(|(node, load)| load::run(vec![node], status.height, load)));
+    let (measured, probed) =
+        join(load::run(session.nodes.clone(), status.height, load), probing).await;
     let (mut measured, probed) = (measured?, probed.transpose()?);
     measured.probes = probed.as_ref().map(load::Measurement::latencies);
     if let Some(probed) = probed
-        && let lost @ 1.. = probed.sent.iter().filter(|sent| !matches!(sent.outcome, Outcome::Committed(_))).count()
+        && let lost @ 1.. =
+            probed.sent.iter().filter(|sent| !matches!(sent.outcome, Outcome::Committed(_))).count()
     {
         let why = probed.complaint.unwrap_or("no block came for them".into());
-        notices.warn(format_args!("--probe: {lost} records were not committed, and its figures lack them: {why}"));
+        notices.warn(format_args!(
+            "--probe: {lost} records were not committed, and its figures lack them: {why}"
+        ));
     }
     if let Some(cluster) = &mut cluster {
         cluster.check_alive()?;
@@ -205,7 +228,8 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
         notices.warn(format_args!("nothing was committed in the measured time: {why}"));
     } else if let Work::Keyed(records, series) = &work {
         notices.note("reading records back");
-        measured.reads = series.read(&mut signers, &session.nodes, &measured.sent, *records).await?;
+        measured.reads =
+            series.read(&mut signers, &session.nodes, &measured.sent, *records).await?;
     }
     if let Some(complaint) = &measured.complaint {
         notices.note(format_args!("not all were accepted, in the warm-up or later: {complaint}"));
@@ -215,24 +239,55 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     }
     if measured.ran_out {
         let sent = measured.sent.len();
-        notices.note(format_args!("all {sent} signed transactions were sent before the end, so the result is too low"));
+        notices.note(format_args!(
+            "all {sent} signed transactions were sent before the end, so the result is too low"
+        ));
     }
     let consensus = status.consensus.mode;
     let down = nodes - running.len();
-    let facts = report::Facts { consensus, nodes, down, cores, verify_time, bound_per_s, plan: &plan, signatures };
+    let facts = report::Facts {
+        consensus,
+        nodes,
+        down,
+        cores,
+        verify_time,
+        bound_per_s,
+        plan: &plan,
+        signatures,
+    };
     Ok(Report::new(&facts, &measured))
 }
 
 /// Another user's single records, and the node for them.
-async fn probe(users: &Path, plan: &Plan, notices: &Notices) -> Result<(NodeClient, load::Load), BenchError> {
+async fn probe(
+    users: &Path,
+    plan: &Plan,
+    notices: &Notices,
+) -> Result<(NodeClient, load::Load), BenchError> {
     let count = (PROBES_PER_S * (WARM_UP + plan.duration).as_secs_f64()).ceil() as usize;
-    let (presigned, pace) = (Workload::sign(users, count, Work::Probe, 1).await?, Pace::Open { per_s: PROBES_PER_S });
-    let (node, _) = Session::open(&users.join(PROBER), None, &[], notices.clone())?.first_alive().await?;
-    Ok((node, load::Load { presigned, pace, duration: plan.duration, tracker: Tracker::default(), processes: vec![] }))
+    let (presigned, pace) =
+        (Workload::sign(users, count, Work::Probe, 1).await?, Pace::Open { per_s: PROBES_PER_S });
+    let (node, _) =
+        Session::open(&users.join(PROBER), None, &[], notices.clone())?.first_alive().await?;
+    Ok((
+        node,
+        load::Load {
+            presigned,
+            pace,
+            duration: plan.duration,
+            tracker: Tracker::default(),
+            processes: vec![],
+        },
+    ))
 }
 
 /// The addresses of the nodes that answer.
 async fn answering(nodes: &[NodeClient]) -> Vec<String> {
     let answers = join_all(nodes.iter().map(NodeClient::status)).await;
-    nodes.iter().zip(answers).filter(|(_, answer)| answer.is_ok()).map(|(node, _)| node.url().to_string()).collect()
+    nodes
+        .iter()
+        .zip(answers)
+        .filter(|(_, answer)| answer.is_ok())
+        .map(|(node, _)| node.url().to_string())
+        .collect()
 }

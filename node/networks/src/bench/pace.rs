@@ -13,13 +13,15 @@ pub enum Pace {
 
 /// Most transactions in one batch: a node reads such a batch in well under a millisecond.
 const MAX_BATCH: usize = 256;
-/// The shortest pause between two looks at the schedule. Transactions that become due within it share a request.
+/// The shortest pause between two looks at the schedule. Transactions that become due within it
+/// share a request.
 pub const TICK: Duration = Duration::from_millis(1);
 /// How long after its end a schedule that has fallen behind is still sent.
 const GRACE: Duration = Duration::from_secs(5);
 
 impl Pace {
-    /// How many more transactions are due now, after `sent`, of which `under_way` are not committed yet.
+    /// How many more transactions are due now, after `sent`, of which `under_way` are not committed
+    /// yet.
     pub fn due(&self, now: Duration, sent: usize, under_way: usize) -> usize {
         let due = match self {
             Self::Open { per_s } => arrivals(*per_s, now).saturating_sub(sent),
@@ -28,8 +30,8 @@ impl Pace {
         due.min(MAX_BATCH)
     }
 
-    /// The moment from which the latency of a transaction counts: when it was scheduled or, without a schedule, when it
-    /// was sent.
+    /// The moment from which the latency of a transaction counts: when it was scheduled or, without
+    /// a schedule, when it was sent.
     pub fn counts_from(&self, number: usize, now: Duration) -> Duration {
         match self {
             Self::Open { per_s } => scheduled(*per_s, number),

@@ -31,7 +31,11 @@ impl fmt::Display for Position {
             Stage::Trading => f.write_str("running the day: there is no result"),
             Stage::Loading => {
                 let unknown = submitted.saturating_sub(committed + refused);
-                write!(f, "loading: {submitted} transactions submitted, {committed} committed, {refused} refused")?;
+                write!(
+                    f,
+                    "loading: {submitted} transactions submitted, {committed} committed, {refused} \
+                     refused"
+                )?;
                 write!(f, ", {unknown} unknown")
             }
         }

@@ -52,14 +52,20 @@ impl Report {
         report.add("consensus", json!(facts.consensus));
         report.add("delay_ms", json!(facts.plan.delay.unwrap_or_default().as_millis() as u64));
         report.add("cores", json!(facts.cores));
-        report.add("load", json!(if facts.plan.rate_per_s.is_some() { "open-loop" } else { "closed-loop" }));
+        report.add(
+            "load",
+            json!(if facts.plan.rate_per_s.is_some() { "open-loop" } else { "closed-loop" }),
+        );
         report.add("duration_s", rounded((measured.to - measured.from).as_secs_f64()));
         report.add("rate_per_s", facts.plan.rate_per_s.map_or(Value::Null, rounded));
         let Plan { records_per_transaction: records, contract, .. } = facts.plan;
         report.add("contract", json!(contract.as_ref().map(|contract| &contract.name)));
         report.add("records_per_transaction", json!(if contract.is_some() { 0 } else { *records }));
         let keyed = facts.plan.keyed;
-        report.add("record_keys", json!(keyed.map(|keyed| if keyed.random_keys { "random" } else { "counted" })));
+        report.add(
+            "record_keys",
+            json!(keyed.map(|keyed| if keyed.random_keys { "random" } else { "counted" })),
+        );
         report.add("filled_records", json!(keyed.map_or(0, |keyed| keyed.fill)));
         report.add("checks", json!(keyed.is_some_and(|keyed| keyed.checks)));
         report.add("private", json!(keyed.is_some_and(|keyed| keyed.private)));
@@ -88,10 +94,12 @@ impl Report {
         self.0.push((key.into(), value));
     }
 
-    /// Counts are of the transactions scheduled in the measured time. For rates, see [`Throughput`].
+    /// Counts are of the transactions scheduled in the measured time. For rates, see
+    /// [`Throughput`].
     fn add_counts(&mut self, facts: &Facts<'_>, measured: &Measurement) {
         let scheduled = || measured.sent.iter().filter(|sent| measured.includes(sent.from));
-        let count_of = |outcome: fn(Outcome) -> bool| scheduled().filter(|sent| outcome(sent.outcome)).count();
+        let count_of =
+            |outcome: fn(Outcome) -> bool| scheduled().filter(|sent| outcome(sent.outcome)).count();
         self.add("submitted", json!(scheduled().count()));
         self.add("committed", json!(count_of(|outcome| matches!(outcome, Outcome::Committed(_)))));
         self.add("refused", json!(count_of(|outcome| outcome == Outcome::Refused)));
@@ -100,7 +108,8 @@ impl Report {
         let throughput = Throughput::of(measured, facts.plan.rate_per_s);
         let committed_per_s = throughput.per_s;
         self.add("committed_per_s", rounded(committed_per_s));
-        let records = if facts.plan.contract.is_some() { 0 } else { facts.plan.records_per_transaction };
+        let records =
+            if facts.plan.contract.is_some() { 0 } else { facts.plan.records_per_transaction };
         self.add("records_per_s", rounded(committed_per_s * records as f64));
         self.add("ratio", rounded(ratio(committed_per_s, facts.bound_per_s)));
         self.add("too_short", json!(throughput.needed_duration.is_some()));
@@ -110,9 +119,11 @@ impl Report {
 
     /// Only some loads have these.
     fn add_requests(&mut self, measured: &Measurement) {
-        let [by_key, links] =
-            [&measured.reads.by_key, &measured.reads.links].map(|times| Some(times).filter(|times| !times.is_empty()));
-        for (what, times) in [("probe", measured.probes.as_ref()), ("read", by_key), ("links", links)] {
+        let [by_key, links] = [&measured.reads.by_key, &measured.reads.links]
+            .map(|times| Some(times).filter(|times| !times.is_empty()));
+        for (what, times) in
+            [("probe", measured.probes.as_ref()), ("read", by_key), ("links", links)]
+        {
             if let Some(times) = times {
                 self.add(format!("{what}_count"), json!(times.len()));
                 self.add_times(what, times.clone());
@@ -139,7 +150,10 @@ impl Report {
 
     /// CPU time of a node's `Store` for each transaction. Only a throwaway cluster gives it.
     fn add_commits(&mut self, measured: &Measurement) {
-        let Some(Counters { committed, failed, execute_s, state_s, write_s }) = measured.counted else { return };
+        let Some(Counters { committed, failed, execute_s, state_s, write_s }) = measured.counted
+        else {
+            return;
+        };
         self.add("failed", json!(failed / measured.nodes.len() as f64));
         for (name, seconds) in [("execute", execute_s), ("state", state_s), ("write", write_s)] {
             self.add(format!("{name}_cpu_us"), rounded(ratio(seconds * 1e6, committed)));
@@ -148,7 +162,10 @@ impl Report {
 
     fn add_usage(&mut self, measured: &Measurement) {
         for (number, UsageSamples { before, halfway, after }) in measured.nodes.iter().enumerate() {
-            self.add(format!("node{number}_cpu_seconds"), rounded(after.cpu_seconds - before.cpu_seconds));
+            self.add(
+                format!("node{number}_cpu_seconds"),
+                rounded(after.cpu_seconds - before.cpu_seconds),
+            );
             self.add(format!("node{number}_peak_memory_mib"), rounded(after.peak_mib));
             self.add(format!("node{number}_rss_mib_at_warmup"), rounded(before.rss_mib));
             self.add(format!("node{number}_rss_mib_halfway"), rounded(halfway.rss_mib));
@@ -160,7 +177,8 @@ impl Report {
 
     /// A JSON object, one key a line.
     pub fn to_json(&self) -> String {
-        let lines: Vec<String> = self.0.iter().map(|(key, value)| format!("  \"{key}\": {value}")).collect();
+        let lines: Vec<String> =
+            self.0.iter().map(|(key, value)| format!("  \"{key}\": {value}")).collect();
         format!("{{\n{}\n}}\n", lines.join(",\n"))
     }
 }
@@ -186,8 +204,10 @@ mod tests {
     fn run_without_commits_names_its_cause() {
         let at = Duration::from_secs;
         let why = |outcome, complaint: Option<&str>| {
-            let (sent, complaint) = (vec![Sample { from: at(0), outcome }], complaint.map(Into::into));
-            Measurement { from: at(2), to: at(4), sent, complaint, ..Measurement::default() }.why_idle()
+            let (sent, complaint) =
+                (vec![Sample { from: at(0), outcome }], complaint.map(Into::into));
+            Measurement { from: at(2), to: at(4), sent, complaint, ..Measurement::default() }
+                .why_idle()
         };
         assert_eq!(why(Outcome::Committed(at(3)), Some("full")), None);
         assert!(why(Outcome::Committed(at(4)), None).unwrap().contains("took longer"));
@@ -211,7 +231,10 @@ mod tests {
                 sent(2990, Outcome::Committed(at(3040))),
                 sent(2995, Outcome::UnderWay),
             ],
-            blocks: vec![BlockSeen { transactions: 3, bytes: 900 }, BlockSeen { transactions: 0, bytes: 0 }],
+            blocks: vec![
+                BlockSeen { transactions: 3, bytes: 900 },
+                BlockSeen { transactions: 0, bytes: 0 },
+            ],
             counted: Some(Counters { committed: 2.0, execute_s: 0.0001, ..Counters::default() }),
             nodes: vec![UsageSamples {
                 before: Usage { cpu_seconds: 1.0, ..Usage::default() },
@@ -245,7 +268,8 @@ mod tests {
             plan: &plan,
             signatures: 1.0,
         };
-        let report: Value = serde_json::from_str(&Report::new(&facts, &measured).to_json()).unwrap();
+        let report: Value =
+            serde_json::from_str(&Report::new(&facts, &measured).to_json()).unwrap();
         for (key, expected) in [
             ("submitted", json!(5)),
             ("committed", json!(3)),

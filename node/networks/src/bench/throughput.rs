@@ -1,8 +1,9 @@
 //! The rate that a measurement shows.
 //!
-//! Nodes work on a transaction long before they commit it. So the commits of the measured time stand for its work only if
-//! the queue was replaced several times. A shorter run mostly sees the queue being filled, and too few commits. Its rate
-//! is taken over the whole run instead, which begins and ends with an empty queue.
+//! Nodes work on a transaction long before they commit it. So the commits of the measured time
+//! stand for its work only if the queue was replaced several times. A shorter run mostly sees the
+//! queue being filled, and too few commits. Its rate is taken over the whole run instead, which
+//! begins and ends with an empty queue.
 
 use std::time::Duration;
 
@@ -37,15 +38,22 @@ impl Throughput {
         latencies.sort_unstable();
         let needed = percentile(&latencies, 50.0).unwrap_or_default() * MIN_TURNOVERS;
         if fixed_rate.is_some() || duration >= needed {
-            return Self { per_s: ratio(measured.commits() as f64, duration.as_secs_f64()), needed_duration: None };
+            return Self {
+                per_s: ratio(measured.commits() as f64, duration.as_secs_f64()),
+                needed_duration: None,
+            };
         }
-        Self { per_s: ratio(latencies.len() as f64, end.as_secs_f64()), needed_duration: Some(needed) }
+        Self {
+            per_s: ratio(latencies.len() as f64, end.as_secs_f64()),
+            needed_duration: Some(needed),
+        }
     }
 
     pub fn warning(&self) -> Option<String> {
         let seconds = self.needed_duration?.as_secs_f64().ceil();
         Some(format!(
-            "the run was too short for its queue, so the rate includes its start and end; use --duration {seconds}s or more"
+            "the run was too short for its queue, so the rate includes its start and end; use \
+             --duration {seconds}s or more"
         ))
     }
 }
@@ -60,13 +68,18 @@ mod tests {
         let latency = Duration::from_secs(6);
         let to = WARM_UP + Duration::from_secs(seconds);
         let starts = (0..).map(|round| latency * round).take_while(|from| *from < to);
-        let sent = starts.flat_map(|from| vec![Sample { from, outcome: Outcome::Committed(from + latency) }; 600]);
+        let sent = starts.flat_map(|from| {
+            vec![Sample { from, outcome: Outcome::Committed(from + latency) }; 600]
+        });
         Measurement { from: WARM_UP, to, sent: sent.collect(), ..Measurement::default() }
     }
 
     #[test]
     fn run_shorter_than_its_queue_shows_the_rate_of_a_long_one() {
-        assert_eq!(Throughput::of(&closed_loop(60), None), Throughput { per_s: 100.0, needed_duration: None });
+        assert_eq!(
+            Throughput::of(&closed_loop(60), None),
+            Throughput { per_s: 100.0, needed_duration: None }
+        );
         for seconds in [1, 5, 8, 23] {
             let throughput = Throughput::of(&closed_loop(seconds), None);
             assert_eq!(throughput.per_s, 100.0, "{seconds} s");
@@ -76,6 +89,9 @@ mod tests {
 
     #[test]
     fn fixed_rate_counts_only_the_measured_time() {
-        assert_eq!(Throughput::of(&closed_loop(8), Some(100.0)), Throughput { per_s: 75.0, needed_duration: None });
+        assert_eq!(
+            Throughput::of(&closed_loop(8), Some(100.0)),
+            Throughput { per_s: 75.0, needed_duration: None }
+        );
     }
 }

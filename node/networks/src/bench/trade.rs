@@ -42,13 +42,17 @@ mod tests {
 
     #[test]
     fn generated_trades_have_one_shape_and_differ() {
-        let trades: std::collections::BTreeSet<String> = (0..1000).map(|number| trade(number).to_string()).collect();
+        let trades: std::collections::BTreeSet<String> =
+            (0..1000).map(|number| trade(number).to_string()).collect();
         assert!(trades.len() > 900);
         for number in 0..1000 {
             let trade = trade(number);
             assert_eq!(trade.as_object().unwrap().len(), 6);
             assert_ne!(trade["seller"], trade["buyer"]);
-            assert!(trade["price"].as_f64().unwrap() >= 10.0 && trade["volume"].as_u64().unwrap() >= 100);
+            assert!(
+                trade["price"].as_f64().unwrap() >= 10.0
+                    && trade["volume"].as_u64().unwrap() >= 100
+            );
         }
     }
 }

@@ -55,17 +55,28 @@ impl Users {
         Ok(Session::open(&self.directory.join(author), None, &[], self.notices.clone())?)
     }
 
-    pub fn sign_changes(&mut self, author: &str, changes: &[Change]) -> Result<(Hash, TransactionBytes), BenchError> {
+    pub fn sign_changes(
+        &mut self,
+        author: &str,
+        changes: &[Change],
+    ) -> Result<(Hash, TransactionBytes), BenchError> {
         let signed = self.known(author)?.signer.sign_changes(changes)?;
         Ok((signed.id, signed.bytes))
     }
 
     /// Adds a signature to a transaction, which may have private contents.
-    pub fn endorse(&mut self, endorser: &str, bytes: TransactionBytes) -> Result<TransactionBytes, BenchError> {
+    pub fn endorse(
+        &mut self,
+        endorser: &str,
+        bytes: TransactionBytes,
+    ) -> Result<TransactionBytes, BenchError> {
         let Account { settings, key, .. } = self.known(endorser)?;
         let mut draft = Draft::of(bytes, &settings.network).map_err(BenchError::Transaction)?;
         let signature = key.sign(&draft.statement());
-        draft.signed.endorsements.push(Endorsement { endorser: settings.identity.clone(), signature });
+        draft
+            .signed
+            .endorsements
+            .push(Endorsement { endorser: settings.identity.clone(), signature });
         Ok(draft.to_bytes())
     }
 
@@ -77,15 +88,22 @@ impl Users {
         now: Timestamp,
     ) -> Result<(Hash, TransactionBytes), BenchError> {
         let (author, endorsers) = by.split_first().ok_or(BenchError::Unsigned)?;
-        let prepared = self.known(author)?.signer.sign_operation(operation, now).map_err(BenchError::Transaction)?;
+        let prepared = self
+            .known(author)?
+            .signer
+            .sign_operation(operation, now)
+            .map_err(BenchError::Transaction)?;
         if endorsers.is_empty() {
             return Ok((prepared.id, prepared.bytes));
         }
-        let (mut signed, body) = open(prepared.bytes.as_slice()).map_err(BenchError::Transaction)?;
+        let (mut signed, body) =
+            open(prepared.bytes.as_slice()).map_err(BenchError::Transaction)?;
         for endorser in endorsers {
             let Account { settings, key, .. } = self.known(endorser)?;
             let signature = key.sign(&statement_of(&body.network, &signed.body));
-            signed.endorsements.push(Endorsement { endorser: settings.identity.clone(), signature });
+            signed
+                .endorsements
+                .push(Endorsement { endorser: settings.identity.clone(), signature });
         }
         Ok((prepared.id, (&signed).into()))
     }

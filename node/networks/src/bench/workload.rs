@@ -30,8 +30,8 @@ use super::{
     users::Users,
 };
 
-/// Most memory that signed transactions may take. If more are wanted, fewer are made, and the load ends when they run
-/// out.
+/// Most memory that signed transactions may take. If more are wanted, fewer are made, and the load
+/// ends when they run out.
 const MAX_BYTES: usize = 1 << 30;
 
 #[derive(Default)]
@@ -63,27 +63,38 @@ impl Work {
         }
     }
 
-    /// Less than a fast node needs for the records of a transaction. Signing for a higher rate would waste time.
+    /// Less than a fast node needs for the records of a transaction. Signing for a higher rate
+    /// would waste time.
     pub fn least_time(&self) -> Duration {
         match self {
-            Self::Keyed(count, series) if series.endorsers() > 0 => Duration::from_micros(20) * *count as u32,
+            Self::Keyed(count, series) if series.endorsers() > 0 => {
+                Duration::from_micros(20) * *count as u32
+            }
             Self::Keyed(count, _) => Duration::from_micros(3) * *count as u32,
             Self::Records(_) | Self::Probe | Self::Calls(_) => Duration::ZERO,
         }
     }
 
-    fn sign(&self, users: &mut Users, number: usize, now: Timestamp) -> Result<(Hash, TransactionBytes), BenchError> {
+    fn sign(
+        &self,
+        users: &mut Users,
+        number: usize,
+        now: Timestamp,
+    ) -> Result<(Hash, TransactionBytes), BenchError> {
         match self {
             Self::Records(count) => {
-                let records = (0..*count).map(|record| Content::from_json(&trade(number * count + record)));
+                let records =
+                    (0..*count).map(|record| Content::from_json(&trade(number * count + record)));
                 users.sign(&[TRADER.into()], Operation::records(records.collect()), now)
             }
             Self::Keyed(count, series) => {
                 users.sign(&[TRADER.into()], Operation::Revise(series.edits(number, *count)), now)
             }
-            Self::Probe => {
-                users.sign(&[PROBER.into()], Operation::records(vec![Content::from_json(&trade(number))]), now)
-            }
+            Self::Probe => users.sign(
+                &[PROBER.into()],
+                Operation::records(vec![Content::from_json(&trade(number))]),
+                now,
+            ),
             Self::Calls(calls) => {
                 let (by, call) = calls.call(number);
                 users.sign(by, call, now)
@@ -105,9 +116,15 @@ impl Drop for CancelOnDrop {
 type Batch = Vec<(Hash, TransactionBytes)>;
 
 impl Workload {
-    /// Signs up to `count` transactions as users of a network, on threads of their own. The threads stop if the future
-    /// is dropped, because a runtime waits for its blocking threads when it ends.
-    pub async fn sign(users: &Path, count: usize, work: Work, threads: usize) -> Result<Self, BenchError> {
+    /// Signs up to `count` transactions as users of a network, on threads of their own. The threads
+    /// stop if the future is dropped, because a runtime waits for its blocking threads when it
+    /// ends.
+    pub async fn sign(
+        users: &Path,
+        count: usize,
+        work: Work,
+        threads: usize,
+    ) -> Result<Self, BenchError> {
         let unwanted = CancelOnDrop::default();
         let (users, stop) = (users.to_owned(), unwanted.0.clone());
         let signing = spawn_blocking(move || Self::sign_all(&users, count, &work, threads, &stop));
@@ -129,7 +146,10 @@ impl Workload {
         let signed: Vec<Batch> = thread::scope(|scope| {
             let sign = |range| scope.spawn(move || sign_range(users, range, work, stop));
             let workers: Vec<_> = ranges.map(sign).collect();
-            workers.into_iter().map(|worker| worker.join().expect("signing does not panic")).collect::<Result<_, _>>()
+            workers
+                .into_iter()
+                .map(|worker| worker.join().expect("signing does not panic"))
+                .collect::<Result<_, _>>()
         })?;
         let mut all = Self::default();
         signed.into_iter().flatten().for_each(|one| all.push(one));
@@ -145,10 +165,12 @@ impl Workload {
     ) -> Result<Self, BenchError> {
         let (mut all, at_once) = (Self::default(), (COMPARED_ROWS / records).max(1));
         for first in (0..count).step_by(at_once) {
-            if all.transactions.first().is_some_and(|one| first * one.as_slice().len() > MAX_BYTES) {
+            if all.transactions.first().is_some_and(|one| first * one.as_slice().len() > MAX_BYTES)
+            {
                 break;
             }
-            let edits = (first..count.min(first + at_once)).flat_map(|number| series.edits(number, records));
+            let edits = (first..count.min(first + at_once))
+                .flat_map(|number| series.edits(number, records));
             for changes in private::changes(edits.collect(), node).await?.chunks(records) {
                 all.push(users.sign_changes(TRADER, changes)?);
             }
@@ -163,7 +185,15 @@ impl Workload {
 }
 
 /// Signs the transactions with these numbers. Ends early if `stop` is set.
-fn sign_range(users: &Path, range: Range<usize>, work: &Work, stop: &AtomicBool) -> Result<Batch, BenchError> {
+fn sign_range(
+    users: &Path,
+    range: Range<usize>,
+    work: &Work,
+    stop: &AtomicBool,
+) -> Result<Batch, BenchError> {
     let (mut users, now) = (Users::of(users.to_owned(), Notices::default()), time::now());
-    range.take_while(|_| !stop.load(Ordering::Relaxed)).map(|number| work.sign(&mut users, number, now)).collect()
+    range
+        .take_while(|_| !stop.load(Ordering::Relaxed))
+        .map(|number| work.sign(&mut users, number, now))
+        .collect()
 }

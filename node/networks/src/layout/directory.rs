@@ -31,7 +31,8 @@ impl Stop {
     }
 }
 
-/// Collects files until [`StagingDirectory::publish`]. If it is dropped before that, they are removed.
+/// Collects files until [`StagingDirectory::publish`]. If it is dropped before that, they are
+/// removed.
 pub struct StagingDirectory {
     at: PathBuf,
     target: PathBuf,
@@ -43,14 +44,18 @@ pub struct StagingDirectory {
 impl StagingDirectory {
     pub fn new(target: &Path, stop: Stop) -> Result<Self, LayoutError> {
         let mode = replaceable(target)?;
-        let prefix = staging_prefix(target).ok_or_else(|| LayoutError::NoName(target.to_owned()))?;
+        let prefix =
+            staging_prefix(target).ok_or_else(|| LayoutError::NoName(target.to_owned()))?;
         let parent = parent_of(target);
-        fs::create_dir_all(parent).map_err(|error| LayoutError::Io { path: parent.to_owned(), error })?;
+        fs::create_dir_all(parent)
+            .map_err(|error| LayoutError::Io { path: parent.to_owned(), error })?;
         let at = parent.join(format!("{prefix}{}", std::process::id()));
         match DirBuilder::new().mode(PUBLIC_DIRECTORY).create(&at) {
             Ok(()) => Ok(Self { at, target: target.to_owned(), mode, stop }),
             // Process ids are reused. In containers, the id is usually the same in each run.
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(LayoutError::Leftover(at)),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                Err(LayoutError::Leftover(at))
+            }
             Err(error) => Err(LayoutError::Io { path: at, error }),
         }
     }
@@ -99,7 +104,9 @@ impl StagingDirectory {
         }
         self.stop.check()?;
         fs::rename(&self.at, &self.target).map_err(|error| match error.kind() {
-            io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::AlreadyExists => LayoutError::Exists(self.target.clone()),
+            io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::AlreadyExists => {
+                LayoutError::Exists(self.target.clone())
+            }
             // It may be a mount point that looks like a directory of its parent's file system.
             io::ErrorKind::ResourceBusy => LayoutError::NotReplaceable(self.target.clone()),
             _ => io(&self.target, error),
@@ -111,12 +118,14 @@ impl StagingDirectory {
 
 impl Drop for StagingDirectory {
     fn drop(&mut self) {
-        // Nothing is left here after publishing. If something cannot be removed, there is nothing more to do.
+        // Nothing is left here after publishing. If something cannot be removed, there is nothing
+        // more to do.
         let _ = fs::remove_dir_all(&self.at);
     }
 }
 
-/// Whether a directory can be renamed to `target`. If there is an empty directory, its mode is returned.
+/// Whether a directory can be renamed to `target`. If there is an empty directory, its mode is
+/// returned.
 fn replaceable(target: &Path) -> Result<Option<Permissions>, LayoutError> {
     let Ok(found) = target.symlink_metadata() else { return Ok(None) };
     if !target.read_dir().is_ok_and(|mut entries| entries.next().is_none()) {
@@ -132,16 +141,19 @@ fn replaceable(target: &Path) -> Result<Option<Permissions>, LayoutError> {
     Ok(Some(found.permissions()))
 }
 
-/// Directories that killed runs have left beside `target`, with private keys in them. Those of running processes are
-/// left out, because they may still be written to.
+/// Directories that killed runs have left beside `target`, with private keys in them. Those of
+/// running processes are left out, because they may still be written to.
 pub fn leftovers(target: &Path) -> Vec<PathBuf> {
     let Some(prefix) = staging_prefix(target) else { return Vec::new() };
     let is_left = |path: &PathBuf| {
-        let pid = path.file_name().and_then(|name| name.to_str()?.strip_prefix(&prefix)?.parse::<u32>().ok());
+        let pid = path
+            .file_name()
+            .and_then(|name| name.to_str()?.strip_prefix(&prefix)?.parse::<u32>().ok());
         pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists())
     };
     let entries = parent_of(target).read_dir().into_iter().flatten();
-    let mut found: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).filter(is_left).collect();
+    let mut found: Vec<PathBuf> =
+        entries.filter_map(|entry| Some(entry.ok()?.path())).filter(is_left).collect();
     found.sort();
     found
 }
@@ -186,7 +198,8 @@ pub fn write_public(path: &Path, bytes: &[u8]) -> io::Result<()> {
 fn write_new(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path)?;
     file.write_all(bytes).and_then(|()| file.sync_all()).inspect_err(|_| {
-        // Half a file is of no use, and would stop the next run. The first error is the one to report.
+        // Half a file is of no use, and would stop the next run. The first error is the one to
+        // report.
         let _ = fs::remove_file(path);
     })
 }

@@ -17,7 +17,10 @@ use crate::interrupt::Signal;
 pub enum LayoutError {
     #[error(transparent)]
     NotSigned(#[from] NotSigned),
-    #[error("{} already exists and is not empty; choose another directory or remove it", .0.display())]
+    #[error(
+        "{} already exists and is not empty; choose another directory or remove it",
+        .0.display()
+    )]
     Exists(PathBuf),
     #[error(
         "{} does not end in a directory name; use a subdirectory, such as {}",
@@ -29,7 +32,10 @@ pub enum LayoutError {
         .0.display(), .0.join("network").display()
     )]
     NotReplaceable(PathBuf),
-    #[error("{} is left from an init that was killed, and holds private keys; remove it", .0.display())]
+    #[error(
+        "{} is left from an init that was killed, and holds private keys; remove it",
+        .0.display()
+    )]
     Leftover(PathBuf),
     #[error("interrupted by {0}: nothing was created, and partial files were removed")]
     Stopped(Signal),
@@ -43,11 +49,12 @@ pub enum LayoutError {
     Genesis(#[from] GenesisError),
     #[error("invalid network: {0}")]
     Ca(#[from] BadCa),
-    #[error("{} already exists and was created from other files; if no node has started with it, remove genesis.yaml and \
-         ca.crt, and run this again", .0.display())]
+    #[error("{} already exists and was created from other files; if no node has started with it, \
+             remove genesis.yaml and ca.crt, and run this again", .0.display())]
     OtherBeginning(PathBuf),
     #[error(
-        "version {rules} of the rules does not support {kind} keys; use --rules {} or later, or another kind of key",
+        "version {rules} of the rules does not support {kind} keys; use --rules {} or later, or \
+         another kind of key",
         kind.since()
     )]
     OldRules { rules: RulesVersion, kind: KeyKind },
@@ -56,13 +63,13 @@ pub enum LayoutError {
     #[error("one file per organisation is needed, and that of {0} is missing or given twice")]
     Founder(Name),
     #[error(
-        "{0} is in the network file, but its key is not in its organisation's file; was that created from the same \
-         network file?"
+        "{0} is in the network file, but its key is not in its organisation's file; was that \
+         created from the same network file?"
     )]
     NoKey(Identity),
     #[error(
-        "the timestamp in the file of {0} differs from this clock by more than {seconds} s; correct whichever clock \
-         is wrong",
+        "the timestamp in the file of {0} differs from this clock by more than {seconds} s; \
+         correct whichever clock is wrong",
         seconds = CLOCK_WINDOW_MILLIS / 1000
     )]
     Ahead(Name),

@@ -10,7 +10,8 @@ pub const GENESIS_FILE: &str = "genesis.yaml";
 
 pub const CA_FILE: &str = "ca.crt";
 
-/// The password of every `tls.p12`. It is documented: browsers require one, but the file's mode protects the key.
+/// The password of every `tls.p12`. It is documented: browsers require one, but the file's mode
+/// protects the key.
 pub const P12_PASSWORD: &str = "minidlt";
 
 pub fn genesis_file(genesis: &Genesis) -> Result<Vec<u8>, LayoutError> {

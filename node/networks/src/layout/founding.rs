@@ -1,5 +1,6 @@
-//! A network that its organisations found together. Each organisation makes its own CA and keys, and they exchange
-//! public files. From all these files and the same network file, everybody makes the same genesis.
+//! A network that its organisations found together. Each organisation makes its own CA and keys,
+//! and they exchange public files. From all these files and the same network file, everybody makes
+//! the same genesis.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -22,14 +23,27 @@ use super::{
 };
 
 /// Writes the members of one organisation, and `NAME.yaml`, which it gives to the others.
-pub fn lay_out_own(network: &Network, organisation: &Name, dir: &Path, stop: &Stop) -> Result<(), LayoutError> {
+pub fn lay_out_own(
+    network: &Network,
+    organisation: &Name,
+    dir: &Path,
+    stop: &Stop,
+) -> Result<(), LayoutError> {
     if !network.organisations.contains(organisation) {
         return Err(LayoutError::NoOrganisation(organisation.clone()));
     }
     let staging = StagingDirectory::new(dir, stop.clone())?;
     let (own, keys) = write_members(network, std::slice::from_ref(organisation), false, &staging)?;
-    let nodes = network.nodes.iter().filter(|node| node.organisation == *organisation).map(|node| node.name.clone());
-    let users = network.users.iter().filter(|user| user.organisation == *organisation).map(|user| user.name.clone());
+    let nodes = network
+        .nodes
+        .iter()
+        .filter(|node| node.organisation == *organisation)
+        .map(|node| node.name.clone());
+    let users = network
+        .users
+        .iter()
+        .filter(|user| user.organisation == *organisation)
+        .map(|user| user.name.clone());
     let founder = Founder {
         organisation: organisation.clone(),
         created: now(),
@@ -43,13 +57,16 @@ pub fn lay_out_own(network: &Network, organisation: &Name, dir: &Path, stop: &St
     staging.publish()
 }
 
-/// Writes the genesis that these files give, and the CAs of all organisations, beside the organisation's own members.
+/// Writes the genesis that these files give, and the CAs of all organisations, beside the
+/// organisation's own members.
 pub fn found(network: &Network, founders: &[Founder], dir: &Path) -> Result<Genesis, LayoutError> {
     let genesis = unite(network, founders)?;
-    let files = [(GENESIS_FILE, genesis_file(&genesis)?), (CA_FILE, bundle(&genesis.organisations))];
+    let files =
+        [(GENESIS_FILE, genesis_file(&genesis)?), (CA_FILE, bundle(&genesis.organisations))];
     let files = files.map(|(file, bytes)| (dir.join(file), bytes));
     // An interrupted run may be repeated.
-    let missing: Vec<_> = files.iter().filter(|(path, bytes)| fs::read(path).ok().as_ref() != Some(bytes)).collect();
+    let missing: Vec<_> =
+        files.iter().filter(|(path, bytes)| fs::read(path).ok().as_ref() != Some(bytes)).collect();
     if let Some((path, _)) = missing.iter().find(|(path, _)| path.exists()) {
         return Err(LayoutError::OtherBeginning(path.clone()));
     }
@@ -59,13 +76,18 @@ pub fn found(network: &Network, founders: &[Founder], dir: &Path) -> Result<Gene
     Ok(genesis)
 }
 
-/// Everything except keys and CAs comes from the network file. The order of the founders does not matter.
+/// Everything except keys and CAs comes from the network file. The order of the founders does not
+/// matter.
 fn unite(network: &Network, founders: &[Founder]) -> Result<Genesis, LayoutError> {
     let founder = |organisation: &Name| {
         let mut all = founders.iter().filter(|founder| founder.organisation == *organisation);
-        all.next().filter(|_| all.next().is_none()).ok_or_else(|| LayoutError::Founder(organisation.clone()))
+        all.next()
+            .filter(|_| all.next().is_none())
+            .ok_or_else(|| LayoutError::Founder(organisation.clone()))
     };
-    if let Some(stranger) = founders.iter().find(|founder| !network.organisations.contains(&founder.organisation)) {
+    if let Some(stranger) =
+        founders.iter().find(|founder| !network.organisations.contains(&founder.organisation))
+    {
         return Err(LayoutError::NoOrganisation(stranger.organisation.clone()));
     }
     let latest = now().plus_millis(CLOCK_WINDOW_MILLIS);
@@ -81,10 +103,13 @@ fn unite(network: &Network, founders: &[Founder]) -> Result<Genesis, LayoutError
         keys.get(name).copied().ok_or_else(missing)
     };
     let nodes = network.nodes.iter();
-    let nodes = nodes.map(|node| key(&founder(&node.organisation)?.nodes, &node.name, &node.organisation));
+    let nodes =
+        nodes.map(|node| key(&founder(&node.organisation)?.nodes, &node.name, &node.organisation));
     let users = network.users.iter();
-    let users = users.map(|user| key(&founder(&user.organisation)?.users, &user.name, &user.organisation));
-    let (nodes, users) = (nodes.collect::<Result<Vec<_>, _>>()?, users.collect::<Result<Vec<_>, _>>()?);
+    let users =
+        users.map(|user| key(&founder(&user.organisation)?.users, &user.name, &user.organisation));
+    let (nodes, users) =
+        (nodes.collect::<Result<Vec<_>, _>>()?, users.collect::<Result<Vec<_>, _>>()?);
     let created = founders.iter().map(|founder| founder.created).max().unwrap_or_else(now);
     let genesis = assemble(network, organisations, &nodes, &users, created)?;
     minidlt_protocol::genesis::check(&genesis)?;

@@ -22,7 +22,9 @@ pub fn assemble(
     created: Timestamp,
 ) -> Result<Genesis, LayoutError> {
     let rules = network.rules;
-    if let Some(kind) = node_keys.iter().chain(user_keys).map(PublicKey::kind).find(|kind| kind.since() > rules) {
+    if let Some(kind) =
+        node_keys.iter().chain(user_keys).map(PublicKey::kind).find(|kind| kind.since() > rules)
+    {
         return Err(LayoutError::OldRules { rules, kind });
     }
     let nodes: Vec<Node> = network
@@ -56,7 +58,11 @@ pub fn assemble(
         users,
         policies: policies()?.into_iter().chain(network.policies.clone()).collect(),
         predecessor: None,
-        record_types: network.record_types.iter().map(|(name, file)| (name.clone(), file.under(rules))).collect(),
+        record_types: network
+            .record_types
+            .iter()
+            .map(|(name, file)| (name.clone(), file.under(rules)))
+            .collect(),
         books: network.books.clone(),
     })
 }

@@ -70,17 +70,21 @@ pub fn lay_out_applicant(
         Seat::Host { organisation: host, urls } => {
             let file = UserFile::new(Identity::new(admin.clone(), organisation.clone()), urls);
             staging.private_directory(&at)?;
-            staging
-                .public(&format!("{at}/{USER_FILE}"), &user_file(&UserFile { host: Some(host.clone()), ..file })?)?;
+            staging.public(
+                &format!("{at}/{USER_FILE}"),
+                &user_file(&UserFile { host: Some(host.clone()), ..file })?,
+            )?;
             new_key(&format!("{at}/user.key"))?;
 
             (Some(host), None)
         }
     };
     let mut next_recovery_key = host.as_ref().map(|_| new_key(RECOVERY_KEY_FILE)).transpose()?;
-    let recovery_key = old_key.as_ref().map(SecretKey::public_key).or_else(|| next_recovery_key.take());
+    let recovery_key =
+        old_key.as_ref().map(SecretKey::public_key).or_else(|| next_recovery_key.take());
     let key = read_key(&staging.at().join(at).join("user.key"))?;
-    let (network, created, admin_key, moves) = (genesis.id(), now(), key.public_key(), old_key.is_some());
+    let (network, created, admin_key, moves) =
+        (genesis.id(), now(), key.public_key(), old_key.is_some());
     let request = JoinRequest {
         network,
         created,
@@ -101,7 +105,8 @@ pub fn lay_out_applicant(
     Ok(join.request)
 }
 
-/// Writes the directory of the one node of `network`. It has its own copy of the genesis, so it can go to another machine.
+/// Writes the directory of the one node of `network`. It has its own copy of the genesis, so it can
+/// go to another machine.
 pub fn lay_out_node(
     network: &Network,
     ca: &Authority,
@@ -109,7 +114,8 @@ pub fn lay_out_node(
     dir: &Path,
 ) -> Result<PublicKey, LayoutError> {
     let staging = StagingDirectory::new(dir, Stop::default())?.private_itself();
-    let members = Members { network, authorities: slice::from_ref(ca), joins: false, staging: &staging };
+    let members =
+        Members { network, authorities: slice::from_ref(ca), joins: false, staging: &staging };
     let key = members.write_node(&network.nodes[0], ".", GENESIS_FILE)?;
     staging.public(GENESIS_FILE, &genesis_file(genesis)?)?;
     staging.publish().map(|()| key)

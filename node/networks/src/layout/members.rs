@@ -85,7 +85,8 @@ pub fn user_file(file: &UserFile) -> Result<Vec<u8>, yaml_serde::Error> {
 impl Members<'_> {
     /// Returns the nodes' public keys, in the network's order.
     pub fn write_nodes(&self) -> Result<Vec<PublicKey>, LayoutError> {
-        let own = self.network.nodes.iter().filter(|node| self.authority(&node.organisation).is_some());
+        let own =
+            self.network.nodes.iter().filter(|node| self.authority(&node.organisation).is_some());
         own.map(|node| {
             self.staging.private_directory(node.name.as_str())?;
             self.write_node(node, node.name.as_str(), "../genesis.yaml")
@@ -95,20 +96,31 @@ impl Members<'_> {
 
     /// Returns the users' public keys, in the network's order.
     pub fn write_users(&self) -> Result<Vec<PublicKey>, LayoutError> {
-        let own = self.network.users.iter().filter(|user| self.authority(&user.organisation).is_some());
+        let own =
+            self.network.users.iter().filter(|user| self.authority(&user.organisation).is_some());
         own.map(|user| self.write_user(user)).collect()
     }
 
-    pub fn write_node(&self, node: &NetworkNode, at: &str, genesis: &'static str) -> Result<PublicKey, LayoutError> {
+    pub fn write_node(
+        &self,
+        node: &NetworkNode,
+        at: &str,
+        genesis: &'static str,
+    ) -> Result<PublicKey, LayoutError> {
         let config = NodeConfig::new(node, genesis);
         self.staging.private_directory(&format!("{at}/{}", config.data_dir))?;
-        // Without a vote log, a node does not vote, because it cannot know whether it did so before.
+        // Without a vote log, a node does not vote, because it cannot know whether it did so
+        // before.
         for (file, nothing_signed) in vote_log::of_a_new_node()? {
             self.staging.private(&format!("{at}/{}/{file}", config.data_dir), &nothing_signed)?;
         }
-        let head =
-            "# Paths are relative to this file. All keys, defaults and bounds: node/docs/reference/settings.md.\n";
-        let end = if self.network.administrators == Administrators::Own { OWN_ADMINISTRATORS } else { "" };
+        let head = "# Paths are relative to this file. All keys, defaults and bounds: \
+                    node/docs/reference/settings.md.\n";
+        let end = if self.network.administrators == Administrators::Own {
+            OWN_ADMINISTRATORS
+        } else {
+            ""
+        };
         let text = [head, &yaml_serde::to_string(&config)?, end].concat();
         self.staging.public(&format!("{at}/{}", minidlt_config::NODE_FILE), text.as_bytes())?;
         let purpose = Purpose::Node { host: &node.host };
@@ -129,7 +141,8 @@ impl Members<'_> {
     fn urls(&self, user: &NetworkUser) -> Vec<String> {
         let nodes = &self.network.nodes;
         let url = |node: &NetworkNode| format!("https://{}", node.at(node.port));
-        let own: Vec<String> = user.gateways.iter().filter_map(|at| nodes.get(*at)).map(url).collect();
+        let own: Vec<String> =
+            user.gateways.iter().filter_map(|at| nodes.get(*at)).map(url).collect();
         if own.is_empty() { nodes.iter().map(url).collect() } else { own }
     }
 
@@ -149,13 +162,14 @@ impl Members<'_> {
             missing: identity.organisation.to_string(),
         };
         // A month apart, so that a forgotten renewal stops one node, and not the network.
-        let place = self
-            .network
-            .nodes
-            .iter()
-            .position(|node| node.name == identity.name && node.organisation == identity.organisation);
+        let place = self.network.nodes.iter().position(|node| {
+            node.name == identity.name && node.organisation == identity.organisation
+        });
         let days = LEAF_DAYS - 30 * (place.unwrap_or(0) % 12) as u16;
-        let issued = self.authority(&identity.organisation).ok_or_else(missing)?.issue_for(identity, purpose, days)?;
+        let issued = self
+            .authority(&identity.organisation)
+            .ok_or_else(missing)?
+            .issue_for(identity, purpose, days)?;
         self.staging.public(&format!("{at}/tls.crt"), &issued.certificate_pem()?)?;
         self.staging.private(&format!("{at}/tls.key"), &issued.key_pem()?)?;
         if let Purpose::User = purpose {

@@ -1,8 +1,8 @@
 //! Lays out a network: all keys, certificates and files with which its nodes and users start.
 //!
-//! Everything is written to a directory beside the target, which is renamed at the end. So a network is there
-//! completely or not at all. SIGINT, SIGTERM and SIGHUP remove this directory, because it holds private keys. If a
-//! SIGKILL leaves it behind, the next run reports it.
+//! Everything is written to a directory beside the target, which is renamed at the end. So a
+//! network is there completely or not at all. SIGINT, SIGTERM and SIGHUP remove this directory,
+//! because it holds private keys. If a SIGKILL leaves it behind, the next run reports it.
 //!
 //! ```text
 //! DIR/genesis.yaml  DIR/ca.crt                        public, the same for everybody

@@ -19,7 +19,8 @@ pub struct Keys {
     pub users: Vec<PublicKey>,
 }
 
-/// Writes `network` to `dir`, which must be empty or not exist. If `stop` is set, it leaves nothing behind.
+/// Writes `network` to `dir`, which must be empty or not exist. If `stop` is set, it leaves nothing
+/// behind.
 pub fn lay_out(network: &Network, dir: &Path, stop: &Stop) -> Result<Genesis, LayoutError> {
     let staging = StagingDirectory::new(dir, stop.clone())?;
     let (organisations, keys) = write_members(network, &network.organisations, false, &staging)?;
@@ -32,7 +33,12 @@ pub fn lay_out(network: &Network, dir: &Path, stop: &Stop) -> Result<Genesis, La
 }
 
 /// Writes the members of an organisation that joins a network, and a copy of the network's genesis.
-pub fn lay_out_joining(network: &Network, genesis: &Genesis, dir: &Path, stop: &Stop) -> Result<Keys, LayoutError> {
+pub fn lay_out_joining(
+    network: &Network,
+    genesis: &Genesis,
+    dir: &Path,
+    stop: &Stop,
+) -> Result<Keys, LayoutError> {
     let staging = StagingDirectory::new(dir, stop.clone())?;
     let (own, keys) = write_members(network, &network.organisations, true, &staging)?;
     staging.public(GENESIS_FILE, &genesis_file(genesis)?)?;
@@ -41,8 +47,8 @@ pub fn lay_out_joining(network: &Network, genesis: &Genesis, dir: &Path, stop: &
     Ok(keys)
 }
 
-/// Makes the CAs of these organisations, and writes all their members in this network. `joins` says that the genesis is
-/// older than the organisations.
+/// Makes the CAs of these organisations, and writes all their members in this network. `joins` says
+/// that the genesis is older than the organisations.
 pub fn write_members(
     network: &Network,
     organisations: &[Name],

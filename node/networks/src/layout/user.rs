@@ -1,5 +1,5 @@
-//! The directory of a user who is enrolled later: its signing key, and the addresses of the network's nodes.
-//! `minidlt renew` issues its certificate.
+//! The directory of a user who is enrolled later: its signing key, and the addresses of the
+//! network's nodes. `minidlt renew` issues its certificate.
 
 use std::{
     fs,
@@ -19,8 +19,9 @@ use super::{
     members::user_file,
 };
 
-/// Writes the directory to `dir`, which must be empty or not exist. The user trusts what `admin` trusts, and gets a key
-/// of the same kind, unless it has this one in a token. Returns the user's public key.
+/// Writes the directory to `dir`, which must be empty or not exist. The user trusts what `admin`
+/// trusts, and gets a key of the same kind, unless it has this one in a token. Returns the user's
+/// public key.
 pub fn lay_out_user(
     dir: &Path,
     mut file: UserFile,
@@ -31,7 +32,8 @@ pub fn lay_out_user(
     file.genesis = share(&admin.genesis_path, Path::new(GENESIS_FILE), GENESIS_FILE, &staging)?;
     file.host = Some(admin.home().clone()).filter(|host| *host != admin.identity.organisation);
     let own_ca = ca_of(&admin.identity.organisation);
-    let shared = |ca: &Path| if ca.ends_with(&own_ca) { own_ca.as_path() } else { Path::new(CA_FILE) };
+    let shared =
+        |ca: &Path| if ca.ends_with(&own_ca) { own_ca.as_path() } else { Path::new(CA_FILE) };
     file.ca = admin.ca.as_deref().map(|ca| share(ca, shared(ca), CA_FILE, &staging)).transpose()?;
     let public_key = match in_token {
         Some(key) => key,
@@ -51,12 +53,19 @@ pub fn lay_out_user(
     Ok(public_key)
 }
 
-/// Users in a network's directory share its files. Elsewhere the user gets a copy, so that its directory can be moved.
-/// Returns the path for the user's file.
-fn share(file: &Path, in_network: &Path, name: &str, staging: &StagingDirectory) -> Result<PathBuf, LayoutError> {
+/// Users in a network's directory share its files. Elsewhere the user gets a copy, so that its
+/// directory can be moved. Returns the path for the user's file.
+fn share(
+    file: &Path,
+    in_network: &Path,
+    name: &str,
+    staging: &StagingDirectory,
+) -> Result<PathBuf, LayoutError> {
     let io = |error| LayoutError::Io { path: file.to_owned(), error };
     let shared = Path::new("../..").join(in_network);
-    if fs::canonicalize(staging.at().join(&shared)).ok() == Some(fs::canonicalize(file).map_err(io)?) {
+    if fs::canonicalize(staging.at().join(&shared)).ok()
+        == Some(fs::canonicalize(file).map_err(io)?)
+    {
         return Ok(shared);
     }
     staging.public(name, &fs::read(file).map_err(io)?)?;

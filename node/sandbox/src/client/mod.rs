@@ -1,5 +1,5 @@
-//! A front end of the client core, as the libraries for Python and TypeScript are. The core runs whole tasks, and this
-//! answers its requests: see its README.
+//! A front end of the client core, as the libraries for Python and TypeScript are. The core runs
+//! whole tasks, and this answers its requests: see its README.
 
 mod records;
 mod routes;
@@ -41,8 +41,15 @@ impl<'a> Client<'a> {
     pub fn run(&mut self, task: &Value, mut sheet: Value, rows: &Value) -> Result<Value> {
         sheet["author"] = json!(self.user);
         let seed = self.network.next_seed();
-        let start = json!({"task": task, "sheet": sheet, "rows": rows, "seed": seed, "now": self.network.now.millis()});
-        let mut perform = |calls| Ok(Replies { replies: self.perform(calls)?, now: self.network.now });
+        let start = json!({
+            "task": task,
+            "sheet": sheet,
+            "rows": rows,
+            "seed": seed,
+            "now": self.network.now.millis(),
+        });
+        let mut perform =
+            |calls| Ok(Replies { replies: self.perform(calls)?, now: self.network.now });
         run_task(start, &mut perform)?.into_report()
     }
 
@@ -66,7 +73,9 @@ impl<'a> Client<'a> {
 
     fn begin(&mut self, call: Call) -> Result<Answer> {
         match call {
-            Call::Http { path, body } => routes::answer(self.network, &self.user, &path, body).map(Answer::Text),
+            Call::Http { path, body } => {
+                routes::answer(self.network, &self.user, &path, body).map(Answer::Text)
+            }
             Call::Submit(draft) => {
                 let submission = self.network.sign(&self.user, draft)?;
                 self.network.submit(&submission)?;
@@ -83,7 +92,11 @@ impl<'a> Client<'a> {
             Call::Sign { proposal } => {
                 self.network.approve(&proposal, &self.user)?;
                 let is_submitted = self.network.mempool.get(&proposal).is_some();
-                Ok(if is_submitted { Answer::AfterCommit(proposal) } else { Answer::Text(proposal.to_string()) })
+                Ok(if is_submitted {
+                    Answer::AfterCommit(proposal)
+                } else {
+                    Answer::Text(proposal.to_string())
+                })
             }
             Call::Pause(millis) => {
                 self.network.now = self.network.now.plus_millis(millis);
@@ -93,8 +106,10 @@ impl<'a> Client<'a> {
     }
 
     fn finish(&self, answer: Result<Answer>) -> Result<Reply> {
-        let is_committed =
-            matches!(&answer, Ok(Answer::AfterCommit(id)) if self.network.chain.transaction(id).is_some());
+        let is_committed = matches!(
+            &answer,
+            Ok(Answer::AfterCommit(id)) if self.network.chain.transaction(id).is_some()
+        );
         let text = answer.and_then(|answer| match answer {
             Answer::Text(text) => Ok(text),
             Answer::AfterCommit(id) => self.network.result_of(&id).map(|()| id.to_string()),

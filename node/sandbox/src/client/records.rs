@@ -26,19 +26,39 @@ pub(super) struct Selection {
     pub with_cancelled: bool,
 }
 
-pub(super) fn list(network: &Network, member: &Name, name: &Name, selection: &Selection) -> Result<Value> {
+pub(super) fn list(
+    network: &Network,
+    member: &Name,
+    name: &Name,
+    selection: &Selection,
+) -> Result<Value> {
     let Selection { with_private, with_cancelled, .. } = *selection;
     let (record_type, _) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
-    let parse = |text: &String| text.parse::<Condition>().map_err(|error| Error::refusal("bad-request", error));
+    let parse = |text: &String| {
+        text.parse::<Condition>().map_err(|error| Error::refusal("bad-request", error))
+    };
     let mut conditions = selection.conditions.iter().map(parse).collect::<Result<Vec<_>>>()?;
     apply_formats(&mut conditions, &Formats::of_type(record_type));
-    let is_listed = |standing| standing == Standing::Active || (with_cancelled && standing == Standing::Cancelled);
+    let is_listed = |standing| {
+        standing == Standing::Active || (with_cancelled && standing == Standing::Cancelled)
+    };
     let mut records = Vec::new();
-    let gaps = with_private.then_some(network.node_of(member)?).map(|node| node.vault.view(member).gaps(name));
+    let gaps = with_private
+        .then_some(network.node_of(member)?)
+        .map(|node| node.vault.view(member).gaps(name));
     network.read_records(member, |view| {
         for id in keys(network, member, name)? {
-            records.extend(view.public().namesakes(&id)?.into_iter().map(|(id, revision)| Record::new(id, revision)));
-            for held in view.namesakes(&id)?.iter().filter(|held| with_private && is_listed(held.last.standing)) {
+            records.extend(
+                view.public()
+                    .namesakes(&id)?
+                    .into_iter()
+                    .map(|(id, revision)| Record::new(id, revision)),
+            );
+            for held in view
+                .namesakes(&id)?
+                .iter()
+                .filter(|held| with_private && is_listed(held.last.standing))
+            {
                 match view.latest(held) {
                     // It is among the gaps.
                     Err(HoldingsError::Refused(_)) => {}
@@ -48,7 +68,9 @@ pub(super) fn list(network: &Network, member: &Name, name: &Name, selection: &Se
         }
         Ok(())
     })?;
-    records.retain(|record| (with_cancelled || !record.cancelled) && meets(&conditions, &record.content));
+    records.retain(|record| {
+        (with_cancelled || !record.cancelled) && meets(&conditions, &record.content)
+    });
     Ok(json!({"records": records, "gaps": gaps.unwrap_or_default()}))
 }
 
@@ -58,14 +80,25 @@ fn keys(network: &Network, member: &Name, name: &Name) -> Result<BTreeSet<Record
     let vault = &network.node_of(member)?.vault;
     let mut ids = Vec::new();
     for transaction in network.chain.blocks.iter().flat_map(|block| &block.transactions) {
-        if transaction.effect.edits().is_some_and(|edits| edits.0.iter().any(|(edited, _)| edited == name)) {
+        if transaction
+            .effect
+            .edits()
+            .is_some_and(|edits| edits.0.iter().any(|(edited, _)| edited == name))
+        {
             let operation = transaction.body()?.operation;
             let edits = operation.edits().iter().filter(|edit| edit.record_type == *name);
             ids.extend(edits.map(|edit| edit.id(rules, member)));
         }
-        let private = transaction.private_ids().filter(|(_, private)| private.record_type.as_ref() == Some(name));
-        let contents = private.filter_map(|(record, private)| vault.get(&ContentId { record, root: private.root }));
-        ids.extend(contents.map(|content| Edit::create(name.clone(), content.record.clone()).id(rules, member)));
+        let private = transaction
+            .private_ids()
+            .filter(|(_, private)| private.record_type.as_ref() == Some(name));
+        let contents = private
+            .filter_map(|(record, private)| vault.get(&ContentId { record, root: private.root }));
+        ids.extend(
+            contents.map(|content| {
+                Edit::create(name.clone(), content.record.clone()).id(rules, member)
+            }),
+        );
     }
     Ok(ids.into_iter().flatten().map(|id| RecordId { owner: None, ..id }).collect())
 }

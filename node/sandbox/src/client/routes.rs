@@ -1,4 +1,5 @@
-//! The routes of the API that the client core asks, with the members that it reads. Each list has one page.
+//! The routes of the API that the client core asks, with the members that it reads. Each list has
+//! one page.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
@@ -28,7 +29,8 @@ struct Query<'a>(&'a str);
 
 impl Query<'_> {
     fn all(&self, name: &str) -> Vec<String> {
-        let values = self.0.split('&').filter_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
+        let values =
+            self.0.split('&').filter_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
         values.map(|value| percent_decode_str(value).decode_utf8_lossy().into()).collect()
     }
 
@@ -37,7 +39,12 @@ impl Query<'_> {
     }
 }
 
-pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body: Option<String>) -> Result<String> {
+pub(super) fn answer(
+    network: &mut Network,
+    user: &Identity,
+    target: &str,
+    body: Option<String>,
+) -> Result<String> {
     let member = &user.organisation;
     network.node_of(member)?;
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
@@ -49,19 +56,28 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
         ["record-types"] => {
             let types = registry.record_types.iter().map(|(name, found)| {
                 json!({
-                    "name": name, "keyed": found.keyed, "versions": TypeVersions::of(name, &registry),
+                    "name": name,
+                    "keyed": found.keyed,
+                    "versions": TypeVersions::of(name, &registry),
                     "checks": found.checks, "computed": registry.computed_fields(name),
                 })
             });
             json!({"record_types": Value::from_iter(types)})
         }
-        ["record-types", name] => json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?}),
+        ["record-types", name] => {
+            json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?})
+        }
         ["record-types", name, "versions", number] => {
-            json!(registry.type_version(&named(name)?, number.parse().map_err(Error::fault)?).ok_or_else(not_found)?)
+            json!(
+                registry
+                    .type_version(&named(name)?, number.parse().map_err(Error::fault)?)
+                    .ok_or_else(not_found)?
+            )
         }
         ["record-types", name, "compare"] => {
             let rows = serde_json::from_str(&body.unwrap_or_default()).map_err(Error::fault)?;
-            let version = query.get("version").map(|text| text.parse()).transpose().map_err(Error::fault)?;
+            let version =
+                query.get("version").map(|text| text.parse()).transpose().map_err(Error::fault)?;
             json!(network.compare(user, &named(name)?, rows, version, Cover::Previewed)?)
         }
         ["records", name] => {
@@ -74,9 +90,15 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
         }
         ["books"] => {
             let books = registry.books.iter();
-            let books = books.map(
-                |(name, book)| json!({"name": name, "keeper": book.keeper, "assets": book.assets, "issue": book.issue, "authority": book.authority()}),
-            );
+            let books = books.map(|(name, book)| {
+                json!({
+                    "name": name,
+                    "keeper": book.keeper,
+                    "assets": book.assets,
+                    "issue": book.issue,
+                    "authority": book.authority(),
+                })
+            });
             json!({"books": Value::from_iter(books)})
         }
         ["books", name, "balances"] => balances(network, member, &named(name)?, &query)?,
@@ -86,7 +108,11 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
                 network.review_inbox()?;
             }
             let entry = id.parse().ok().and_then(|id| network.inbox.get(&id));
-            proposal(network, user, entry.filter(|entry| entry.proposal.is_for(member)).ok_or_else(not_found)?)?
+            proposal(
+                network,
+                user,
+                entry.filter(|entry| entry.proposal.is_for(member)).ok_or_else(not_found)?,
+            )?
         }
         _ => return Err(Error::fault(format!("the sandbox has no route {path}"))),
     };
@@ -96,9 +122,12 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
 fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) -> Result<Value> {
     let account = query.get("outstanding").map(|_| OUTSTANDING.into()).or(query.get("account"));
     let definition = network.chain.registry.books.get(book);
-    let definition = definition.ok_or_else(|| Error::refusal("not-found", format!("there is no book '{book}'")))?;
+    let definition = definition
+        .ok_or_else(|| Error::refusal("not-found", format!("there is no book '{book}'")))?;
     let day = query.get("value_date").map(|text| text.parse()).transpose().map_err(Error::fault)?;
-    let value_date = day.map(|day| DayEnd::read(&*network.chain.state, book, day, Moment::LATEST)).transpose()?;
+    let value_date = day
+        .map(|day| DayEnd::read(&*network.chain.state, book, day, Moment::LATEST))
+        .transpose()?;
     let page = |reader: &dyn StateReader, view: BookView| {
         let mut list = BalanceList::new(reader, Moment::LATEST, book, definition);
         list.account = account.as_deref();
@@ -106,14 +135,18 @@ fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) ->
         list.value_date = value_date;
         let all = list.page(None, PageLimits::new(MAX_BALANCES, MAX_BALANCES, usize::MAX))?.rows;
         let shown = all.into_iter().filter(|row| view.has(&row.id));
-        let shown = Vec::from_iter(shown.map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls)));
+        let shown = Vec::from_iter(
+            shown.map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls)),
+        );
         Ok(json!({"balances": shown, "accounts_of": (view != BookView::Whole).then_some(member)}))
     };
     let chain = &network.chain;
     if definition.keeper.is_none() {
         return page(&*chain.state, BookView::Whole);
     }
-    network.node_of(member)?.bookkeeping(chain, |books| page(books.books, books.view_for(member, book)?))
+    network
+        .node_of(member)?
+        .bookkeeping(chain, |books| page(books.books, books.view_for(member, book)?))
 }
 
 fn proposals(network: &mut Network, user: &Identity, folder: Option<&str>) -> Result<Value> {
@@ -122,14 +155,16 @@ fn proposals(network: &mut Network, user: &Identity, folder: Option<&str>) -> Re
         None => entry.proposal.is_for(&user.organisation),
         Some(folder) => folder == "yours" && entry.proposal.transaction().author == *user,
     };
-    let listed = network.inbox.values().filter(is_listed).map(|entry| proposal(network, user, entry));
+    let listed =
+        network.inbox.values().filter(is_listed).map(|entry| proposal(network, user, entry));
     Ok(json!({"proposals": listed.collect::<Result<Value>>()?}))
 }
 
 fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Value> {
     let transaction = entry.proposal.transaction();
     let (signed, body) = open(transaction.bytes.as_slice())?;
-    let conflict = transaction.conflict(&*network.chain.state, &network.chain.registry, network.now)?;
+    let conflict =
+        transaction.conflict(&*network.chain.state, &network.chain.registry, network.now)?;
     let refusal = transaction.check_change(&network.chain.registry, network.now).err().or(conflict);
     let endorsements = signed.endorsements.iter().map(|Endorsement { endorser, signature }| {
         json!({"endorser": endorser, "signature": STANDARD.encode(signature.as_bytes())})

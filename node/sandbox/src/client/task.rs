@@ -1,4 +1,5 @@
-//! Runs a task of the client core to its end. The caller performs its requests: see the core's README.
+//! Runs a task of the client core to its end. The caller performs its requests: see the core's
+//! README.
 
 use std::collections::BTreeMap;
 
@@ -73,20 +74,31 @@ struct Request {
 }
 
 /// `start` is the core's question of that name.
-pub fn run_task(start: Value, perform: &mut dyn FnMut(Vec<Call>) -> Result<Replies>) -> Result<TaskResult> {
-    let start: Start = serde_json::from_value(start).map_err(|error| Error::refusal("bad-request", error))?;
+pub fn run_task(
+    start: Value,
+    perform: &mut dyn FnMut(Vec<Call>) -> Result<Replies>,
+) -> Result<TaskResult> {
+    let start: Start =
+        serde_json::from_value(start).map_err(|error| Error::refusal("bad-request", error))?;
     let mut machine = start.machine();
     let mut refusals = BTreeMap::new();
     let mut step = meter::within(Stage::Client, || machine.step());
     loop {
         let requests = match serde_json::from_value(step).map_err(Error::fault)? {
-            Step { done: Some(report), .. } => return Ok(TaskResult { report: Ok(report), refusals }),
-            Step { failed: Some(failure), .. } => return Ok(TaskResult { report: Err(failure), refusals }),
-            Step { requests, .. } if requests.is_empty() => return Err(Error::fault("a task waits for nothing")),
+            Step { done: Some(report), .. } => {
+                return Ok(TaskResult { report: Ok(report), refusals });
+            }
+            Step { failed: Some(failure), .. } => {
+                return Ok(TaskResult { report: Err(failure), refusals });
+            }
+            Step { requests, .. } if requests.is_empty() => {
+                return Err(Error::fault("a task waits for nothing"));
+            }
             Step { requests, .. } => requests,
         };
         let ids = Vec::from_iter(requests.iter().map(|request| request.id));
-        let Replies { replies, now } = perform(requests.into_iter().map(|request| request.call).collect())?;
+        let Replies { replies, now } =
+            perform(requests.into_iter().map(|request| request.call).collect())?;
         let mut messages = Vec::new();
         for (id, reply) in ids.into_iter().zip(replies) {
             messages.push(reply.message(id));
@@ -94,7 +106,8 @@ pub fn run_task(start: Value, perform: &mut dyn FnMut(Vec<Call>) -> Result<Repli
                 refusals.insert(id, objection);
             }
         }
-        let replies = serde_json::from_value(json!({"replies": messages, "now": now})).map_err(Error::fault)?;
+        let replies = serde_json::from_value(json!({"replies": messages, "now": now}))
+            .map_err(Error::fault)?;
         step = meter::within(Stage::Client, || machine.resume(replies));
     }
 }
@@ -103,8 +116,12 @@ impl Reply {
     fn message(&self, id: u64) -> Value {
         match self {
             Self::Text(text) => json!({"id": id, "ok": text}),
-            Self::Failure(objection) if objection.kind != REFUSED_BY_KEEPER => json!({"id": id, "error": FAILED}),
-            Self::Refusal(objection) | Self::Failure(objection) => json!({"id": id, "error": objection.kind}),
+            Self::Failure(objection) if objection.kind != REFUSED_BY_KEEPER => {
+                json!({"id": id, "error": FAILED})
+            }
+            Self::Refusal(objection) | Self::Failure(objection) => {
+                json!({"id": id, "error": objection.kind})
+            }
         }
     }
 }
@@ -121,11 +138,14 @@ impl TaskResult {
             Ok(report) => return Ok(report),
             Err(ref failure) => failure,
         };
-        let stated = || Objection::deserialize(failure.get("refused").unwrap_or(&failure["rows"][0])).ok();
+        let stated =
+            || Objection::deserialize(failure.get("refused").unwrap_or(&failure["rows"][0])).ok();
         Err(match (self.refusal_of(failure).cloned().or_else(stated), failure["usage"].as_str()) {
             (Some(objection), _) => Error::Refusal(objection),
             (None, Some(usage)) => Error::refusal("bad-request", usage),
-            (None, None) => Error::fault(format!("the client does not trust its answer: {failure}")),
+            (None, None) => {
+                Error::fault(format!("the client does not trust its answer: {failure}"))
+            }
         })
     }
 }
@@ -148,7 +168,10 @@ impl EncodedDraft {
     fn decode(&self) -> Result<Draft> {
         let contents = self.content.as_deref().map(decode::<PrivateContents>).transpose()?;
         let operation: Operation = decode(&self.operation)?;
-        Ok(Draft { contents: contents.map(|contents| contents.0).unwrap_or_default(), ..operation.into() })
+        Ok(Draft {
+            contents: contents.map(|contents| contents.0).unwrap_or_default(),
+            ..operation.into()
+        })
     }
 }
 

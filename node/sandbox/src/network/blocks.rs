@@ -21,15 +21,22 @@ impl Network {
             self.mempool.expire(self.now);
             self.decide_all()?;
             let registry = &self.chain.registry;
-            let due = registry.agreed_rules().filter(|agreed| agreed.from <= self.chain.head.height.next());
-            let new_rules = due.map(|agreed| agreed.version).filter(|version| *version <= RulesVersion::LATEST).max();
+            let due = registry
+                .agreed_rules()
+                .filter(|agreed| agreed.from <= self.chain.head.height.next());
+            let new_rules = due
+                .map(|agreed| agreed.version)
+                .filter(|version| *version <= RulesVersion::LATEST)
+                .max();
             let transactions = self.mempool.pick(BlockBudget::UNLIMITED, self.now, registry);
             let committed = match new_rules.filter(|_| self.has_all_validators()) {
                 Some(rules) => self.commit_block(vec![], rules),
                 None if transactions.is_empty() => return Ok(()),
                 None => self.commit_block(transactions, registry.rules),
             };
-            committed.map_err(|error| Error::fault(format!("the block of an honest proposer: {error}")))?;
+            committed.map_err(|error| {
+                Error::fault(format!("the block of an honest proposer: {error}"))
+            })?;
         }
     }
 
@@ -41,7 +48,11 @@ impl Network {
     }
 
     /// Commits exactly this block, unless honest validators refuse it.
-    pub fn commit_block(&mut self, transactions: Vec<SharedTransaction>, rules: RulesVersion) -> Result<()> {
+    pub fn commit_block(
+        &mut self,
+        transactions: Vec<SharedTransaction>,
+        rules: RulesVersion,
+    ) -> Result<()> {
         let before = self.chain.registry.clone();
         self.chain.append(transactions.clone(), rules, self.now)?;
         self.now = self.now.plus_millis(BLOCK_MILLIS);
@@ -87,7 +98,9 @@ impl Network {
                 let error = result.details().into_iter().next().unwrap_or_default();
                 Err(Error::refusal(&error.code, error.message))
             }
-            None if self.mempool.get(id).is_some() => Err(Error::refusal("pending", "it waits for its keeper")),
+            None if self.mempool.get(id).is_some() => {
+                Err(Error::refusal("pending", "it waits for its keeper"))
+            }
             None => Err(Error::refusal("dropped", "it became invalid before it was committed")),
         }
     }

@@ -50,7 +50,8 @@ impl Network {
         meter::count(|counts| counts.compared_rows += asked.rows.len() as u64);
         let registry = &*self.chain.registry;
         let member = &caller.organisation;
-        let mut node = ServingNode { node: self.node_of(member)?, chain: &self.chain, member, cover };
+        let mut node =
+            ServingNode { node: self.node_of(member)?, chain: &self.chain, member, cover };
         let holders = match &asked.holders[..] {
             [] => vec![],
             others => minidlt_client_core::private::holders(member, others),
@@ -67,7 +68,9 @@ impl Network {
             height,
             now: self.now,
         };
-        if registry.record_types.get(name).is_some_and(|found| found.keyed.is_none()) && !request.asked.cancel {
+        if registry.record_types.get(name).is_some_and(|found| found.keyed.is_none())
+            && !request.asked.cancel
+        {
             return Ok(compare_unkeyed(
                 &request,
                 record_type::active(name, registry).map_err(Refusal::from)?,
@@ -91,7 +94,13 @@ impl Network {
         let node = self.node_of(member)?;
         let contents = node.vault.view(member);
         let holdings = Holdings::new(reader, &contents, member, registry).with_books(node.books());
-        read(&RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] })
+        read(&RecordView {
+            reader,
+            registry,
+            moment: Moment::LATEST,
+            private: Some(&holdings),
+            holders: &[],
+        })
     }
 }
 

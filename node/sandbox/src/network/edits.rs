@@ -51,16 +51,31 @@ impl Network {
     fn draft(&mut self, author: &Identity, changes: &[Change]) -> Result<Draft> {
         match build::<()>(changes, author, &self.next_seed()) {
             Ok((operation, contents)) => Ok(Draft { contents, ..operation.into() }),
-            Err(minidlt_client_core::error::Error::Refused(objection)) => Err(Error::Refusal(objection)),
+            Err(minidlt_client_core::error::Error::Refused(objection)) => {
+                Err(Error::Refusal(objection))
+            }
             Err(other) => Err(Error::fault(format!("{other:?}"))),
         }
     }
 
-    fn commit_secret(&mut self, author: &Identity, record_type: &Name, holders: Vec<Name>) -> Result<()> {
+    fn commit_secret(
+        &mut self,
+        author: &Identity,
+        record_type: &Name,
+        holders: Vec<Name>,
+    ) -> Result<()> {
         let needs = self.chain.registry.secret_needs(record_type, &author.organisation);
-        let private = Some(PrivateFields { keyed: Some(PrivateEdit::Secret), needs, holders, ..Default::default() });
+        let private = Some(PrivateFields {
+            keyed: Some(PrivateEdit::Secret),
+            needs,
+            holders,
+            ..Default::default()
+        });
         let edit = Edit::create(record_type.clone(), Content::from_json(&json!({"secret": true})));
-        let draft = self.draft(author, &[Change::new(0, edit, ComparedRow { private, ..Default::default() })])?;
+        let draft = self.draft(
+            author,
+            &[Change::new(0, edit, ComparedRow { private, ..Default::default() })],
+        )?;
         let submission = self.sign(author, draft)?;
         self.submit(&submission)?;
         self.settle()?;
@@ -73,10 +88,15 @@ impl Network {
 
     fn change(&self, author: &Identity, edit: &RowEdit) -> Result<Change> {
         let fields = BTreeSet::from_iter(edit.fields.keys().cloned());
-        let given = Value::from_iter(edit.fields.clone().into_iter().filter(|(_, value)| !value.is_null()));
+        let given =
+            Value::from_iter(edit.fields.clone().into_iter().filter(|(_, value)| !value.is_null()));
         let content = Content::from_json(&given);
         let asked = Rows {
-            rows: vec![SheetRow { content: content.clone(), revision: None, owner: edit.owner.clone() }],
+            rows: vec![SheetRow {
+                content: content.clone(),
+                revision: None,
+                owner: edit.owner.clone(),
+            }],
             fields: Some(fields.iter().cloned().collect()),
             insist: true,
             cancel: edit.cancels,
@@ -84,17 +104,27 @@ impl Network {
             compute: Some(Compute::Empty),
             ..Rows::default()
         };
-        let verdict = self.compare(author, &edit.record_type, asked, edit.version, Cover::LeftToKeeper)?.rows.remove(0);
+        let verdict = self
+            .compare(author, &edit.record_type, asked, edit.version, Cover::LeftToKeeper)?
+            .rows
+            .remove(0);
         let mut revised = match (&verdict.refusal, &verdict.current) {
             (Some(refusal), _) => return Err(Error::Refusal(refusal.clone())),
             (None, Some(current)) => {
-                let content = merged(Some(&fields), &current.content.to_json().map_err(Error::fault)?, &given);
+                let content = merged(
+                    Some(&fields),
+                    &current.content.to_json().map_err(Error::fault)?,
+                    &given,
+                );
                 replacement(current, (!edit.cancels).then_some(&content))
             }
-            _ if verdict.status == RowStatus::New => Edit::create(edit.record_type.clone(), content),
+            _ if verdict.status == RowStatus::New => {
+                Edit::create(edit.record_type.clone(), content)
+            }
             _ => return Err(Error::refusal("no-change", "it changes nothing")),
         };
-        revised.content = revised.content.map(|content| ComputedValue::apply_all(&verdict.computed, content));
+        revised.content =
+            revised.content.map(|content| ComputedValue::apply_all(&verdict.computed, content));
         Ok(Change::new(0, revised, verdict))
     }
 }

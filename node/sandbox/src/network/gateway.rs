@@ -21,7 +21,8 @@ impl Network {
         let _stage = meter::enter(Stage::Gateway);
         self.submitted.insert(submission.id, (&submission.transaction).into());
         let registry = self.chain.registry.clone();
-        let transaction = without_withdrawn(self.verify(submission)?, &*self.chain.state, &registry)?;
+        let transaction =
+            without_withdrawn(self.verify(submission)?, &*self.chain.state, &registry)?;
         let gateway = self.node_of(&transaction.author.organisation)?;
         transaction.check_change(&registry, self.now)?;
         if gateway.is_honest
@@ -43,7 +44,8 @@ impl Network {
         if self.chain.transaction(&submission.id).is_some() {
             return Err(Refusal::AlreadyCommitted.into());
         }
-        let transaction = Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
+        let transaction =
+            Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
         transaction.check_time(self.now)?;
         transaction.authorise(&self.chain.registry, None)?;
         Ok(transaction.verify(&self.chain.registry)?.into())
@@ -57,20 +59,26 @@ impl Network {
         contents: &[PrivateContent],
     ) -> Result<SharedTransaction> {
         let registry = self.chain.registry.clone();
-        let running =
-            Vec::from_iter(self.nodes.values().filter(|node| node.is_running).map(|node| node.identity.clone()));
+        let running = Vec::from_iter(
+            self.nodes.values().filter(|node| node.is_running).map(|node| node.identity.clone()),
+        );
         let is_running = |peer: &Identity| running.contains(peer);
         let mut collection = Collection::new(transaction);
         loop {
             let peers = match collection.next(&registry, gateway, is_running) {
                 Next::Ask(peers) => peers,
-                Next::Complete(share) if share.is_share() => return self.countersign(gateway, &share),
+                Next::Complete(share) if share.is_share() => {
+                    return self.countersign(gateway, &share);
+                }
                 Next::Complete(endorsed) => return Ok(endorsed),
                 Next::Unsatisfiable(refusal) => {
                     let mut objection = Objection::from(&refusal);
-                    for (at, answer) in collection.said(&registry, is_running, true).into_iter().enumerate() {
+                    for (at, answer) in
+                        collection.said(&registry, is_running, true).into_iter().enumerate()
+                    {
                         let lead = if at == 0 { ". Of those who could endorse it," } else { ";" };
-                        objection.detail += &format!("{lead} {}: {}", answer.peer, answer.reason.reason);
+                        objection.detail +=
+                            &format!("{lead} {}: {}", answer.peer, answer.reason.reason);
                     }
                     return Err(Error::Refusal(objection));
                 }
@@ -88,20 +96,31 @@ impl Network {
     fn countersign(&self, gateway: &Identity, share: &Transaction) -> Result<SharedTransaction> {
         let (mut transaction, _) = open(share.bytes.as_slice()).map_err(Error::fault)?;
         if share.signed_by().all(|signer| signer != gateway) {
-            let signature = self.keyring.of(gateway, &self.chain.registry)?.sign(&share.statement());
+            let signature =
+                self.keyring.of(gateway, &self.chain.registry)?.sign(&share.statement());
             transaction.endorsements.push(Endorsement { endorser: gateway.clone(), signature });
         }
         self.verify(&Submission { id: share.id, transaction, contents: vec![] })
     }
 
-    fn ask(&mut self, peer: &Identity, transaction: &Transaction, contents: &[PrivateContent]) -> Result<Verdict> {
+    fn ask(
+        &mut self,
+        peer: &Identity,
+        transaction: &Transaction,
+        contents: &[PrivateContent],
+    ) -> Result<Verdict> {
         let _stage = meter::enter(Stage::Holder);
-        let node = self.nodes.get_mut(&peer.organisation).ok_or_else(|| Error::fault(format!("there is no {peer}")))?;
+        let node = self
+            .nodes
+            .get_mut(&peer.organisation)
+            .ok_or_else(|| Error::fault(format!("there is no {peer}")))?;
         match node.hold(transaction, contents, &self.chain) {
-            Ok(()) => {
-                Ok(Verdict::Endorsed(self.keyring.of(peer, &self.chain.registry)?.sign(&transaction.statement())))
+            Ok(()) => Ok(Verdict::Endorsed(
+                self.keyring.of(peer, &self.chain.registry)?.sign(&transaction.statement()),
+            )),
+            Err(Error::Refusal(objection)) => {
+                Ok(Verdict::Refused(Reason::new(&objection.kind, &objection.detail)))
             }
-            Err(Error::Refusal(objection)) => Ok(Verdict::Refused(Reason::new(&objection.kind, &objection.detail))),
             Err(fault) => Err(fault),
         }
     }

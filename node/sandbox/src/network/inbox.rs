@@ -1,5 +1,5 @@
-//! The proposals that wait at the nodes for people. All nodes share one list, and holders check a content only when its
-//! transaction is submitted.
+//! The proposals that wait at the nodes for people. All nodes share one list, and holders check a
+//! content only when its transaction is submitted.
 
 use std::sync::Arc;
 
@@ -22,7 +22,8 @@ pub struct InboxEntry {
 impl InboxEntry {
     /// Whether a person sees it, and is asked to sign it.
     pub fn asks(&self, person: &Identity, network: &Network) -> bool {
-        self.proposal.is_for(&person.organisation) && self.proposal.asks(person, &network.chain.registry)
+        self.proposal.is_for(&person.organisation)
+            && self.proposal.asks(person, &network.chain.registry)
     }
 }
 
@@ -44,14 +45,21 @@ impl Network {
     pub fn approve(&mut self, id: &Hash, person: &Identity) -> Result<()> {
         self.node_of(&person.organisation)?;
         let entry = self.inbox.get(id).ok_or_else(|| not_kept(NotKept::Unknown(*id)))?;
-        let signature = self.keyring.of(person, &self.chain.registry)?.sign(&entry.proposal.transaction().statement());
+        let signature = self
+            .keyring
+            .of(person, &self.chain.registry)?
+            .sign(&entry.proposal.transaction().statement());
         self.add_endorsements(id, &[Endorsement { endorser: person.clone(), signature }])
     }
 
     fn add_endorsements(&mut self, id: &Hash, endorsements: &[Endorsement]) -> Result<()> {
         let registry = &self.chain.registry;
         let mut entry = self.inbox.get(id).ok_or_else(|| not_kept(NotKept::Unknown(*id)))?.clone();
-        let standing = entry.proposal.transaction().not_withdrawn(endorsements, &*self.chain.state, registry)?;
+        let standing = entry.proposal.transaction().not_withdrawn(
+            endorsements,
+            &*self.chain.state,
+            registry,
+        )?;
         entry.proposal = self.reviewed(entry.proposal)?.endorsed(&standing, registry)?;
         if let Some(ending) = entry.proposal.ending() {
             self.inbox.remove(id);
@@ -65,7 +73,8 @@ impl Network {
         Ok(())
     }
 
-    /// Brings the list up to date, and drops the proposals that have ended. Call this before reading it.
+    /// Brings the list up to date, and drops the proposals that have ended. Call this before
+    /// reading it.
     pub fn review_inbox(&mut self) -> Result<()> {
         for (id, entry) in std::mem::take(&mut self.inbox) {
             let proposal = self.reviewed(entry.proposal)?;
@@ -92,7 +101,11 @@ impl Network {
         if let Some(waiting) = proposal.waiting()
             && let Some(conflict) = waiting.conflict(state, registry, self.now)?.filter(is_final)
         {
-            return Ok(proposal.ended(Ending::new(Outcome::Failed, self.now, conflict.to_string())));
+            return Ok(proposal.ended(Ending::new(
+                Outcome::Failed,
+                self.now,
+                conflict.to_string(),
+            )));
         }
         Ok(proposal)
     }

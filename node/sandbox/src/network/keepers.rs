@@ -22,22 +22,27 @@ use crate::{
 impl Network {
     pub(super) fn decide_all(&mut self) -> Result<()> {
         let registry = self.chain.registry.clone();
-        let waiting = self.mempool.undecided().filter_map(|transaction| transaction.keeper(&registry));
+        let waiting =
+            self.mempool.undecided().filter_map(|transaction| transaction.keeper(&registry));
         for keeper in BTreeSet::from_iter(waiting) {
             if let Some(draft) = self.draft_decision(keeper)? {
                 let sent = self.send_decision(&self.node_of(keeper)?.identity.clone(), draft);
-                sent.map_err(|error| Error::fault(format!("the decision of an honest keeper: {error}")))?;
+                sent.map_err(|error| {
+                    Error::fault(format!("the decision of an honest keeper: {error}"))
+                })?;
             }
         }
         Ok(())
     }
 
-    /// What an honest keeper would decide if nothing else arrived. So it does not wait for the rest of a group.
+    /// What an honest keeper would decide if nothing else arrived. So it does not wait for the rest
+    /// of a group.
     pub fn draft_decision(&self, keeper: &Name) -> Result<Option<DecisionDraft>> {
         let _stage = meter::enter(Stage::Keeper);
         let Ok(node) = self.node_of(keeper) else { return Ok(None) };
         let waiting = self.mempool.undecided().map(|shared| &***shared);
-        let waiting = Vec::from_iter(waiting.filter(|transaction| transaction.check_time(self.now).is_ok()));
+        let waiting =
+            Vec::from_iter(waiting.filter(|transaction| transaction.check_time(self.now).is_ok()));
         let basis = Basis::read(&*self.chain.state, keeper)?;
         let contents = node.vault.view(keeper);
         let has_passed = |id: &_| node.passed.has(id, &self.chain.registry);
@@ -67,11 +72,13 @@ impl Network {
         DecisionDraft { decision, extracts }: DecisionDraft,
     ) -> Result<Submission> {
         let keeper = &author.organisation;
-        let draft = Draft { contents: extracts, ..Operation::Decide(decision.clone().into()).into() };
+        let draft =
+            Draft { contents: extracts, ..Operation::Decide(decision.clone().into()).into() };
         let submission = self.sign(author, draft)?;
         let _stage = meter::enter(Stage::Keeper);
         if let Some(node) = self.nodes.get_mut(keeper) {
-            for ((record, private), extract) in decision.records(submission.id, keeper).zip(submission.contents.clone())
+            for ((record, private), extract) in
+                decision.records(submission.id, keeper).zip(submission.contents.clone())
             {
                 node.vault.keep(ContentId { record, root: private.root }, extract);
             }

@@ -52,7 +52,10 @@ pub struct Network {
 
 impl Network {
     pub fn new(genesis: Genesis, keyring: Keyring) -> Result<Self> {
-        let nodes = genesis.nodes.iter().map(|node| (node.organisation.clone(), Node::new(node.identity())));
+        let nodes = genesis
+            .nodes
+            .iter()
+            .map(|node| (node.organisation.clone(), Node::new(node.identity())));
         Ok(Self {
             nodes: nodes.collect(),
             now: genesis.created,
@@ -68,8 +71,13 @@ impl Network {
 
     /// The running node that serves an organisation: its own, or its host's.
     pub fn node_of(&self, organisation: &Name) -> Result<&Node> {
-        let node = self.nodes.get(self.chain.registry.host_of(organisation)).filter(|node| node.is_running);
-        node.ok_or_else(|| Error::refusal("not-connected", format!("no node of {organisation} is running")))
+        let node = self
+            .nodes
+            .get(self.chain.registry.host_of(organisation))
+            .filter(|node| node.is_running);
+        node.ok_or_else(|| {
+            Error::refusal("not-connected", format!("no node of {organisation} is running"))
+        })
     }
 
     /// Stands for a random value.
@@ -79,7 +87,9 @@ impl Network {
     }
 
     fn transcribe(&mut self, contents: &[PrivateContent]) {
-        let rooted = contents.iter().filter_map(|content| Some((content.root().ok()?, content.clone().into())));
+        let rooted = contents
+            .iter()
+            .filter_map(|content| Some((content.root().ok()?, content.clone().into())));
         self.transcript.extend(rooted);
     }
 }

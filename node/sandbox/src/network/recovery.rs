@@ -23,13 +23,18 @@ impl Network {
     /// One that suspends these validators. It has no signatures yet.
     pub fn recovery_genesis(&self, without: BTreeSet<Identity>) -> Result<Genesis> {
         let CertifiedHead { header: last, voter_changes, .. } = self.prover().certified_head()?;
-        let end =
-            ChainEnd { head: self.chain.head.clone(), registry: self.chain.registry.clone(), last, voter_changes };
+        let end = ChainEnd {
+            head: self.chain.head.clone(),
+            registry: self.chain.registry.clone(),
+            last,
+            voter_changes,
+        };
         make_recovery_genesis(&self.chain.genesis, end, without, self.now)
             .map_err(|error| Error::refusal("bad-genesis", error))
     }
 
-    /// Restarts all nodes with a recovery genesis. They keep their disks, and forget what waited for a block.
+    /// Restarts all nodes with a recovery genesis. They keep their disks, and forget what waited
+    /// for a block.
     pub fn recover(&mut self, genesis: Genesis) -> Result<()> {
         self.chain.recover(genesis)?;
         self.mempool = Mempool::default();

@@ -6,7 +6,8 @@ use super::Network;
 use crate::{error::Result, node::Node};
 
 impl Network {
-    /// Has each running node follow the chain, fetch what it lacks from the others, and check the keepers.
+    /// Has each running node follow the chain, fetch what it lacks from the others, and check the
+    /// keepers.
     pub fn catch_up(&mut self) -> Result<()> {
         let mut running = Vec::new();
         for (name, node) in self.nodes.iter_mut().filter(|(_, node)| node.is_running) {
@@ -53,8 +54,12 @@ impl Network {
 
     fn fetch_committed(&self, node: &mut Node) -> Result<()> {
         for id in node.vault.lacking() {
-            for source in node.sources(&id, &self.chain)?.iter().filter_map(|name| self.source(name)) {
-                if let Some(content) = source.content_for(&node.identity.organisation, &id.record, &self.chain)? {
+            for source in
+                node.sources(&id, &self.chain)?.iter().filter_map(|name| self.source(name))
+            {
+                if let Some(content) =
+                    source.content_for(&node.identity.organisation, &id.record, &self.chain)?
+                {
                     node.receive(id.record, content, &self.chain)?;
                     break;
                 }
@@ -66,12 +71,18 @@ impl Network {
     /// A keeper gets the contents of waiting transactions from their endorsers and absentees.
     fn fetch_undecided(&self, node: &mut Node) {
         let own = &node.identity.organisation;
-        for transaction in self.mempool.undecided().filter(|waiting| waiting.keeper(&self.chain.registry) == Some(own))
+        for transaction in self
+            .mempool
+            .undecided()
+            .filter(|waiting| waiting.keeper(&self.chain.registry) == Some(own))
         {
             let absent = transaction.absent_hosts(&self.chain.registry);
             for id in transaction.contents_for(own) {
-                let asked = transaction.signed_by().map(|signer| &signer.organisation).chain(&absent);
-                let mut sources = asked.filter_map(|name| self.source(name)).filter(|source| source.sends_contents);
+                let asked =
+                    transaction.signed_by().map(|signer| &signer.organisation).chain(&absent);
+                let mut sources = asked
+                    .filter_map(|name| self.source(name))
+                    .filter(|source| source.sends_contents);
                 if let Some(content) = sources.find_map(|source| source.vault.get(&id)) {
                     node.vault.keep_waiting(id, content.clone(), transaction.expires);
                 }

@@ -41,7 +41,12 @@ impl Network {
         self.sign_with(author, &key, draft)
     }
 
-    pub fn sign_with(&mut self, author: &Identity, key: &PublicKey, mut draft: Draft) -> Result<Submission> {
+    pub fn sign_with(
+        &mut self,
+        author: &Identity,
+        key: &PublicKey,
+        mut draft: Draft,
+    ) -> Result<Submission> {
         self.nonce += 1;
         let body = Body {
             network: self.chain.network,
@@ -61,11 +66,13 @@ impl Network {
     /// Has those of these people sign whom the ledger asks for. Earlier ones are preferred.
     pub fn endorse(&self, submission: &mut Submission, people: &[Identity]) -> Result<()> {
         let registry = &self.chain.registry;
-        let mut transaction = Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
+        let mut transaction =
+            Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
         let mut missing = transaction.missing_signers(registry);
         for person in people {
             let has_role = |role: SignerRole| registry.has_role(person, role);
-            let is_asked = missing.iter().any(|(name, role)| *name == person.organisation && has_role(*role));
+            let is_asked =
+                missing.iter().any(|(name, role)| *name == person.organisation && has_role(*role));
             if is_asked && transaction.signed_by().all(|signer| signer != person) {
                 let signature = self.keyring.of(person, registry)?.sign(&transaction.statement());
                 transaction.endorsements.push(Endorsement { endorser: person.clone(), signature });

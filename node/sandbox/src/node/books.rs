@@ -7,7 +7,9 @@ use std::{
 };
 
 use minidlt_protocol::{
-    bookkeeping::{Advance, AuditStore, BookUpdate, Bookkeeping, CommittedDecision, Course, RegistryHistory},
+    bookkeeping::{
+        Advance, AuditStore, BookUpdate, Bookkeeping, CommittedDecision, Course, RegistryHistory,
+    },
     decision::{DecisionEntry, KeeperEntry},
     private::ContentId,
     registry::Registry,
@@ -64,7 +66,13 @@ impl StateReader for Books {
         Ok(self.rows.get(key).cloned())
     }
 
-    fn range(&self, _: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        _: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         meter::count(|counts| counts.state_reads += 1);
         let rows = self.rows.range(from.to_vec()..to.to_vec()).take(limit);
         Ok(rows.map(|(key, row)| (key.clone(), row.clone())).collect())
@@ -89,8 +97,12 @@ impl Node {
     /// Posts and checks the decisions that are new, or whose contents have arrived.
     pub(crate) fn audit(&mut self, chain: &Chain) -> Result<(), StateError> {
         let _stage = meter::enter(Stage::Audit);
-        for keeper in BTreeSet::from_iter(chain.registry.books.values().flat_map(|book| &book.keeper)) {
-            match self.bookkeeping(chain, |books| books.course(keeper, self.books.followed.contains(keeper)))? {
+        for keeper in
+            BTreeSet::from_iter(chain.registry.books.values().flat_map(|book| &book.keeper))
+        {
+            match self.bookkeeping(chain, |books| {
+                books.course(keeper, self.books.followed.contains(keeper))
+            })? {
                 Course::Ignore => {}
                 Course::Follow => {
                     self.books.followed.insert(keeper.clone());
@@ -114,7 +126,12 @@ impl Node {
         self.books = Books::default();
     }
 
-    fn follow(&mut self, keeper: &Name, chain: &Chain, registries: &mut RegistryHistory) -> Result<(), StateError> {
+    fn follow(
+        &mut self,
+        keeper: &Name,
+        chain: &Chain,
+        registries: &mut RegistryHistory,
+    ) -> Result<(), StateError> {
         let last = KeeperEntry::read(&*chain.state, keeper)?.decisions;
         let mut was_reset = false;
         loop {
@@ -124,10 +141,14 @@ impl Node {
             }
             let committed = self.decision(keeper, number, chain)?;
             let store = NodeStore { node: self, chain };
-            match self.bookkeeping(chain, |books| books.visit_next(&committed, number, &store, registries))? {
+            match self.bookkeeping(chain, |books| {
+                books.visit_next(&committed, number, &store, registries)
+            })? {
                 Advance::Visit(visit) => self.store(visit.update),
                 Advance::Reset(_) if was_reset => {
-                    return Err(StateError(format!("the books of {keeper} are rebuilt without end")));
+                    return Err(StateError(format!(
+                        "the books of {keeper} are rebuilt without end"
+                    )));
                 }
                 Advance::Reset(update) => {
                     was_reset = true;
@@ -138,13 +159,22 @@ impl Node {
     }
 
     /// Visits the open decisions whose contents have arrived.
-    fn sweep(&mut self, keeper: &Name, chain: &Chain, registries: &mut RegistryHistory) -> Result<(), StateError> {
+    fn sweep(
+        &mut self,
+        keeper: &Name,
+        chain: &Chain,
+        registries: &mut RegistryHistory,
+    ) -> Result<(), StateError> {
         let mut last = 0;
         while let Some(number) = self.bookkeeping(chain, |books| books.next_open(keeper, last))? {
             let store = NodeStore { node: self, chain };
-            if self.bookkeeping(chain, |books| books.is_due(keeper, number, &|id| store.is_erased(id)))? {
+            if self.bookkeeping(chain, |books| {
+                books.is_due(keeper, number, &|id| store.is_erased(id))
+            })? {
                 let committed = self.decision(keeper, number, chain)?;
-                let visit = self.bookkeeping(chain, |books| books.inspect(&committed, number, &store, registries))?;
+                let visit = self.bookkeeping(chain, |books| {
+                    books.inspect(&committed, number, &store, registries)
+                })?;
                 self.store(visit.update);
             }
             last = number;
@@ -161,7 +191,8 @@ impl Node {
     ) -> Result<CommittedDecision<'a>, StateError> {
         let entry = DecisionEntry::read(&*chain.state, keeper, number)?;
         let committed = entry.and_then(|entry| committed_decision(entry, chain));
-        let mut committed = committed.ok_or_else(|| StateError(format!("decision {number} of {keeper} is missing")))?;
+        let mut committed = committed
+            .ok_or_else(|| StateError(format!("decision {number} of {keeper} is missing")))?;
         if !self.bookkeeping(chain, |books| books.concerns(committed.decision))? {
             committed.accepted.clear();
         }
@@ -172,7 +203,9 @@ impl Node {
         for (key, value) in update.writes {
             meter::count_written(key.len() + value.as_ref().map_or(0, Vec::len));
             match value {
-                Some(value) => self.books.rows.insert(key.clone(), encode_row(&key, 0, Some(&value))),
+                Some(value) => {
+                    self.books.rows.insert(key.clone(), encode_row(&key, 0, Some(&value)))
+                }
                 None => self.books.rows.remove(&key),
             };
         }
@@ -184,6 +217,7 @@ fn committed_decision(entry: DecisionEntry, chain: &Chain) -> Option<CommittedDe
     let (transaction, _) = chain.transaction(&entry.transaction)?;
     let Effect::Decide(decision) = &transaction.effect else { return None };
     let decided = decision.transactions.iter().filter_map(|id| chain.transaction(id));
-    let accepted = decided.filter(|(_, result)| result.is_ok()).map(|(shared, _)| &***shared).collect();
+    let accepted =
+        decided.filter(|(_, result)| result.is_ok()).map(|(shared, _)| &***shared).collect();
     Some(CommittedDecision { entry, author: &transaction.author, decision, accepted })
 }

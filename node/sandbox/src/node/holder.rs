@@ -23,7 +23,10 @@ impl HolderStore for Node {
         self.vault.view(holder)
     }
 
-    fn check_attachments(&self, content: &PrivateContent) -> std::result::Result<(), PrivateRefused> {
+    fn check_attachments(
+        &self,
+        content: &PrivateContent,
+    ) -> std::result::Result<(), PrivateRefused> {
         check_attachments(content, u64::MAX, self.max_attached_bytes)
     }
 }
@@ -40,7 +43,12 @@ impl Node {
         let author = &transaction.author;
         let Effect::Custody(change) = &transaction.effect else {
             let served = chain.registry.tenants(&self.identity.organisation);
-            self.check(checked_for(&author.organisation, transaction, served), transaction, contents, chain)??;
+            self.check(
+                checked_for(&author.organisation, transaction, served),
+                transaction,
+                contents,
+                chain,
+            )??;
             return Ok(contents.to_vec());
         };
         if self.is_honest {
@@ -63,8 +71,14 @@ impl Node {
         Ok(vec![content.ok_or_else(not_here)?.clone()])
     }
 
-    /// Checks and stores the contents that are meant for this node. Its refusal goes to another node.
-    pub fn hold(&mut self, transaction: &Transaction, contents: &[PrivateContent], chain: &Chain) -> Result<()> {
+    /// Checks and stores the contents that are meant for this node. Its refusal goes to another
+    /// node.
+    pub fn hold(
+        &mut self,
+        transaction: &Transaction,
+        contents: &[PrivateContent],
+        chain: &Chain,
+    ) -> Result<()> {
         let served = chain.registry.tenants(&self.identity.organisation);
         if let Err(refusal) = self.check(served, transaction, contents, chain)? {
             let Reason { kind, reason } = Reason::from(&refusal);
@@ -78,7 +92,10 @@ impl Node {
         for (id, content) in transaction.contents_for(served).into_iter().zip(contents) {
             self.vault.keep_waiting(id, content.clone(), transaction.expires);
             if self.is_honest && self.vault.get(&id).is_none() {
-                return Err(Error::refusal("private-not-held", "the content of the private record is not here"));
+                return Err(Error::refusal(
+                    "private-not-held",
+                    "the content of the private record is not here",
+                ));
             }
         }
         Ok(())
@@ -97,7 +114,8 @@ impl Node {
             Effect::Custody(change) if ids.is_empty() => self.check_purge(change, chain),
             _ if ids.is_empty() => Ok(Ok(())),
             _ => Ok(self.bookkeeping(chain, |books| {
-                ContentCheck { transaction, ids, contents, ledger: &*chain.state, books }.run(holders, self)
+                ContentCheck { transaction, ids, contents, ledger: &*chain.state, books }
+                    .run(holders, self)
             })?),
         }
     }

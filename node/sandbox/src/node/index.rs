@@ -48,14 +48,19 @@ impl Index {
                 self.add(holding.id, recipient, chain)?;
             }
         } else if let InventoryChange::Purge(purge) = change
-            && let Some(purged @ PrivateRecord { keyed: Some(keyed), .. }) = &chain.private_record(&purge.record)?
+            && let Some(purged @ PrivateRecord { keyed: Some(keyed), .. }) =
+                &chain.private_record(&purge.record)?
         {
             self.purged_scopes.extend(Scope::of(purged));
             let mut affected = Vec::new();
             for list in self.known.values_mut().chain([&mut self.awaited]) {
-                affected.extend(list.extract_if(.., |revision| keyed.tag() == Some(&revision.location.tag)));
+                affected.extend(
+                    list.extract_if(.., |revision| keyed.tag() == Some(&revision.location.tag)),
+                );
             }
-            affected.iter().try_for_each(|revision| self.add(revision.id, &revision.organisation, chain))?;
+            affected
+                .iter()
+                .try_for_each(|revision| self.add(revision.id, &revision.organisation, chain))?;
         }
         Ok(())
     }
@@ -66,7 +71,9 @@ impl Index {
         let Some((scope, keyed)) = Scope::of(&private).zip(private.keyed) else { return Ok(()) };
         let table = TagTable::at(&*chain.state, Moment::LATEST);
         if let Some(tag) = keyed.tag()
-            && let Some(entry) = table.get(&scope, Some(tag), keyed.revision())?.filter(|entry| entry.content() == id)
+            && let Some(entry) = table
+                .get(&scope, Some(tag), keyed.revision())?
+                .filter(|entry| entry.content() == id)
             && !table.purges(&scope, tag)?.erases(&private, organisation)
         {
             self.awaited.push(Arc::new(IndexedRevision {
@@ -86,8 +93,10 @@ impl Index {
         contents: &BTreeMap<ContentId, Arc<PrivateContent>>,
         chain: &Chain,
     ) -> Result<(), StateError> {
-        for revision in self.awaited.extract_if(.., |revision| contents.contains_key(&revision.id)) {
-            let edit = Edit::create(revision.record_type.clone(), contents[&revision.id].record.clone());
+        for revision in self.awaited.extract_if(.., |revision| contents.contains_key(&revision.id))
+        {
+            let edit =
+                Edit::create(revision.record_type.clone(), contents[&revision.id].record.clone());
             if let Ok((_, rules)) = keyed_type(&revision.record_type, &chain.registry)
                 && let Ok(record) = edit.id(rules, &revision.location.owner)
             {
@@ -98,12 +107,21 @@ impl Index {
         let as_holder = || self.awaited.iter().filter(|revision| !revision.is_for_reader);
         for revision in as_holder() {
             let IndexedRevision { organisation, record_type, location, .. } = &**revision;
-            let is_awaited =
-                |id: &ContentId| Ok(as_holder().any(|other| other.id == *id && other.organisation == *organisation));
-            match wholly_missing(&*chain.state, organisation, record_type, location.clone(), is_awaited) {
+            let is_awaited = |id: &ContentId| {
+                Ok(as_holder().any(|other| other.id == *id && other.organisation == *organisation))
+            };
+            match wholly_missing(
+                &*chain.state,
+                organisation,
+                record_type,
+                location.clone(),
+                is_awaited,
+            ) {
                 Ok(None) => {}
                 Err(HoldingsError::State(error)) => return Err(error),
-                Ok(Some(_)) | Err(HoldingsError::Refused(_)) => self.unknown_keys.push(revision.clone()),
+                Ok(Some(_)) | Err(HoldingsError::Refused(_)) => {
+                    self.unknown_keys.push(revision.clone())
+                }
             }
         }
         Ok(())

@@ -15,9 +15,15 @@ use crate::{
 
 impl Node {
     /// Its answer to the node of another organisation.
-    pub fn content_for(&self, asker: &Name, record: &Hash, chain: &Chain) -> Result<Option<&PrivateContent>> {
+    pub fn content_for(
+        &self,
+        asker: &Name,
+        record: &Hash,
+        chain: &Chain,
+    ) -> Result<Option<&PrivateContent>> {
         let Some(private) = chain.private_record(record)? else { return Ok(None) };
-        let is_sent = self.sends_contents && self.vault.may_send(record, &private, chain.registry.tenants(asker))?;
+        let is_sent = self.sends_contents
+            && self.vault.may_send(record, &private, chain.registry.tenants(asker))?;
         Ok(self.vault.get(&ContentId { record: *record, root: private.root }).filter(|_| is_sent))
     }
 
@@ -32,11 +38,16 @@ impl Node {
         Ok(())
     }
 
-    /// The organisations whose nodes are asked for a lacking content. It is given up if its member has moved away.
+    /// The organisations whose nodes are asked for a lacking content. It is given up if its member
+    /// has moved away.
     pub(crate) fn sources(&mut self, id: &ContentId, chain: &Chain) -> Result<Vec<Name>> {
         let Some(private) = chain.private_record(&id.record)? else { return Ok(vec![]) };
         let recipients = self.vault.recipients(&id.record, &private)?;
-        if !self.vault.is_wanted(&id.record, &recipients, chain.registry.tenants(&self.identity.organisation))? {
+        if !self.vault.is_wanted(
+            &id.record,
+            &recipients,
+            chain.registry.tenants(&self.identity.organisation),
+        )? {
             self.vault.give_up(id);
             return Ok(vec![]);
         }
@@ -50,7 +61,10 @@ impl Node {
     /// Adds what it holds for those whom it serves to its archive. No purge affects that.
     pub fn archive(&mut self, chain: &Chain) -> Result<()> {
         if !self.is_running {
-            return Err(Error::refusal("not-connected", format!("{} is not running", self.identity)));
+            return Err(Error::refusal(
+                "not-connected",
+                format!("{} is not running", self.identity),
+            ));
         }
         let served = chain.registry.tenants(&self.identity.organisation);
         for id in self.vault.stored() {
@@ -68,17 +82,26 @@ impl Node {
     pub fn restore(&mut self, chain: &Chain, now: Timestamp) -> Result<()> {
         self.wipe();
         self.vault.search(chain, now)?;
-        self.archive.clone().into_iter().try_for_each(|(record, content)| self.receive(record, &content, chain))
+        self.archive
+            .clone()
+            .into_iter()
+            .try_for_each(|(record, content)| self.receive(record, &content, chain))
     }
 
     /// An organisation accepts the loss of a content. It is still fetched.
     pub fn write_off(&mut self, id: &ContentId, organisation: &Name, chain: &Chain) -> Result<()> {
         match chain.private_record(&id.record)? {
-            Some(private) if self.vault.is_lacking(id) && self.vault.gives(&id.record, &private, organisation)? => {
+            Some(private)
+                if self.vault.is_lacking(id)
+                    && self.vault.gives(&id.record, &private, organisation)? =>
+            {
                 self.vault.write_off(id.record, organisation.clone());
                 Ok(())
             }
-            _ => Err(Error::refusal("not-found", format!("{organisation} does not lack {}", id.record))),
+            _ => Err(Error::refusal(
+                "not-found",
+                format!("{organisation} does not lack {}", id.record),
+            )),
         }
     }
 }

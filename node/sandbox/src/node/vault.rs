@@ -1,5 +1,5 @@
-//! A node's private contents. One first waits with its transaction. Once the chain gives it to the node, it is held, or
-//! lacking if it is not here.
+//! A node's private contents. One first waits with its transaction. Once the chain gives it to the
+//! node, it is held, or lacking if it is not here.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -104,7 +104,12 @@ impl Vault {
     }
 
     /// Keeps a content while its transaction can be committed.
-    pub(crate) fn keep_waiting(&mut self, id: ContentId, content: PrivateContent, expires: Timestamp) {
+    pub(crate) fn keep_waiting(
+        &mut self,
+        id: ContentId,
+        content: PrivateContent,
+        expires: Timestamp,
+    ) {
         self.keep(id, content);
         if !self.is_held(&id) {
             let until = self.waiting.entry(id).or_default();
@@ -177,7 +182,11 @@ impl Vault {
             match event {
                 Event::Held { id, .. } if self.purged.contains(&id.record) => {}
                 Event::Held { id, until } => {
-                    let list = if self.contents.contains_key(&id) { &mut self.held } else { &mut self.lacking };
+                    let list = if self.contents.contains_key(&id) {
+                        &mut self.held
+                    } else {
+                        &mut self.lacking
+                    };
                     list.insert(id);
                     self.waiting.remove(&id);
                     self.terms.extend(until.map(|until| (id, until)));

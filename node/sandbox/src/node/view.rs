@@ -27,9 +27,16 @@ impl Vault {
 impl VaultView<'_> {
     /// The revisions of a type that never arrived. A damaged one shows when it is read.
     pub fn gaps(&self, record_type: &Name) -> Gaps {
-        let awaited = self.select(&self.vault.index.awaited, record_type).map(|revision| revision.id.record);
+        let awaited =
+            self.select(&self.vault.index.awaited, record_type).map(|revision| revision.id.record);
         awaited
-            .map(|id| Gap::new(id, Some(record_type.clone()), self.vault.is_written_off(&id, self.organisation)))
+            .map(|id| {
+                Gap::new(
+                    id,
+                    Some(record_type.clone()),
+                    self.vault.is_written_off(&id, self.organisation),
+                )
+            })
             .collect()
     }
 
@@ -38,9 +45,9 @@ impl VaultView<'_> {
         revisions: &'r [Arc<IndexedRevision>],
         record_type: &Name,
     ) -> impl Iterator<Item = &'r Arc<IndexedRevision>> {
-        revisions
-            .iter()
-            .filter(move |revision| revision.organisation == *self.organisation && revision.record_type == *record_type)
+        revisions.iter().filter(move |revision| {
+            revision.organisation == *self.organisation && revision.record_type == *record_type
+        })
     }
 }
 
@@ -59,28 +66,50 @@ impl Contents for VaultView<'_> {
 
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         let Some(revisions) = self.vault.index.known.get(key) else { return Ok(vec![]) };
-        let locations = BTreeSet::from_iter(self.select(revisions, record_type).map(|revision| &revision.location));
+        let locations = BTreeSet::from_iter(
+            self.select(revisions, record_type).map(|revision| &revision.location),
+        );
         Ok(locations.into_iter().cloned().collect())
     }
 
     fn awaits_any(&self, record_type: &Name) -> Result<bool, HoldingsError> {
         let mut awaited = self.select(&self.vault.index.awaited, record_type);
-        Ok(awaited.any(|revision| !self.vault.is_written_off(&revision.id.record, self.organisation)))
+        Ok(awaited
+            .any(|revision| !self.vault.is_written_off(&revision.id.record, self.organisation)))
     }
 
     fn purged_scopes(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
-        Ok(self.vault.index.purged_scopes.iter().filter(|scope| scope.record_type == *record_type).cloned().collect())
+        Ok(self
+            .vault
+            .index
+            .purged_scopes
+            .iter()
+            .filter(|scope| scope.record_type == *record_type)
+            .cloned()
+            .collect())
     }
 
-    fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {
+    fn has_unknown_key(
+        &self,
+        record_type: &Name,
+        owner: Option<&Name>,
+    ) -> Result<bool, HoldingsError> {
         Ok(self.select(&self.vault.index.unknown_keys, record_type).any(|revision| {
             owner.is_none_or(|owner| *owner == revision.location.owner)
                 && !self.vault.is_written_off(&revision.id.record, self.organisation)
         }))
     }
 
-    fn late_revisions(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
-        Ok(self.select(&self.vault.index.awaited, record_type).map(|revision| revision.id).take(limit).collect())
+    fn late_revisions(
+        &self,
+        record_type: &Name,
+        limit: usize,
+    ) -> Result<Vec<ContentId>, HoldingsError> {
+        Ok(self
+            .select(&self.vault.index.awaited, record_type)
+            .map(|revision| revision.id)
+            .take(limit)
+            .collect())
     }
 
     fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {

@@ -46,8 +46,8 @@ pub struct Diff {
 
 /// Set all definitions that differ from a folder's, in one transaction
 ///
-/// Either all of them change or none. Books, types and policies that the folder does not name stay as they are, and so
-/// do members.
+/// Either all of them change or none. Books, types and policies that the folder does not name stay
+/// as they are, and so do members.
 #[derive(Debug, clap::Args)]
 pub struct Apply {
     #[command(flatten)]
@@ -67,7 +67,8 @@ impl Diff {
             let session = self.connect.session()?;
             let (node, _) = session.first_to_sign_for().await?;
             let Some(change) = compare(&self.folder, &session, &node).await? else { return Ok(()) };
-            let count = counted(change.definitions().map_or(1, |set| set.keys().count()), "definition");
+            let count =
+                counted(change.definitions().map_or(1, |set| set.keys().count()), "definition");
             impact::show(&change.operation(), || Ok(session.clone())).await;
             writeln!(
                 say::out(),
@@ -92,14 +93,24 @@ impl Apply {
 }
 
 /// Prints the difference, and returns the change that removes it.
-async fn compare(folder: &Path, session: &Session, node: &NodeClient) -> Result<Option<Change>, Failure> {
+async fn compare(
+    folder: &Path,
+    session: &Session,
+    node: &NodeClient,
+) -> Result<Option<Change>, Failure> {
     let mut mistakes = Mistakes::default();
-    let Some(application) = Application::read(folder, &mut mistakes) else { return Err(report(mistakes)) };
+    let Some(application) = Application::read(folder, &mut mistakes) else {
+        return Err(report(mistakes));
+    };
     let registry = node.registry(session.user.genesis.consensus).await?;
     let plan = application.plan(&registry, &mut mistakes);
     let plan = mistakes.or(Some(plan)).map_err(report)?;
     // Earlier rules and clients know only single changes.
-    let change = if plan.keys().count() > 1 { Some(Change::SetDefinitions(plan)) } else { plan.parts().next() };
+    let change = if plan.keys().count() > 1 {
+        Some(Change::SetDefinitions(plan))
+    } else {
+        plan.parts().next()
+    };
     match &change {
         Some(change) => comparison::show(node, &change.clone().operation()).await?,
         None => writeln!(say::out(), "no changes")?,
@@ -121,7 +132,7 @@ fn check_fit(set: &SetDefinitions, rules: RulesVersion) -> Result<(), ClientErro
         return Ok(());
     }
     Err(ClientError::Usage(format!(
-        "{count} definitions with {bytes} bytes differ, and a transaction takes {MAX_DEFINITIONS} with \
-         {MAX_TRANSACTION_BYTES}; leave some out of network.yaml, and apply those afterwards"
+        "{count} definitions with {bytes} bytes differ, and a transaction takes {MAX_DEFINITIONS} \
+         with {MAX_TRANSACTION_BYTES}; leave some out of network.yaml, and apply those afterwards"
     )))
 }

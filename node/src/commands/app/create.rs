@@ -61,13 +61,20 @@ impl Export {
         for (name, record_type) in &registry.record_types {
             match record_type.standing {
                 MemberStatus::Active => {}
-                MemberStatus::Suspended => {
-                    say::note(format_args!("record type {name} is suspended, which no file says or changes"))
+                MemberStatus::Suspended => say::note(format_args!(
+                    "record type {name} is suspended, which no file says or changes"
+                )),
+                MemberStatus::Revoked => {
+                    say::note(format_args!("record type {name} is revoked, and was left out"))
                 }
-                MemberStatus::Revoked => say::note(format_args!("record type {name} is revoked, and was left out")),
             }
         }
-        Ok(writeln!(say::out(), "wrote {} to {}", counted(files.0.len(), "file"), typed(&self.folder))?)
+        Ok(writeln!(
+            say::out(),
+            "wrote {} to {}",
+            counted(files.0.len(), "file"),
+            typed(&self.folder)
+        )?)
     }
 }
 
@@ -77,7 +84,10 @@ fn write(files: &Files, folder: &Path) -> Result<(), Failure> {
     if fs::read_dir(folder).into_iter().flatten().flatten().any(is_visible) {
         return Err(ClientError::Usage(format!("{shown} is not empty; name a new folder")).into());
     }
-    let unwritable =
-        |error| io::Error::other(format!("{shown} cannot be written: {error}; check the path and its permissions"));
+    let unwritable = |error| {
+        io::Error::other(format!(
+            "{shown} cannot be written: {error}; check the path and its permissions"
+        ))
+    };
     files.write_missing(folder).map_err(unwritable).map_err(Failure::failed)
 }

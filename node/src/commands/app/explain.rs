@@ -14,8 +14,9 @@ use crate::{application::first_registry, failure::Failure, say};
 
 /// List who must sign each action, which checks run, and what moves
 ///
-/// /field stands for the organisation or value in that field of a record. Each such field is taken to name another
-/// party; only a check can ensure that. "alone" marks what needs no person of another party. It needs no network.
+/// /field stands for the organisation or value in that field of a record. Each such field is taken
+/// to name another party; only a check can ensure that. "alone" marks what needs no person of
+/// another party. It needs no network.
 #[derive(Debug, clap::Args)]
 pub struct Explain {
     /// The application's folder
@@ -35,14 +36,20 @@ impl Explain {
         let all = Vec::from_iter(registry.record_types.keys());
         let unknown = |name: &Name| {
             let known = Vec::from_iter(all.iter().map(|name| name.as_str())).join(", ");
-            ClientError::Usage(format!("the folder has no record type {name}; name one of: {known}"))
+            ClientError::Usage(format!(
+                "the folder has no record type {name}; name one of: {known}"
+            ))
         };
         let names = self.record_type.as_ref().map_or(all.clone(), |name| vec![name]);
-        let types = names.into_iter().map(|name| explain::record_type(name, &registry).ok_or_else(|| unknown(name)));
+        let types = names
+            .into_iter()
+            .map(|name| explain::record_type(name, &registry).ok_or_else(|| unknown(name)));
         let types = types.collect::<Result<Vec<_>, _>>()?;
         let mut out = say::out();
         if self.json {
-            return Ok(types.iter().try_for_each(|explanation| writeln!(out, "{}", json!(explanation)))?);
+            return Ok(types
+                .iter()
+                .try_for_each(|explanation| writeln!(out, "{}", json!(explanation)))?);
         }
         explain::books(&registry).iter().try_for_each(|line| writeln!(out, "{line}"))?;
         if types.is_empty() {
@@ -60,7 +67,8 @@ fn print_type(out: &mut impl Write, explanation: &TypeExplanation) -> io::Result
     }
     for case in &explanation.cases {
         let creator = case.creator.iter().map(|creator| format!("{creator} creates it"));
-        let conditions = Vec::from_iter(creator.chain([case.condition.clone()]).filter(|part| !part.is_empty()));
+        let conditions =
+            Vec::from_iter(creator.chain([case.condition.clone()]).filter(|part| !part.is_empty()));
         if !conditions.is_empty() {
             writeln!(out, "  if {}:", conditions.join(", and "))?;
         }
@@ -74,12 +82,14 @@ fn print_action(out: &mut impl Write, action: &Action) -> io::Result<()> {
     if let Some(refusal) = &action.refusal {
         return writeln!(out, "      refused: {refusal}");
     }
-    let signers = if action.signers.is_empty() { "any submitter".into() } else { action.signers.join("; ") };
+    let signers =
+        if action.signers.is_empty() { "any submitter".into() } else { action.signers.join("; ") };
     writeln!(out, "      signs:  {signers}")?;
     if !action.alone.is_empty() {
         writeln!(out, "      alone:  {}", action.alone.join(", or "))?;
     }
-    let conditional = action.conditional_checks.iter().map(|number| format!("{number} if its fields change"));
+    let conditional =
+        action.conditional_checks.iter().map(|number| format!("{number} if its fields change"));
     let checks = Vec::from_iter(action.checks.iter().map(usize::to_string).chain(conditional));
     if !checks.is_empty() {
         writeln!(out, "      checks: {}", checks.join(", "))?;

@@ -10,8 +10,8 @@ use crate::failure::Failure;
 
 /// Test, compare and apply a folder of books and record types
 ///
-/// The folder's network.yaml names its books, record types and policies. Every mistake in them is reported with its
-/// file and line.
+/// The folder's network.yaml names its books, record types and policies. Every mistake in them is
+/// reported with its file and line.
 #[derive(Debug, clap::Args)]
 pub struct AppCommand {
     #[command(subcommand)]

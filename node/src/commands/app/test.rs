@@ -12,8 +12,9 @@ use crate::{application::report, failure::Failure, say};
 
 /// Validate a folder, and run the scenarios in its scenarios/ directory
 ///
-/// Each scenario starts on a new network in memory, with the rules of real nodes. Exits with 2 if a file has a mistake,
-/// and with 1 if a scenario does not pass. The format is described in node/docs/build/scenarios.md.
+/// Each scenario starts on a new network in memory, with the rules of real nodes. Exits with 2 if a
+/// file has a mistake, and with 1 if a scenario does not pass. The format is described in
+/// node/docs/build/scenarios.md.
 #[derive(Debug, clap::Args)]
 pub struct Test {
     /// The application's folder
@@ -37,7 +38,8 @@ pub struct Test {
 }
 
 #[derive(Debug, Error)]
-#[error("{failed} of {} did not pass; `minidlt app explain` shows who must sign each action, and what it moves", counted(*all, "scenario"))]
+#[error("{failed} of {} did not pass; `minidlt app explain` shows who must sign each action, and \
+         what it moves", counted(*all, "scenario"))]
 struct TestFailure {
     failed: usize,
     all: usize,
@@ -50,10 +52,14 @@ impl Test {
             let file = typed(&self.folder.join(SCENARIOS_FOLDER).join("NAME.yaml"));
             return Ok(writeln!(
                 say::out(),
-                "the folder is valid, and has no scenarios; write one as {file}: see node/docs/build/scenarios.md"
+                "the folder is valid, and has no scenarios; write one as {file}: see \
+                 node/docs/build/scenarios.md"
             )?);
         }
-        let mut launcher = self.nodes.then(|| Launcher::new(self.base_port, self.clock_file.clone())).transpose()?;
+        let mut launcher = self
+            .nodes
+            .then(|| Launcher::new(self.base_port, self.clock_file.clone()))
+            .transpose()?;
         let mut failed = 0;
         for scenario in &scenarios {
             failed += usize::from(!self.passes(scenario, launcher.as_mut())?);
@@ -68,19 +74,26 @@ impl Test {
         let known = Vec::from_iter(scenarios.iter().map(|scenario| scenario.name.as_str()));
         if let Some(name) = self.names.iter().find(|name| !known.contains(&name.as_str())) {
             let known = if known.is_empty() { "none".into() } else { known.join(", ") };
-            return Err(ClientError::Usage(format!("there is no scenario '{name}'; there are: {known}")));
+            return Err(ClientError::Usage(format!(
+                "there is no scenario '{name}'; there are: {known}"
+            )));
         }
         scenarios.retain(|scenario| self.names.is_empty() || self.names.contains(&scenario.name));
         Ok(scenarios)
     }
 
-    fn passes(&self, scenario: &Scenario, launcher: Option<&mut Launcher>) -> Result<bool, Failure> {
+    fn passes(
+        &self,
+        scenario: &Scenario,
+        launcher: Option<&mut Launcher>,
+    ) -> Result<bool, Failure> {
         let name = &scenario.name;
         let began = Instant::now();
         let reports = match launcher {
             Some(_) if scenario.start.is_some() && self.clock_file.is_none() => {
                 print(format!(
-                    "{name}: not run: it sets the time, and real nodes have the real clock; run it without --nodes"
+                    "{name}: not run: it sets the time, and real nodes have the real clock; run it \
+                     without --nodes"
                 ))?;
                 return Ok(false);
             }

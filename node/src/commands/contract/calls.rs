@@ -80,7 +80,8 @@ impl Call {
             let usage = |error: ExactError| ClientError::Usage(format!("the arguments: {error}"));
             return exact::parse(given.as_bytes()).map(Some).map_err(usage);
         };
-        let content = |error: ExactError| ClientError::Content { path: path.into(), what: error.to_string() };
+        let content =
+            |error: ExactError| ClientError::Content { path: path.into(), what: error.to_string() };
         exact::parse(&read(path, MAX_ARGUMENTS_TEXT_BYTES)?).map(Some).map_err(content)
     }
 
@@ -91,7 +92,13 @@ impl Call {
         endorsers: &'a Option<String>,
     ) -> CallSimulation<'a> {
         let Self { name: contract, function, .. } = self;
-        CallSimulation { node, contract, function, arguments: arguments.as_ref(), endorsers: endorsers.as_deref() }
+        CallSimulation {
+            node,
+            contract,
+            function,
+            arguments: arguments.as_ref(),
+            endorsers: endorsers.as_deref(),
+        }
     }
 }
 
@@ -100,8 +107,10 @@ impl Query {
         let arguments = self.call.read()?;
         block_on(async {
             let node = self.connect.node().await?;
-            let answer = node.query(&self.call.name, &self.call.function, arguments.as_ref()).await?;
-            // Only JSON can be escaped without a change of its meaning. Tabs and returns stand only between its values.
+            let answer =
+                node.query(&self.call.name, &self.call.function, arguments.as_ref()).await?;
+            // Only JSON can be escaped without a change of its meaning. Tabs and returns stand only
+            // between its values.
             match serde_json::from_str::<IgnoredAny>(&answer.result) {
                 Ok(_) => writeln!(say::lines(), "{}", answer.result.replace(['\t', '\r'], " "))?,
                 Err(_) => say::document(format!("{}\n", answer.result).as_bytes())?,
@@ -123,8 +132,11 @@ impl Invoke {
             let fuel = match fuel {
                 Some(fuel) => fuel,
                 None => {
-                    let Fuel { used, declared } = call.simulation(node, &arguments, &endorsers).fuel().await?;
-                    say::note(format_args!("minidlt: simulated: it uses {used} of fuel; {declared} is declared"));
+                    let Fuel { used, declared } =
+                        call.simulation(node, &arguments, &endorsers).fuel().await?;
+                    say::note(format_args!(
+                        "minidlt: simulated: it uses {used} of fuel; {declared} is declared"
+                    ));
                     declared
                 }
             };
@@ -136,7 +148,8 @@ impl Invoke {
 
     async fn show(&self, arguments: &Option<Value>) -> Result<(), Failure> {
         let node = self.author.connect.node().await?;
-        let simulation = self.call.simulation(&node, arguments, &self.endorsers).run(self.fuel).await?;
+        let simulation =
+            self.call.simulation(&node, arguments, &self.endorsers).run(self.fuel).await?;
         let mut out = say::out();
         lines(&simulation).iter().try_for_each(|line| writeln!(out, "{line}"))?;
         Ok(())
@@ -147,9 +160,18 @@ fn lines(Simulation { result, fuel, writes, refusal, .. }: &Simulation) -> Vec<S
     let mut lines = Vec::new();
     if let ExecutionResult::Returned(returned) = result {
         lines.push(format!("result   {}", one_line(&returned.result)));
-        lines.extend(returned.events.iter().map(|event| format!("event    {}  {}", event.name, one_line(&event.data))));
+        lines.extend(
+            returned
+                .events
+                .iter()
+                .map(|event| format!("event    {}  {}", event.name, one_line(&event.data))),
+        );
     }
-    lines.extend(writes.iter().map(|StateEntry { key, value }| format!("write    {key}  {}", value_text(value))));
+    lines.extend(
+        writes
+            .iter()
+            .map(|StateEntry { key, value }| format!("write    {key}  {}", value_text(value))),
+    );
     lines.push(format!("fuel     {fuel}"));
     lines.extend(refusal.iter().map(|refusal| format!("but      {}", refusal.detail)));
     lines
@@ -163,7 +185,11 @@ mod tests {
 
     fn call(arguments: Option<&str>) -> Call {
         let name = |text: &str| text.parse().unwrap();
-        Call { name: name("keeper"), function: name("keep"), arguments: arguments.map(str::to_owned) }
+        Call {
+            name: name("keeper"),
+            function: name("keep"),
+            arguments: arguments.map(str::to_owned),
+        }
     }
 
     #[test]
@@ -175,19 +201,46 @@ mod tests {
         assert_eq!(call(Some("[1, null]")).read().unwrap(), Some(json!([1, null])));
         let file = format!("@{}", path.display());
         assert_eq!(call(Some(&file)).read().unwrap(), Some(json!({"a": 1})));
-        assert!(call(Some("{")).read().unwrap_err().to_string().starts_with("the arguments: not JSON: "));
-        assert!(call(Some("99999999999999999999")).read().unwrap_err().to_string().contains("does not fit 64 bits"));
+        assert!(
+            call(Some("{"))
+                .read()
+                .unwrap_err()
+                .to_string()
+                .starts_with("the arguments: not JSON: ")
+        );
+        assert!(
+            call(Some("99999999999999999999"))
+                .read()
+                .unwrap_err()
+                .to_string()
+                .contains("does not fit 64 bits")
+        );
         std::fs::write(&path, "{\"a\": 1, \"a\": 2}").unwrap();
-        assert!(call(Some(&file)).read().unwrap_err().to_string().contains("arguments.json: not JSON: "));
+        assert!(
+            call(Some(&file))
+                .read()
+                .unwrap_err()
+                .to_string()
+                .contains("arguments.json: not JSON: ")
+        );
     }
 
     #[test]
     fn simulation_is_shown_line_by_line() {
         let simulation: Simulation = serde_json::from_value(json!({
             "height": 7,
-            "result": {"status": "returned", "result": "{\"n\":1}", "events": [{"name": "kept", "data": "a\nb"}], "fuel": 9},
+            "result": {
+                "status": "returned",
+                "result": "{\"n\":1}",
+                "events": [{"name": "kept", "data": "a\nb"}],
+                "fuel": 9,
+            },
             "fuel": 9,
-            "writes": [{"key": "k", "text": "v"}, {"key": "b", "base64": "/wA="}, {"key": "old", "removed": true}],
+            "writes": [
+                {"key": "k", "text": "v"},
+                {"key": "b", "base64": "/wA="},
+                {"key": "old", "removed": true},
+            ],
             "refusal": {"kind": "policy-not-met", "detail": "missing: admin of Org02"}
         }))
         .unwrap();

@@ -13,8 +13,8 @@ use crate::{change::author::Author, failure::Failure, flags::policy};
 
 /// Deploy a contract
 ///
-/// The contract becomes active immediately if your signature and the endorsements satisfy its policy. Otherwise it must
-/// be approved.
+/// The contract becomes active immediately if your signature and the endorsements satisfy its
+/// policy. Otherwise it must be approved.
 #[derive(Debug, clap::Args)]
 pub struct Deploy {
     #[command(flatten)]
@@ -28,18 +28,20 @@ pub struct Deploy {
     /// A version label of your choice
     #[arg(long, value_name = "VERSION")]
     version: Name,
-    /// Who must sign each call and change, as JSON or a JSON file [default: admins of a majority of organisations]
+    /// Who must sign each call and change, as JSON or a JSON file [default: admins of a majority of
+    /// organisations]
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
-    /// Policy for who may call the contract, as JSON or a JSON file [default: the role contractinvoker]
+    /// Policy for who may call the contract, as JSON or a JSON file [default: the role
+    /// contractinvoker]
     #[arg(long, value_name = "FILE|JSON")]
     invokers: Option<String>,
 }
 
 /// Update a contract
 ///
-/// The update takes effect immediately if your signature and the endorsements satisfy the contract's policy. Otherwise
-/// it must be approved.
+/// The update takes effect immediately if your signature and the endorsements satisfy the
+/// contract's policy. Otherwise it must be approved.
 #[derive(Debug, clap::Args)]
 pub struct Update {
     #[command(flatten)]
@@ -56,7 +58,8 @@ pub struct Update {
     /// The new policy, as JSON or a JSON file [default: the current one]
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
-    /// The new policy for who may call the contract, as JSON or a JSON file [default: the current one]
+    /// The new policy for who may call the contract, as JSON or a JSON file [default: the current
+    /// one]
     #[arg(long, value_name = "FILE|JSON")]
     invokers: Option<String>,
     /// Run the module's migrate function when the update takes effect
@@ -80,7 +83,8 @@ pub struct OfProposal {
     /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// The id of the proposal that you reviewed, shown as 'proposal' by `minidlt contract show NAME`
+    /// The id of the proposal that you reviewed, shown as 'proposal' by
+    /// `minidlt contract show NAME`
     #[arg(value_name = "PROPOSAL")]
     proposal: Hash,
 }
@@ -92,7 +96,14 @@ impl Deploy {
         let policy = parsed(self.policy.as_deref())?.unwrap_or_else(default_policy);
         let invokers = parsed(self.invokers.as_deref())?;
         let in_force = author.asks_others();
-        let deploy = ContractChange::Deploy(contract::Deploy { name, version, module, policy, invokers, in_force });
+        let deploy = ContractChange::Deploy(contract::Deploy {
+            name,
+            version,
+            module,
+            policy,
+            invokers,
+            in_force,
+        });
         author.make(async |_| Ok(deploy))
     }
 }
@@ -101,10 +112,20 @@ impl Update {
     pub fn run(self) -> Result<(), Failure> {
         let Self { author, name, version, migrate, .. } = self;
         let module = self.module.as_deref().map(read_module).transpose()?;
-        let (policy, invokers) = (parsed(self.policy.as_deref())?, parsed(self.invokers.as_deref())?);
+        let (policy, invokers) =
+            (parsed(self.policy.as_deref())?, parsed(self.invokers.as_deref())?);
         let in_force = author.asks_others();
         author.change(EntryKey::Contract(name.clone()), |revision| {
-            let update = contract::Update { name, revision, version, module, policy, invokers, migrate, in_force };
+            let update = contract::Update {
+                name,
+                revision,
+                version,
+                module,
+                policy,
+                invokers,
+                migrate,
+                in_force,
+            };
             ContractChange::Update(update)
         })
     }
@@ -118,7 +139,9 @@ impl OfOne {
 
     pub fn enable(self) -> Result<(), Failure> {
         let Self { author, name } = self;
-        author.change(EntryKey::Contract(name.clone()), |revision| ContractChange::Enable(Enable { name, revision }))
+        author.change(EntryKey::Contract(name.clone()), |revision| {
+            ContractChange::Enable(Enable { name, revision })
+        })
     }
 }
 

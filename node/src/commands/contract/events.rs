@@ -46,7 +46,10 @@ impl EventsOf {
                 && let Ok(None) = node.contract(&self.name).await
             {
                 let node = node.url();
-                say::note(format_args!("minidlt: {node} knows no contract {} yet; waiting for one", self.name));
+                say::note(format_args!(
+                    "minidlt: {node} knows no contract {} yet; waiting for one",
+                    self.name
+                ));
             }
             let awaited = format!("an event of contract {}", self.name);
             let view = View::Contract { name: self.name, event: self.event };
@@ -70,7 +73,11 @@ fn lines(event: &Event) -> Result<Vec<String>, ClientError> {
     let ContractEvents { height, created, events, .. } = event.read()?;
     let time = rfc3339(created.unwrap_or_default());
     let line = |ContractEvent { transaction, author, event, .. }: ContractEvent| {
-        format!("block {height}  {time}  {}  {}  {author}  {transaction}", event.name, one_line(&event.data))
+        format!(
+            "block {height}  {time}  {}  {}  {author}  {transaction}",
+            event.name,
+            one_line(&event.data)
+        )
     };
     Ok(events.into_iter().map(line).collect())
 }
@@ -86,7 +93,8 @@ mod tests {
             r#"{{"height": 7, "created": 951782400000, "contract": "keeper", "events": [{{"transaction": "{id}", "position": 0,
             "author": {{"name": "trader", "organisation": "Org01"}}, "name": "kept", "data": "{{\"n\":\n1}}"}}]}}"#
         );
-        let line = format!("block 7  2000-02-29T00:00:00.000Z  kept  {{\"n\":\\n1}}  trader@Org01  {id}");
+        let line =
+            format!("block 7  2000-02-29T00:00:00.000Z  kept  {{\"n\":\\n1}}  trader@Org01  {id}");
         assert_eq!(lines(&Event { height: Height::new(7), text }).unwrap(), [line]);
     }
 }

@@ -1,4 +1,5 @@
-//! `minidlt contract`: deploys, changes, calls and queries contracts, and shows their state and events.
+//! `minidlt contract`: deploys, changes, calls and queries contracts, and shows their state and
+//! events.
 
 mod calls;
 mod changes;
@@ -29,7 +30,8 @@ enum Action {
     Deploy(Deploy),
     /// Approve and activate a proposed contract or update
     Approve(OfProposal),
-    /// Withdraw a contract or update that your organisation proposed; a new contract's name can then be reused
+    /// Withdraw a contract or update that your organisation proposed; a new contract's name can
+    /// then be reused
     Withdraw(OfProposal),
     #[command(disable_version_flag = true)]
     Update(Update),

@@ -6,7 +6,9 @@ use minidlt_client::block_on;
 use minidlt_protocol::types::{Height, Name};
 use minidlt_wire::{StateEntry, StateQuery};
 
-use crate::{entries::print_history, failure::Failure, flags::connect::ConnectNode, lines::value_text, say};
+use crate::{
+    entries::print_history, failure::Failure, flags::connect::ConnectNode, lines::value_text, say,
+};
 
 /// Show a contract's state, one key per line
 #[derive(Debug, clap::Args)]
@@ -41,13 +43,14 @@ impl State {
     /// All pages are of the same height, however long this takes.
     async fn all(&self) -> Result<(), Failure> {
         let node = self.connect.node().await?;
-        let mut query = StateQuery { height: self.height.map(Height::new), ..StateQuery::default() };
+        let mut query =
+            StateQuery { height: self.height.map(Height::new), ..StateQuery::default() };
         loop {
             let page = node.state_page(&self.name, &query).await?;
             let mut out = say::out();
-            page.entries
-                .iter()
-                .try_for_each(|StateEntry { key, value }| writeln!(out, "{key}  {}", value_text(value)))?;
+            page.entries.iter().try_for_each(|StateEntry { key, value }| {
+                writeln!(out, "{key}  {}", value_text(value))
+            })?;
             match page.next {
                 Some(next) => (query.from, query.height) = (next, Some(page.height)),
                 None => return Ok(()),

@@ -1,4 +1,5 @@
-//! The nodes that this run has started. They end with it, for whatever reason it ends, unless they are left running.
+//! The nodes that this run has started. They end with it, for whatever reason it ends, unless they
+//! are left running.
 
 use std::{
     fs::{File, TryLockError},
@@ -30,23 +31,29 @@ pub struct Cluster {
 const MAX_LINE_BYTES: u64 = 4096;
 
 impl Cluster {
-    /// Starts the nodes of the existing network. Fails if it is not the requested network, or if another run has
-    /// started it or is starting it.
+    /// Starts the nodes of the existing network. Fails if it is not the requested network, or if
+    /// another run has started it or is starting it.
     pub fn start(site: Site, wish: &RequestedNetwork) -> Result<Self, DemoError> {
         let _turn = take_turn(&site)?;
         let running = Process::all(&site.directory);
         if !running.is_empty() {
-            return Err(DemoError::Runs { site, nodes: running.iter().map(Process::name).collect() });
+            return Err(DemoError::Runs {
+                site,
+                nodes: running.iter().map(Process::name).collect(),
+            });
         }
         let places = network::read(&site, wish)?;
         places.iter().try_for_each(Place::check_free)?;
         let mut cluster = Self { site, places, nodes: Vec::new(), left: false };
         for place @ Place { directory, health, .. } in &cluster.places {
-            let sign_in = place.free_for_sign_in(&cluster.places).map(|address| ("MINIDLT_SIGN_IN__ADDRESS", address));
+            let sign_in = place
+                .free_for_sign_in(&cluster.places)
+                .map(|address| ("MINIDLT_SIGN_IN__ADDRESS", address));
             let node = Node::start(None, directory, *health, sign_in, CtrlC::SparesNodes)?;
             let id = node.process.id();
             cluster.nodes.push(node);
-            Process::record(directory, id).map_err(|reason| DemoError::File { path: directory.clone(), reason })?;
+            Process::record(directory, id)
+                .map_err(|reason| DemoError::File { path: directory.clone(), reason })?;
         }
         Ok(cluster)
     }
@@ -68,7 +75,9 @@ impl Cluster {
                 DemoError::NotReady { nodes: late.into_iter().map(Node::name).collect(), log }
             }
         })?;
-        unready.iter().for_each(|(at, why)| note(format_args!("{} is not ready: {why}", self.nodes[*at].name())));
+        unready.iter().for_each(|(at, why)| {
+            note(format_args!("{} is not ready: {why}", self.nodes[*at].name()))
+        });
         Ok(())
     }
 
@@ -102,15 +111,16 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         if !self.left {
-            // Signals are still caught, but nobody handles them here. So a second Ctrl-C leaves no node behind.
+            // Signals are still caught, but nobody handles them here. So a second Ctrl-C leaves no
+            // node behind.
             let running = |node: &Node| Process::known(&node.directory, node.process.id());
             self.site.end(&self.nodes.iter().filter_map(running).collect::<Vec<_>>());
         }
     }
 }
 
-/// Locks the network's directory while its nodes are started. Nodes do not inherit the lock, because the file is closed
-/// when a program is executed.
+/// Locks the network's directory while its nodes are started. Nodes do not inherit the lock,
+/// because the file is closed when a program is executed.
 fn take_turn(site: &Site) -> Result<File, DemoError> {
     let failed = |reason| DemoError::File { path: site.directory.clone(), reason };
     let directory = File::open(&site.directory).map_err(failed)?;
@@ -129,7 +139,8 @@ fn last_words(log: &Path) -> String {
         file.seek(SeekFrom::Start(length.saturating_sub(MAX_LINE_BYTES)))?;
         file.take(MAX_LINE_BYTES).read_to_end(&mut end)
     });
-    let said = read.map_or_else(|error| error.to_string(), |_| String::from_utf8_lossy(&end).into_owned());
+    let said =
+        read.map_or_else(|error| error.to_string(), |_| String::from_utf8_lossy(&end).into_owned());
     let line = said.lines().next_back().unwrap_or_default();
     line.strip_prefix("minidlt: ").unwrap_or(line).to_owned()
 }

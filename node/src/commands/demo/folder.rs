@@ -1,4 +1,5 @@
-//! The application that a demo starts: an example or a user's folder, with the commands that load its sheets.
+//! The application that a demo starts: an example or a user's folder, with the commands that load
+//! its sheets.
 
 use std::{
     env,
@@ -40,7 +41,8 @@ pub enum Folder {
 #[serde(default, deny_unknown_fields)]
 struct Commands {
     run: Vec<[String; 3]>,
-    /// The key of a record that is meant to stay unsettled. A command that lists it may exit with 1.
+    /// The key of a record that is meant to stay unsettled. A command that lists it may exit
+    /// with 1.
     shortfall: Option<String>,
     suggest: Vec<[String; 3]>,
 }
@@ -58,7 +60,11 @@ impl Commands {
 
 impl Folder {
     /// The network, as `minidlt init --network` reads it from the files.
-    pub fn network(&self, consensus: Option<ConsensusMode>, base_port: u16) -> Result<Network, Failure> {
+    pub fn network(
+        &self,
+        consensus: Option<ConsensusMode>,
+        base_port: u16,
+    ) -> Result<Network, Failure> {
         // The network's directory must be empty until it is laid out.
         let temporary = tempfile::tempdir()?;
         let folder = self.unpack(temporary.path())?;
@@ -74,8 +80,10 @@ impl Folder {
         // Its types may be half edited, and an existing network does not need them.
         let temporary = tempfile::tempdir()?;
         let path = self.unpack(temporary.path())?.join(NETWORK_FILE);
-        let own = NetworkFile::parse(&path, &read_file(&path)?)?.members(&path, DEFAULT_BASE_PORT)?;
-        let shares_member = genesis.organisations.iter().any(|member| own.organisations.contains(&member.name));
+        let own =
+            NetworkFile::parse(&path, &read_file(&path)?)?.members(&path, DEFAULT_BASE_PORT)?;
+        let shares_member =
+            genesis.organisations.iter().any(|member| own.organisations.contains(&member.name));
         if genesis.network != own.name || !shares_member {
             return Err(DemoError::OtherExample(site.clone()).into());
         }
@@ -90,7 +98,9 @@ impl Folder {
             Self::Own(path) => return Ok(path.clone()),
         };
         let path = directory.join(&name);
-        examples::files(&name).write_missing(&path).map_err(|reason| DemoError::File { path: path.clone(), reason })?;
+        examples::files(&name)
+            .write_missing(&path)
+            .map_err(|reason| DemoError::File { path: path.clone(), reason })?;
         Ok(path)
     }
 
@@ -102,14 +112,25 @@ impl Folder {
         let (mut reached, mut first_height) = (Height::GENESIS, None);
         for [user, label, arguments] in commands.run {
             let session = Session::open(&users.join(&user), None, &[], say::notices())?;
-            let is_repeated = *first_height.get_or_insert(catch_up(site, &session, reached).await?) > Height::GENESIS;
+            let is_repeated = *first_height.get_or_insert(catch_up(site, &session, reached).await?)
+                > Height::GENESIS;
             let what = format!("{} {label}", session.user.identity);
             match execute(&arguments, &users.join(&user), &files).await? {
-                (Some(0), output) => writeln!(say::out(), "{what}: {}", output.lines().last().unwrap_or_default())?,
-                (Some(1), output) if commands.shortfall.as_ref().is_some_and(|key| output.contains(key)) => {
-                    writeln!(say::lines(), "{what}:\n  {}", output.trim_end().replace('\n', "\n  "))?;
+                (Some(0), output) => {
+                    writeln!(say::out(), "{what}: {}", output.lines().last().unwrap_or_default())?
                 }
-                (Some(2), _) if is_repeated => say::note(format_args!("{what}: skipped; it no longer fits the ledger")),
+                (Some(1), output)
+                    if commands.shortfall.as_ref().is_some_and(|key| output.contains(key)) =>
+                {
+                    writeln!(
+                        say::lines(),
+                        "{what}:\n  {}",
+                        output.trim_end().replace('\n', "\n  ")
+                    )?;
+                }
+                (Some(2), _) if is_repeated => {
+                    say::note(format_args!("{what}: skipped; it no longer fits the ledger"))
+                }
                 (_, output) => {
                     output.lines().for_each(say::note);
                     return Err(DemoError::Command { arguments, user, directory: files }.into());
@@ -119,20 +140,28 @@ impl Folder {
         }
         writeln!(say::out(), "the types and sheets are in {}", files.display())?;
         for [user, label, arguments] in commands.suggest {
-            writeln!(say::out(), "{label}:  minidlt {arguments} --as {}", typed(&users.join(user)))?;
+            writeln!(
+                say::out(),
+                "{label}:  minidlt {arguments} --as {}",
+                typed(&users.join(user))
+            )?;
         }
         Ok(())
     }
 }
 
-/// Waits until the user's node has this block and is connected to the site's others, which private records need.
-/// Returns its height. After a timeout, the next command reports what is missing.
+/// Waits until the user's node has this block and is connected to the site's others, which private
+/// records need. Returns its height. After a timeout, the next command reports what is missing.
 async fn catch_up(site: &Site, session: &Session, height: Height) -> Result<Height, Failure> {
     let began = Instant::now();
     loop {
         let (_, status) = session.first_alive().await?;
-        let mut peers = status.peers.iter().filter(|peer| site.directory.join(peer.identity.name.as_str()).is_dir());
-        let is_ready = status.height >= height && peers.all(|peer| peer.state == PeerState::Connected);
+        let mut peers = status
+            .peers
+            .iter()
+            .filter(|peer| site.directory.join(peer.identity.name.as_str()).is_dir());
+        let is_ready =
+            status.height >= height && peers.all(|peer| peer.state == PeerState::Connected);
         if is_ready || began.elapsed() > READY_WITHIN {
             return Ok(status.height);
         }
@@ -141,9 +170,18 @@ async fn catch_up(site: &Site, session: &Session, height: Height) -> Result<Heig
 }
 
 /// Runs this program. Returns its exit code and all its output.
-async fn execute(arguments: &str, user: &Path, directory: &Path) -> io::Result<(Option<i32>, String)> {
+async fn execute(
+    arguments: &str,
+    user: &Path,
+    directory: &Path,
+) -> io::Result<(Option<i32>, String)> {
     let ((reader, writer), mut command) = (io::pipe()?, Command::new(env::current_exe()?));
-    command.args(arguments.split(' ')).arg("--as").arg(user).current_dir(directory).stdin(Stdio::null());
+    command
+        .args(arguments.split(' '))
+        .arg("--as")
+        .arg(user)
+        .current_dir(directory)
+        .stdin(Stdio::null());
     let mut child = KillOnDrop(command.stdout(writer.try_clone()?).stderr(writer).spawn()?);
     // It holds the pipe open.
     drop(command);

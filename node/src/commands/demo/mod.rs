@@ -1,4 +1,5 @@
-//! `minidlt demo`: runs a whole network on this machine, commits records, and proves one of them by its receipt.
+//! `minidlt demo`: runs a whole network on this machine, commits records, and proves one of them by
+//! its receipt.
 //!
 //! | module | holds |
 //! |---|---|
@@ -9,8 +10,8 @@
 //! | [`trades`] | the sample data |
 //! | [`folder`] | the application: its files and commands |
 //!
-//! Only one run at a time can start a network. It locks the network's directory until all nodes are started. From then
-//! on, another run finds the nodes themselves.
+//! Only one run at a time can start a network. It locks the network's directory until all nodes are
+//! started. From then on, another run finds the nodes themselves.
 
 mod cluster;
 mod error;
@@ -70,21 +71,21 @@ use crate::{
 
 /// Run a local network with sample data
 ///
-/// Creates a network, or reuses the one in --dir with its existing nodes, consensus mode and ports. Each run submits
-/// the records again, as trader or else the first user allowed to, and saves one receipt as DIR/receipt.json. Runs
-/// until Ctrl-C, then exits with 1 if any records were not committed. To run a second network, use a different --dir
-/// and --base-port.
+/// Creates a network, or reuses the one in --dir with its existing nodes, consensus mode and ports.
+/// Each run submits the records again, as trader or else the first user allowed to, and saves one
+/// receipt as DIR/receipt.json. Runs until Ctrl-C, then exits with 1 if any records were not
+/// committed. To run a second network, use a different --dir and --base-port.
 ///
-/// Each node logs to DIR/nodeI/node.log, and its process id is in DIR/nodeI/node.pid. `demo stop` stops only nodes that
-/// demo started, and kills any that are still running after 30 s. If the directory contains only some of the network's
-/// nodes, specify how many.
+/// Each node logs to DIR/nodeI/node.log, and its process id is in DIR/nodeI/node.pid. `demo stop`
+/// stops only nodes that demo started, and kills any that are still running after 30 s. If the
+/// directory contains only some of the network's nodes, specify how many.
 ///
-/// In a source checkout, `node/launch.sh 4` builds the program and runs this command in the directory `network`. It
-/// accepts the same flags, but submits records only with --data.
+/// In a source checkout, `node/launch.sh 4` builds the program and runs this command in the
+/// directory `network`. It accepts the same flags, but submits records only with --data.
 #[derive(Debug, clap::Args)]
 pub struct Demo {
-    /// Number of nodes (1 to 100, one per organisation), or `stop` to stop a detached network [default: 4, or the size
-    /// of the existing network]
+    /// Number of nodes (1 to 100, one per organisation), or `stop` to stop a detached network
+    /// [default: 4, or the size of the existing network]
     #[arg(value_name = "N|stop", value_parser = what)]
     what: Option<What>,
     /// Submit this file instead of the sample trades: .json, .jsonl, .csv, .xlsx or .ods
@@ -139,13 +140,17 @@ fn what(text: &str) -> Result<What, String> {
         return Ok(What::Stop);
     }
     let nodes = text.parse().ok().filter(|nodes| (1..=MAX_VALIDATORS).contains(nodes));
-    nodes.map(What::Nodes).ok_or_else(|| format!("neither a number of nodes from 1 to {MAX_VALIDATORS} nor stop"))
+    nodes
+        .map(What::Nodes)
+        .ok_or_else(|| format!("neither a number of nodes from 1 to {MAX_VALIDATORS} nor stop"))
 }
 
 fn data_file(text: &str) -> Result<PathBuf, String> {
     let path = PathBuf::from(text);
     let format = path.extension().and_then(|extension| Format::of_extension(extension.to_str()?));
-    format.map(|_| path).ok_or_else(|| "its name must end in .json, .jsonl, .csv, .xlsx or .ods".into())
+    format
+        .map(|_| path)
+        .ok_or_else(|| "its name must end in .json, .jsonl, .csv, .xlsx or .ods".into())
 }
 
 /// The name of the input in errors, and its records.
@@ -156,10 +161,14 @@ impl Demo {
         if self.what == Some(What::Stop) {
             return self.stop();
         }
-        // Reading a pipe may take long, so it happens before signals are caught: Ctrl-C must still end it.
+        // Reading a pipe may take long, so it happens before signals are caught: Ctrl-C must still
+        // end it.
         let input = self.input().inspect_err(|error| {
             if let ClientError::Record(RecordError::Unclear { .. }) = error {
-                note("minidlt submit has flags for this: start the network without the file, then submit it");
+                note(
+                    "minidlt submit has flags for this: start the network without the file, then \
+                     submit it",
+                );
             }
         })?;
         block_on(self.run_network(input))
@@ -176,7 +185,8 @@ impl Demo {
 
     fn site(&self) -> Result<Site, DemoError> {
         let command = self.run_by.as_deref().unwrap_or("minidlt demo");
-        Site::new(&self.dir, command).map_err(|reason| DemoError::File { path: self.dir.clone(), reason })
+        Site::new(&self.dir, command)
+            .map_err(|reason| DemoError::File { path: self.dir.clone(), reason })
     }
 
     fn input(&self) -> Result<Option<Input>, ClientError> {
@@ -196,7 +206,11 @@ impl Demo {
             Some(What::Nodes(nodes)) => Some(nodes),
             _ => None,
         };
-        RequestedNetwork { nodes, consensus: self.consensus.map(ConsensusMode::from), base_port: self.base_port }
+        RequestedNetwork {
+            nodes,
+            consensus: self.consensus.map(ConsensusMode::from),
+            base_port: self.base_port,
+        }
     }
 
     async fn run_network(&self, input: Option<Input>) -> Result<(), Failure> {
@@ -216,7 +230,8 @@ impl Demo {
         if is_there() {
             if let Some(folder) = &self.app {
                 note(format_args!(
-                    "the network exists, and keeps its definitions; to change them: minidlt app apply {}",
+                    "the network exists, and keeps its definitions; to change them: minidlt app \
+                     apply {}",
                     typed(folder)
                 ));
             }
@@ -260,9 +275,11 @@ impl Demo {
         }
         let shortfall = match (input, self.folder()) {
             (Some(input), _) => self.submit(&cluster.site, input, interrupts).await?,
-            (None, Some(folder)) if !self.no_data => {
-                interrupts.unless_told(folder.run(&cluster.site)).await?.err().map(Failure::tell_now)
-            }
+            (None, Some(folder)) if !self.no_data => interrupts
+                .unless_told(folder.run(&cluster.site))
+                .await?
+                .err()
+                .map(Failure::tell_now),
             (None, _) => None,
         };
         interrupts.unless_told(print_links(&users)).await?;
@@ -274,8 +291,11 @@ impl Demo {
         }
         if let Some(failure) = &shortfall {
             let code = failure.code();
-            let what =
-                if self.run_by.is_some() { "not all records were committed" } else { "not all steps were completed" };
+            let what = if self.run_by.is_some() {
+                "not all records were committed"
+            } else {
+                "not all steps were completed"
+            };
             note(format_args!("{what} (exit code {code}); the nodes are still running"));
         }
         writeln!(say::out(), "running; Ctrl-C stops all nodes")?;
@@ -308,15 +328,22 @@ impl Demo {
         Ok(())
     }
 
-    /// Submits the records, and proves one that was committed. A failure is reported and returned as `Some`, because
-    /// the nodes run on.
-    async fn submit(&self, site: &Site, input: Input, interrupts: &mut Interrupts) -> Result<Option<Failure>, Failure> {
+    /// Submits the records, and proves one that was committed. A failure is reported and returned
+    /// as `Some`, because the nodes run on.
+    async fn submit(
+        &self,
+        site: &Site,
+        input: Input,
+        interrupts: &mut Interrupts,
+    ) -> Result<Option<Failure>, Failure> {
         if self.run_by.is_none() {
             let columns = "height, hash, transactions, who proposed it, when";
             note(format_args!("submitting {}; each line is a block: {columns}", input.0));
         }
         let outcome = match commit(site, input, interrupts).await {
-            Ok(Some(id)) if self.run_by.is_none() => interrupts.unless_told(prove(site, &id)).await?,
+            Ok(Some(id)) if self.run_by.is_none() => {
+                interrupts.unless_told(prove(site, &id)).await?
+            }
             committed => committed.map(drop),
         };
         match outcome {
@@ -345,12 +372,17 @@ async fn print_links(users: &Users) {
 }
 
 fn submitter(site: &Site) -> Result<Session, Failure> {
-    let directory = Users::of(site)?.submitter.ok_or_else(|| DemoError::NoSubmitter(site.clone()))?;
+    let directory =
+        Users::of(site)?.submitter.ok_or_else(|| DemoError::NoSubmitter(site.clone()))?;
     Ok(Session::open(&directory, None, &[], say::notices())?)
 }
 
 /// Commits all records, and shows each block. Returns the id of one of their transactions.
-async fn commit(site: &Site, (file, records): Input, interrupts: &mut Interrupts) -> Result<Option<Hash>, Failure> {
+async fn commit(
+    site: &Site,
+    (file, records): Input,
+    interrupts: &mut Interrupts,
+) -> Result<Option<Hash>, Failure> {
     let session = submitter(site)?;
     let (_, status) = interrupts.unless_told(session.first_alive()).await??;
     let signer = Signer::new(&session.user, LIFETIME_MILLIS)?;
@@ -368,7 +400,9 @@ async fn commit(site: &Site, (file, records): Input, interrupts: &mut Interrupts
     };
     let options = Options { wait: true, blocks: true, keep_ids: IDS_KEPT, attachments: &[] };
     let (nodes, mut progress) = (session.nodes, Meter::new("records"));
-    let outcome = submit_all(nodes, status.height, source.start(), options, interrupts.next(), &mut progress).await;
+    let outcome =
+        submit_all(nodes, status.height, source.start(), options, interrupts.next(), &mut progress)
+            .await;
     let id = outcome.ids.first().copied();
     // If nobody reads the output, the next write fails, too.
     let _unread = print(&outcome);
@@ -376,11 +410,13 @@ async fn commit(site: &Site, (file, records): Input, interrupts: &mut Interrupts
     Ok(id)
 }
 
-/// Fetches a receipt, and verifies it with only the genesis file, as anybody can who has both files.
+/// Fetches a receipt, and verifies it with only the genesis file, as anybody can who has both
+/// files.
 async fn prove(site: &Site, id: &Hash) -> Result<(), Failure> {
     let session = submitter(site)?;
     let (node, _) = session.first_alive().await?;
-    let text = fetch(&node, id, &session.user.genesis, Expectation::Committed, RECEIPT_PATIENCE).await?;
+    let text =
+        fetch(&node, id, &session.user.genesis, Expectation::Committed, RECEIPT_PATIENCE).await?;
     let [receipt, genesis] = [RECEIPT_FILE, GENESIS_FILE].map(|file| site.directory.join(file));
     write_file(&receipt, &text)?;
     let proven = verify(&receipt, &load_genesis(&genesis)?, false).map_err(Failure::failed)?;

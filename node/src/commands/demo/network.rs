@@ -1,4 +1,5 @@
-//! Reads the network in a directory: its nodes, where they listen, and whether this is what was asked for.
+//! Reads the network in a directory: its nodes, where they listen, and whether this is what was
+//! asked for.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -59,7 +60,8 @@ pub fn read(site: &Site, wish: &RequestedNetwork) -> Result<Vec<Place>, DemoErro
     {
         let own = first.api.port();
         note(format_args!(
-            "the network in {site} keeps its own ports, starting at {own}; --base-port applies only to a new network"
+            "the network in {site} keeps its own ports, starting at {own}; --base-port applies \
+             only to a new network"
         ));
     }
     Ok(places)
@@ -73,14 +75,20 @@ pub struct Users {
 }
 
 impl Users {
-    /// Those that `init` makes by default, or else the first in the genesis who have the role and are on this machine.
+    /// Those that `init` makes by default, or else the first in the genesis who have the role and
+    /// are on this machine.
     pub fn of(site: &Site) -> Result<Self, DemoError> {
         let genesis = load_genesis(&site.directory.join(GENESIS_FILE))?;
         let find = |usual: &str, role: Role| {
-            let mut names: Vec<&str> =
-                genesis.users.iter().filter(|user| user.roles.contains(&role)).map(|user| user.name.as_str()).collect();
+            let mut names: Vec<&str> = genesis
+                .users
+                .iter()
+                .filter(|user| user.roles.contains(&role))
+                .map(|user| user.name.as_str())
+                .collect();
             names.sort_by_key(|name| *name != usual);
-            let mut directories = names.into_iter().map(|name| site.directory.join("users").join(name));
+            let mut directories =
+                names.into_iter().map(|name| site.directory.join("users").join(name));
             directories.find(|directory| directory.is_dir())
         };
         Ok(Self { admin: find("admin", Role::Admin), submitter: find("trader", Role::Submitter) })
@@ -90,27 +98,39 @@ impl Users {
 impl Place {
     fn read(directory: PathBuf) -> Result<Self, DemoError> {
         let settings = minidlt_config::load(&directory, Flags::default())?;
-        let (api, peers, health) = (settings.api_listen, settings.peers_listen, settings.health_listen);
-        Ok(Self { directory, api, health, peers, sign_in: settings.sign_in.map(|sign_in| sign_in.address) })
+        let (api, peers, health) =
+            (settings.api_listen, settings.peers_listen, settings.health_listen);
+        Ok(Self {
+            directory,
+            api,
+            health,
+            peers,
+            sign_in: settings.sign_in.map(|sign_in| sign_in.address),
+        })
     }
 
-    /// The URL of its API, with an address that this machine can reach and that its certificate has.
+    /// The URL of its API, with an address that this machine can reach and that its certificate
+    /// has.
     pub fn url(&self) -> String {
-        let ip = if self.api.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { self.api.ip() };
+        let ip =
+            if self.api.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { self.api.ip() };
         format!("https://{}", SocketAddr::new(ip, self.api.port()))
     }
 
-    /// Fails if others listen on its ports: nodes of another network would answer in place of this one's.
+    /// Fails if others listen on its ports: nodes of another network would answer in place of this
+    /// one's.
     pub fn check_free(&self) -> Result<(), DemoError> {
         let node = name_of(&self.directory);
         self.addresses().try_for_each(|address| check_free(&node, address))
     }
 
-    /// A free port after its others, unless it has an address for signing in: by default 3404, or 3407 if an archive's
-    /// service has that. It is not written to the node's file, which earlier releases would then refuse.
+    /// A free port after its others, unless it has an address for signing in: by default 3404, or
+    /// 3407 if an archive's service has that. It is not written to the node's file, which earlier
+    /// releases would then refuse.
     pub fn free_for_sign_in(&self, all: &[Self]) -> Option<SocketAddr> {
         let ports = [1, 4].into_iter().filter_map(|after| self.health.port().checked_add(after));
-        let ports = ports.filter(|port| all.iter().flat_map(Self::addresses).all(|one| one.port() != *port));
+        let ports = ports
+            .filter(|port| all.iter().flat_map(Self::addresses).all(|one| one.port() != *port));
         let mut addresses = ports.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         addresses.find(|address| self.sign_in.is_none() && listen(*address).is_ok())
     }
@@ -124,12 +144,17 @@ impl Place {
 pub fn check_free_for(network: &network::Network) -> Result<(), DemoError> {
     network.nodes.iter().try_for_each(|node| {
         let mut ports = [node.port, node.peers_port(), node.health_port()].into_iter();
-        ports.try_for_each(|port| check_free(node.name.as_str(), (Ipv4Addr::LOCALHOST, port).into()))
+        ports
+            .try_for_each(|port| check_free(node.name.as_str(), (Ipv4Addr::LOCALHOST, port).into()))
     })
 }
 
 fn check_free(node: &str, address: SocketAddr) -> Result<(), DemoError> {
-    listen(address).map(drop).map_err(|reason| DemoError::Port { node: node.into(), address, reason })
+    listen(address).map(drop).map_err(|reason| DemoError::Port {
+        node: node.into(),
+        address,
+        reason,
+    })
 }
 
 #[cfg(test)]
@@ -152,16 +177,31 @@ mod tests {
     fn existing_network_is_used_unless_another_was_asked_for() {
         let parent = tempfile::tempdir().unwrap();
         let site = made(&parent.path().join("network"));
-        let places = read(&site, &RequestedNetwork { base_port: Some(4401), ..RequestedNetwork::default() }).unwrap();
+        let places =
+            read(&site, &RequestedNetwork { base_port: Some(4401), ..RequestedNetwork::default() })
+                .unwrap();
         let ports: Vec<u16> = places.iter().map(|place| place.api.port()).collect();
         assert_eq!(ports, [3401, 3411, 3421], "it keeps its own");
 
-        let wish = RequestedNetwork { consensus: Some(ConsensusMode::FullConsent), ..RequestedNetwork::default() };
-        assert!(read(&site, &wish).unwrap_err().to_string().contains(" with another consensus; use another --dir "));
+        let wish = RequestedNetwork {
+            consensus: Some(ConsensusMode::FullConsent),
+            ..RequestedNetwork::default()
+        };
+        assert!(
+            read(&site, &wish)
+                .unwrap_err()
+                .to_string()
+                .contains(" with another consensus; use another --dir ")
+        );
         fs::remove_dir_all(site.directory.join("node1")).unwrap();
         let said = read(&site, &RequestedNetwork::default()).unwrap_err().to_string();
-        assert!(said.starts_with(&format!("{site} has 2 of the 3 nodes of its network; ")), "{said}");
-        let asked = |nodes| read(&site, &RequestedNetwork { nodes: Some(nodes), ..RequestedNetwork::default() });
+        assert!(
+            said.starts_with(&format!("{site} has 2 of the 3 nodes of its network; ")),
+            "{said}"
+        );
+        let asked = |nodes| {
+            read(&site, &RequestedNetwork { nodes: Some(nodes), ..RequestedNetwork::default() })
+        };
         assert_eq!(asked(2).unwrap().len(), 2);
         let said = asked(3).unwrap_err().to_string();
         assert!(said.starts_with(&format!("{site} holds a network of 2 nodes, not 3; ")), "{said}");

@@ -1,5 +1,6 @@
-//! The process of a node, whichever run has started it. It is found by the id in the node's `node.pid`. Process ids are
-//! reused, so a process counts as the node only if it has the node's command line.
+//! The process of a node, whichever run has started it. It is found by the id in the node's
+//! `node.pid`. Process ids are reused, so a process counts as the node only if it has the node's
+//! command line.
 
 use std::{
     ffi::OsStr,
@@ -55,7 +56,8 @@ impl Process {
     /// The running processes of a network's nodes, in the order of their names.
     pub fn all(network: &Path) -> Vec<Self> {
         let entries = network.read_dir().into_iter().flatten().filter_map(Result::ok);
-        let mut found: Vec<Self> = entries.filter_map(|entry| Self::recorded(&entry.path())).collect();
+        let mut found: Vec<Self> =
+            entries.filter_map(|entry| Self::recorded(&entry.path())).collect();
         found.sort_by(|one, other| one.node.cmp(&other.node));
         found
     }
@@ -64,7 +66,8 @@ impl Process {
         name_of(&self.node)
     }
 
-    /// A process that has ended has no command line, even before its parent has read its exit status.
+    /// A process that has ended has no command line, even before its parent has read its exit
+    /// status.
     fn runs(&self) -> bool {
         let command = fs::read(format!("/proc/{}/cmdline", self.id)).unwrap_or_default();
         command.ends_with(&[b"\0start\0", self.node.as_os_str().as_bytes(), b"\0"].concat())
@@ -77,7 +80,8 @@ impl Process {
         }
     }
 
-    /// Stops all of these nodes cleanly. Those that do not stop in time are killed, which a node also survives.
+    /// Stops all of these nodes cleanly. Those that do not stop in time are killed, which a node
+    /// also survives.
     pub fn end_all(all: &[Self]) {
         Self::end_within(all, STOP_WITHIN);
     }
@@ -90,7 +94,11 @@ impl Process {
                 sleep(LOOK_EVERY);
             }
             if process.runs() {
-                note(format_args!("{} did not stop within {}s; killed", process.name(), limit.as_secs()));
+                note(format_args!(
+                    "{} did not stop within {}s; killed",
+                    process.name(),
+                    limit.as_secs()
+                ));
                 process.signal(Signal::SIGKILL);
                 while process.runs() {
                     sleep(LOOK_EVERY);
@@ -107,17 +115,21 @@ pub fn started_by_hand(network: &Path) -> Vec<(u32, String)> {
     let known: Vec<u32> = Process::all(network).iter().map(|process| process.id).collect();
     let processes = Path::new("/proc").read_dir().into_iter().flatten().filter_map(Result::ok);
     let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
-    let mut found: Vec<(u32, String)> =
-        ids.filter(|id| !known.contains(id)).filter_map(|id| Some((id, node_of(id, network)?))).collect();
+    let mut found: Vec<(u32, String)> = ids
+        .filter(|id| !known.contains(id))
+        .filter_map(|id| Some((id, node_of(id, network)?)))
+        .collect();
     found.sort_by(|one, other| one.1.cmp(&other.1));
     found
 }
 
-/// The name of the node of this network that a process runs. The path in a command line may be relative.
+/// The name of the node of this network that a process runs. The path in a command line may be
+/// relative.
 fn node_of(id: u32, network: &Path) -> Option<String> {
     let process = Path::new("/proc").join(id.to_string());
     let command = fs::read(process.join("cmdline")).ok()?;
-    let arguments = command.split(|byte| *byte == 0).skip_while(|argument| *argument != b"start").skip(1);
+    let arguments =
+        command.split(|byte| *byte == 0).skip_while(|argument| *argument != b"start").skip(1);
     let start = fs::read_link(process.join("cwd")).ok();
     let mut paths = arguments.filter(|argument| !argument.is_empty());
     paths.find_map(|argument| {
@@ -131,7 +143,8 @@ fn node_of(id: u32, network: &Path) -> Option<String> {
         // Somebody may have removed its directory while it runs.
         let is_gone = argument.starts_with(b"/") && !path.exists();
         let node = if is_gone { path } else { fs::canonicalize(path).ok()? };
-        (node.parent() == Some(network) && (is_gone || node.join(NODE_FILE).exists())).then(|| name_of(&node))
+        (node.parent() == Some(network) && (is_gone || node.join(NODE_FILE).exists()))
+            .then(|| name_of(&node))
     })
 }
 
@@ -153,7 +166,11 @@ mod tests {
     /// A process with the command line of a node, which runs `does` in a shell.
     fn stand_in(node: &Path, does: &str) -> Child {
         let mut command = Command::new("sh");
-        command.arg("-c").arg(format!("{does}; echo begun; read -r forever")).arg("start").arg(node);
+        command
+            .arg("-c")
+            .arg(format!("{does}; echo begun; read -r forever"))
+            .arg("start")
+            .arg(node);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let mut line = String::new();
         BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
@@ -190,8 +207,20 @@ mod tests {
         nodes.iter().for_each(|node| fs::write(node.join(NODE_FILE), "").unwrap());
         let network = fs::canonicalize(network.path()).unwrap();
         let mut command = Command::new("sh");
-        command.args(["-c", "echo begun; read -r forever", "start", "--log-level", "debug", "node1"]);
-        let mut child = command.current_dir(&network).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        command.args([
+            "-c",
+            "echo begun; read -r forever",
+            "start",
+            "--log-level",
+            "debug",
+            "node1",
+        ]);
+        let mut child = command
+            .current_dir(&network)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
         BufReader::new(child.stdout.take().unwrap()).read_line(&mut String::new()).unwrap();
         assert_eq!(started_by_hand(&network), [(child.id(), "node1".to_owned())]);
         child.kill().unwrap();

@@ -12,7 +12,8 @@ use crate::say::note;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Site {
-    /// The absolute path of the network's directory, which is also in the command lines of its nodes.
+    /// The absolute path of the network's directory, which is also in the command lines of its
+    /// nodes.
     pub directory: PathBuf,
     /// `minidlt demo`, or the script that calls it.
     pub command: String,
@@ -31,18 +32,24 @@ impl Site {
         format!("{} stop --dir {}", self.command, typed(&self.directory))
     }
 
-    /// Stops all nodes that were started here, by any run. Names those that somebody started by hand.
+    /// Stops all nodes that were started here, by any run. Names those that somebody started by
+    /// hand.
     pub fn stop(&self) {
         self.end(&Process::all(&self.directory));
         for (id, name) in process::started_by_hand(&self.directory) {
-            note(format_args!("{name} is still running, because it was started manually; to stop it: kill {id}"));
+            note(format_args!(
+                "{name} is still running, because it was started manually; to stop it: kill {id}"
+            ));
         }
     }
 
     /// Stops these nodes, and reports this.
     pub fn end(&self, nodes: &[Process]) {
         if nodes.is_empty() {
-            return note(format_args!("nothing to stop: no node of {self} runs that {} has started", self.command));
+            return note(format_args!(
+                "nothing to stop: no node of {self} runs that {} has started",
+                self.command
+            ));
         }
         Process::end_all(nodes);
         note(format_args!("stopped: {} nodes", nodes.len()));

@@ -46,10 +46,12 @@ use crate::{
 
 /// Show and sign one or more proposals
 ///
-/// Full ids are required, so that nobody can substitute another proposal. To sign many, run `proposals list --mine
-/// --out FILE`, review the file, delete the lines that you do not want to sign, and pass it to --from.
+/// Full ids are required, so that nobody can substitute another proposal. To sign many, run
+/// `proposals list --mine --out FILE`, review the file, delete the lines that you do not want to
+/// sign, and pass it to --from.
 ///
-/// If yours is the last required signature, the nodes submit the proposal and the command waits until it is committed.
+/// If yours is the last required signature, the nodes submit the proposal and the command waits
+/// until it is committed.
 #[derive(Debug, clap::Args)]
 pub struct Sign {
     #[command(flatten)]
@@ -64,8 +66,8 @@ pub struct Sign {
 
 /// Decline proposals
 ///
-/// Your reason is signed, and visible to everyone who can see the proposal. You cannot sign the proposal afterwards. It
-/// is closed once the remaining signers can no longer satisfy its policy.
+/// Your reason is signed, and visible to everyone who can see the proposal. You cannot sign the
+/// proposal afterwards. It is closed once the remaining signers can no longer satisfy its policy.
 #[derive(Debug, clap::Args)]
 pub struct Decline {
     #[command(flatten)]
@@ -90,10 +92,12 @@ pub struct Remark {
 
 /// Withdraw your proposals or, as an admin, your organisation's
 ///
-/// Waits until the withdrawal is committed, and fails if the proposal was committed first. If you endorsed someone
-/// else's proposal, your signature is withdrawn. An admin withdraws all of the organisation's signatures.
+/// Waits until the withdrawal is committed, and fails if the proposal was committed first. If you
+/// endorsed someone else's proposal, your signature is withdrawn. An admin withdraws all of the
+/// organisation's signatures.
 ///
-/// Before rules version 4, the proposal is only closed on the nodes, and anyone with a copy can still submit it.
+/// Before rules version 4, the proposal is only closed on the nodes, and anyone with a copy can
+/// still submit it.
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("ids", |ids| ids.required_unless_present("file")))]
 pub struct Withdraw {
@@ -163,7 +167,8 @@ async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(),
 }
 
 async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> Result<(), Failure> {
-    let (user, keys, complete) = (&*session.user, Keys::of_node(node).await, RefCell::new(Vec::new()));
+    let (user, keys, complete) =
+        (&*session.user, Keys::of_node(node).await, RefCell::new(Vec::new()));
     let key = signing_key(user)?;
     let authorities = AuthorityNotices::default();
     let sign = async |choice: &Choice| -> Result<Option<String>, Failure> {
@@ -173,13 +178,20 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
         }
         check_asked(&review.proposal, &user.identity)?;
         choice.check(&review, &user.identity.organisation, &keys)?;
-        node.note_authorities(keys.catalog().books_of(&review.draft.body.operation), &authorities).await?;
+        node.note_authorities(keys.catalog().books_of(&review.draft.body.operation), &authorities)
+            .await?;
         impact::show(&review.draft.body.operation, || Ok(session.clone())).await;
         let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
         complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));
-        let unread =
-            choice.text.is_none().then(|| format!(": {}", review_text(&review, &user.identity.organisation, &keys)));
-        Ok(Some(format!("signed; it waits for {}{}", missing(&proposal), unread.unwrap_or_default())))
+        let unread = choice
+            .text
+            .is_none()
+            .then(|| format!(": {}", review_text(&review, &user.identity.organisation, &keys)));
+        Ok(Some(format!(
+            "signed; it waits for {}{}",
+            missing(&proposal),
+            unread.unwrap_or_default()
+        )))
     };
     let (signed, complete) = (each(choices, "signed", sign).await?, complete.take());
     if complete.is_empty() {
@@ -191,7 +203,9 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
         let outcome = decided(node, id, deadline.get()).await?;
         deadline.set(Instant::now() + PATIENCE);
         match result_of(outcome) {
-            Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => Err(ClientError::Usage(reason).into()),
+            Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => {
+                Err(ClientError::Usage(reason).into())
+            }
             Ok(_) => Ok(None),
         }
     };
@@ -212,10 +226,15 @@ impl Decline {
             }
             check_asked(&review.proposal, &user.identity)?;
             choice.check(&review, &user.identity.organisation, &keys)?;
-            let proposal = add_note(&node, (user, &key), &choice.id, (NoteKind::Decline, &self.reason, None)).await?;
+            let proposal =
+                add_note(&node, (user, &key), &choice.id, (NoteKind::Decline, &self.reason, None))
+                    .await?;
             Ok(match proposal.ended {
                 Some(_) => "declined; it has ended".into(),
-                None => format!("declined; it still waits for {}, who may sign in your place", missing(&proposal)),
+                None => format!(
+                    "declined; it still waits for {}, who may sign in your place",
+                    missing(&proposal)
+                ),
             })
         };
         self.several.each(&node, "declined", decline).await
@@ -227,14 +246,15 @@ impl Remark {
         let mut session = self.connect.session()?;
         let own = session.user.identity.organisation.clone();
         session.only_of(slice::from_ref(&own)).await.map_err(|error| match error {
-            ClientError::Usage(_) => {
-                ClientError::Usage(format!("only the parties may read a comment: specify a node of {own} with --node"))
-            }
+            ClientError::Usage(_) => ClientError::Usage(format!(
+                "only the parties may read a comment: specify a node of {own} with --node"
+            )),
             error => error,
         })?;
         let ((node, _), user) = (session.first_to_sign_for().await?, &*session.user);
         let id = find(&self.id, &node).await?;
-        add_note(&node, (user, &signing_key(user)?), &id, (NoteKind::Remark, &self.text, None)).await?;
+        add_note(&node, (user, &signing_key(user)?), &id, (NoteKind::Remark, &self.text, None))
+            .await?;
         Ok(writeln!(say::out(), "proposal {id} has your remark")?)
     }
 }
@@ -246,16 +266,25 @@ impl Withdraw {
         let draft = match (&self.file, &self.out, &self.several.ids[..]) {
             (None, None, _) => return self.each(&session, &node).await,
             (Some(file), ..) => read_draft(file, &user.network)?,
-            (None, _, [id]) => Review::fetch(&node, &find(id, &node).await?, &user.network).await?.draft,
-            _ => return Err(ClientError::Usage("--out holds one withdrawal: name one proposal".into()).into()),
+            (None, _, [id]) => {
+                Review::fetch(&node, &find(id, &node).await?, &user.network).await?.draft
+            }
+            _ => {
+                return Err(ClientError::Usage(
+                    "--out holds one withdrawal: name one proposal".into(),
+                )
+                .into());
+            }
         };
         let operation = Operation::Withdraw(withdrawal_of(&draft, &user.identity).into());
         Delivery::to(self.out).carry_out(session, &node, operation).await
     }
 
     async fn each(&self, session: &Session, node: &NodeClient) -> Result<(), Failure> {
-        let (keys, binds) =
-            (Keys::of_node(node).await, session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE);
+        let (keys, binds) = (
+            Keys::of_node(node).await,
+            session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE,
+        );
         if !binds {
             say::warn(NOT_BINDING);
         }
@@ -263,8 +292,11 @@ impl Withdraw {
             if binds || self.several.from.is_some() {
                 let review = choice.fetch(node, &session.user.network).await?;
                 // Its private content is gone then, so its line cannot be checked.
-                let has_ended =
-                    review.proposal.ended.as_ref().is_some_and(|ending| ending.outcome == Outcome::Withdrawn);
+                let has_ended = review
+                    .proposal
+                    .ended
+                    .as_ref()
+                    .is_some_and(|ending| ending.outcome == Outcome::Withdrawn);
                 if !has_ended {
                     choice.check(&review, &session.user.identity.organisation, &keys)?;
                 }

@@ -45,7 +45,8 @@ use crate::{
 
 /// How much of an operation is printed in a list.
 const LISTED_CHARS: usize = 160;
-/// The least time between two lists that are followed. While thousands are proposed, each would bring one.
+/// The least time between two lists that are followed. While thousands are proposed, each would
+/// bring one.
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// List pending proposals and the signatures they need
@@ -71,7 +72,8 @@ pub struct List {
     /// Keep running, and list proposals as they arrive, change or end
     #[arg(long)]
     follow: bool,
-    /// Write each proposal in full as one line of FILE, for use with sign, decline or withdraw --from
+    /// Write each proposal in full as one line of FILE, for use with sign, decline or withdraw
+    /// --from
     #[arg(long, value_name = "FILE", conflicts_with_all = ["follow", "ended"])]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -82,7 +84,8 @@ impl List {
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.connect.session()?;
         let node = session.clone().into_node().await?;
-        let folder = if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
+        let folder =
+            if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
         let (mut known, mut before, mut private) = (None, BTreeMap::new(), BTreeMap::new());
         let mut reported = None;
         loop {
@@ -96,8 +99,11 @@ impl List {
                 report.finish();
             }
             let WaitingProposals { changes, proposals, .. } = found.answer;
-            let keys =
-                if self.breaks { Keys::of_catalog(node.type_catalog().await?) } else { Keys::of_node(&node).await };
+            let keys = if self.breaks {
+                Keys::of_catalog(node.type_catalog().await?)
+            } else {
+                Keys::of_node(&node).await
+            };
             let mut proposals = self.chosen(proposals, &node).await?;
             if self.breaks || self.out.is_none() {
                 private = amendments(&proposals, private, &keys, &node).await?;
@@ -141,18 +147,25 @@ impl List {
     }
 
     /// Those that the flags ask for. A node before release 0.3 has no folders.
-    async fn chosen(&self, mut proposals: Vec<Proposal>, node: &NodeClient) -> Result<Vec<Proposal>, ClientError> {
+    async fn chosen(
+        &self,
+        mut proposals: Vec<Proposal>,
+        node: &NodeClient,
+    ) -> Result<Vec<Proposal>, ClientError> {
         proposals.retain(|one| (one.asks_you || !self.mine) && one.ended.is_some() == self.ended);
         proposals.retain(|one| self.author.as_ref().is_none_or(|author| *author == one.author));
         let needs_operation = self.breaks || self.record_type.is_some();
         let lacks_content = |one: &Proposal| {
-            let is_private = operation_of(one).is_some_and(|operation| !operation.private_records().is_empty());
+            let is_private =
+                operation_of(one).is_some_and(|operation| !operation.private_records().is_empty());
             self.breaks && is_private && one.content.is_none() && one.contents.is_empty()
         };
-        for large in
-            proposals.iter_mut().filter(|one| needs_operation && (one.operation.is_none() || lacks_content(one)))
+        for large in proposals
+            .iter_mut()
+            .filter(|one| needs_operation && (one.operation.is_none() || lacks_content(one)))
         {
-            let Proposal { operation, content, contents, .. } = node.proposal_or_ended(&large.id).await?.proposal;
+            let Proposal { operation, content, contents, .. } =
+                node.proposal_or_ended(&large.id).await?.proposal;
             (large.operation, large.content, large.contents) = (operation, content, contents);
         }
         let Some(name) = &self.record_type else { return Ok(proposals) };
@@ -160,7 +173,10 @@ impl List {
             Some(Ok(Operation::Record { record_type, .. })) => record_type.as_ref() == Some(name),
             Some(Ok(operation)) => {
                 operation.edits().iter().any(|edit| edit.record_type == *name)
-                    || operation.private_records().iter().any(|private| private.record_type.as_ref() == Some(name))
+                    || operation
+                        .private_records()
+                        .iter()
+                        .any(|private| private.record_type.as_ref() == Some(name))
             }
             _ => false,
         });
@@ -175,10 +191,14 @@ pub async fn asking(node: &NodeClient) -> Result<Vec<String>, ClientError> {
     let private = amendments(&proposals, BTreeMap::new(), &keys, node).await?;
     let names = node.display_names().await?;
     let private_of = |proposal: &Proposal| private.get(&proposal.id).map_or(&[][..], Vec::as_slice);
-    Ok(proposals.iter().map(|proposal| entry(proposal, private_of(proposal), &keys, &names)).collect())
+    Ok(proposals
+        .iter()
+        .map(|proposal| entry(proposal, private_of(proposal), &keys, &names))
+        .collect())
 }
 
-/// A list is a node's word, and leaves much out. What people sign by is read from the signed bytes of each.
+/// A list is a node's word, and leaves much out. What people sign by is read from the signed bytes
+/// of each.
 async fn write_review(
     proposals: &[Proposal],
     path: &Path,
@@ -189,7 +209,8 @@ async fn write_review(
         let choice = Choice::of(proposal.id);
         async move { choice.fetch(node, &session.user.network).await }
     };
-    let (mut reviews, mut progress) = (stream::iter(proposals).map(fetch).buffered(UNDER_WAY), Meter::new("proposals"));
+    let (mut reviews, mut progress) =
+        (stream::iter(proposals).map(fetch).buffered(UNDER_WAY), Meter::new("proposals"));
     let mut lines = Vec::new();
     let mut books = Vec::new();
     while let Some(review) = reviews.try_next().await? {
@@ -205,7 +226,9 @@ async fn write_review(
     node.note_authorities(books, &AuthorityNotices::default()).await?;
     write_private(path, lines.concat(), to_device)?;
     let (count, path) = (counted(lines.len(), "proposal"), path.display());
-    say::note(format_args!("{count} in {path}; delete the lines of those that you leave out, and give it as --from"));
+    say::note(format_args!(
+        "{count} in {path}; delete the lines of those that you leave out, and give it as --from"
+    ));
     Ok(())
 }
 
@@ -221,10 +244,13 @@ async fn amendments(
     node: &NodeClient,
 ) -> Result<BTreeMap<Hash, Vec<Edit>>, ClientError> {
     let compare = async |(one, known): (&Proposal, Option<Vec<Edit>>)| {
-        let Some(operation) = operation_of(one).filter(|_| known.as_ref().is_none_or(Vec::is_empty)) else {
+        let Some(operation) =
+            operation_of(one).filter(|_| known.as_ref().is_none_or(Vec::is_empty))
+        else {
             return Ok((one.id, known.unwrap_or_default()));
         };
-        match private_edits((&operation, one.content.iter().chain(&one.contents)), keys, node).await {
+        match private_edits((&operation, one.content.iter().chain(&one.contents)), keys, node).await
+        {
             Err(error @ ClientError::Refused { .. }) => {
                 say::note(format_args!("{} cannot be compared with its records: {error}", one.id));
                 Ok((one.id, Vec::new()))
@@ -232,7 +258,8 @@ async fn amendments(
             edits => edits.map(|edits| (one.id, edits)),
         }
     };
-    let waiting = proposals.iter().filter(|one| one.ended.is_none()).map(|one| (one, known.remove(&one.id)));
+    let waiting =
+        proposals.iter().filter(|one| one.ended.is_none()).map(|one| (one, known.remove(&one.id)));
     stream::iter(waiting).map(&compare).buffered(UNDER_WAY).try_collect().await
 }
 
@@ -245,24 +272,37 @@ fn breaks(proposal: &Proposal, private: &[Edit], keys: &Keys) -> Vec<String> {
         .flat_map(Operation::edits)
         .chain(private)
         .filter(|edit| matching(edit) == Some(Matching::Break));
-    edits.map(|edit| format!("break: {}", one_line(&keys.tell(edit, &proposal.author.organisation)))).collect()
+    edits
+        .map(|edit| format!("break: {}", one_line(&keys.tell(edit, &proposal.author.organisation))))
+        .collect()
 }
 
 /// The lines about one proposal, whose private amendments are `private`.
 fn entry(proposal: &Proposal, private: &[Edit], keys: &Keys, names: &DisplayNames) -> String {
     let Proposal { id, author, .. } = proposal;
-    let what = match proposal.operation.as_ref().map(|operation| (Operation::deserialize(operation), operation)) {
-        Some((Ok(operation), _)) => does(&operation, proposal.content.iter().chain(&proposal.contents), author, keys),
+    let what = match proposal
+        .operation
+        .as_ref()
+        .map(|operation| (Operation::deserialize(operation), operation))
+    {
+        Some((Ok(operation), _)) => {
+            does(&operation, proposal.content.iter().chain(&proposal.contents), author, keys)
+        }
         // Of what contracts are changed by, a list has only a summary.
         Some((Err(_), summary)) => one_line(&summary.to_string()),
         None => "a large operation: show it".into(),
     };
-    let when = proposal.ended.as_ref().map_or_else(|| format!("until {}", rfc3339(proposal.expires)), outcome);
+    let when = proposal
+        .ended
+        .as_ref()
+        .map_or_else(|| format!("until {}", rfc3339(proposal.expires)), outcome);
     let mut lines = vec![format!("{id}  {}  {when}", names.show(author))];
     let amended = Vec::from_iter(private.iter().map(|edit| keys.tell(edit, &author.organisation)));
     for text in [what, one_line(&amended.join("; "))].into_iter().filter(|text| !text.is_empty()) {
         lines.push(
-            text.char_indices().nth(LISTED_CHARS).map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end])),
+            text.char_indices()
+                .nth(LISTED_CHARS)
+                .map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end])),
         );
     }
     lines.extend(breaks(proposal, private, keys));
@@ -276,7 +316,8 @@ fn entry(proposal: &Proposal, private: &[Edit], keys: &Keys, names: &DisplayName
         _ if proposal.asks_you => invitation(proposal),
         _ => format!("waits for {}", missing(proposal)),
     };
-    let signed: String = proposal.endorsers.iter().map(|who| format!("{} has signed; ", names.show(who))).collect();
+    let signed: String =
+        proposal.endorsers.iter().map(|who| format!("{} has signed; ", names.show(who))).collect();
     lines.push(format!("{signed}{}", one_line(&state)));
     lines.join("\n  ")
 }
@@ -290,19 +331,39 @@ mod tests {
     #[test]
     fn private_break_is_listed_with_its_differences() {
         let proposal = json!({
-            "id": Hash::ZERO, "author": {"name": "a", "organisation": "Org01"}, "created": 0, "expires": 0,
+            "id": Hash::ZERO, "author": {
+                "name": "a",
+                "organisation": "Org01",
+            }, "created": 0, "expires": 0,
             "endorsers": [], "complete": false, "asks_you": true, "policies": [],
         });
-        let states = json!({"field": "s", "first": ["new"], "steps": [{"from": "new", "to": "agreed", "match": true}]});
+        let states = json!({
+            "field": "s",
+            "first": ["new"],
+            "steps": [{"from": "new", "to": "agreed", "match": true}],
+        });
         let types = json!({"trade": {"key": ["id"], "common": true, "states": states}});
         let keys = Keys::from(BTreeMap::deserialize(types).unwrap());
         let listed = |sum: u64| {
-            let (before, content) =
-                (json!({"id": "A", "s": "new", "sum": 700}), json!({"id": "A", "s": "agreed", "sum": sum}));
-            let edit = Edit::deserialize(json!({"type": "trade", "replaces": 1, "before": before, "content": content}));
-            entry(&Proposal::deserialize(&proposal).unwrap(), &[edit.unwrap()], &keys, &DisplayNames::default())
+            let (before, content) = (
+                json!({"id": "A", "s": "new", "sum": 700}),
+                json!({"id": "A", "s": "agreed", "sum": sum}),
+            );
+            let edit = Edit::deserialize(
+                json!({"type": "trade", "replaces": 1, "before": before, "content": content}),
+            );
+            entry(
+                &Proposal::deserialize(&proposal).unwrap(),
+                &[edit.unwrap()],
+                &keys,
+                &DisplayNames::default(),
+            )
         };
-        assert!(listed(70).contains(r#"break: amends trade A: s "new" → "agreed", sum 700 → 70"#), "{}", listed(70));
+        assert!(
+            listed(70).contains(r#"break: amends trade A: s "new" → "agreed", sum 700 → 70"#),
+            "{}",
+            listed(70)
+        );
         assert!(listed(700).contains("amends trade A") && !listed(700).contains("break"));
     }
 
@@ -310,27 +371,48 @@ mod tests {
     fn listed_proposal_of_an_earlier_release_says_whom_it_waits_for() {
         let proposal = |asks_you: bool| {
             let leaf = |met: bool, rule: &str| json!({"met": met, "rule": rule});
-            let parts = [leaf(true, "admin of Org01"), leaf(false, "admin of Org02"), leaf(false, "admin of Org03")];
+            let parts = [
+                leaf(true, "admin of Org01"),
+                leaf(false, "admin of Org02"),
+                leaf(false, "admin of Org03"),
+            ];
             serde_json::from_value::<Proposal>(json!({
-                "id": "ab".repeat(32), "author": {"name": "admin", "organisation": "Org01"}, "created": 0, "expires": 0,
-                "operation": {"change": {}}, "endorsers": [], "complete": false, "refusal": null, "asks_you": asks_you,
-                "policies": [{"policy": "policies", "met": false, "rule": "all of these 3", "parts": parts}],
+                "id": "ab".repeat(32), "author": {
+                    "name": "admin",
+                    "organisation": "Org01",
+                }, "created": 0, "expires": 0,
+                "operation": {"change": {}},
+                "endorsers": [],
+                "complete": false,
+                "refusal": null,
+                "asks_you": asks_you,
+                "policies": [
+                    {"policy": "policies", "met": false, "rule": "all of these 3", "parts": parts},
+                ],
             }))
             .unwrap()
         };
-        let line_of = |proposal: &Proposal| entry(proposal, &[], &Keys::default(), &DisplayNames::default());
+        let line_of =
+            |proposal: &Proposal| entry(proposal, &[], &Keys::default(), &DisplayNames::default());
         let line = line_of(&proposal(false));
         assert_eq!(
             line,
             format!(
-                "{}  admin@Org01  until 1970-01-01T00:00:00.000Z\n  {{\"change\":{{}}}}\n  waits for admin of Org02, admin \
-                 of Org03",
+                "{}  admin@Org01  until 1970-01-01T00:00:00.000Z\n  {{\"change\":{{}}}}\n  waits \
+                 for admin of Org02, admin of Org03",
                 "ab".repeat(32)
             )
         );
-        assert!(line_of(&proposal(true)).ends_with(&format!("to sign it: minidlt proposals sign {}", "ab".repeat(32))));
-        let set = json!({"change": {"set_policy": {"name": "rules.2", "policy": {"majority": "admin"}}}});
+        assert!(
+            line_of(&proposal(true))
+                .ends_with(&format!("to sign it: minidlt proposals sign {}", "ab".repeat(32)))
+        );
+        let set =
+            json!({"change": {"set_policy": {"name": "rules.2", "policy": {"majority": "admin"}}}});
         let rules = line_of(&Proposal { operation: Some(set), ..proposal(true) });
-        assert!(rules.contains("\n  version 2 of the rules, to be agreed on: {\"change\":"), "{rules}");
+        assert!(
+            rules.contains("\n  version 2 of the rules, to be agreed on: {\"change\":"),
+            "{rules}"
+        );
     }
 }

@@ -13,8 +13,8 @@ use crate::failure::Failure;
 
 /// Review, sign, decline and withdraw proposals
 ///
-/// A proposal is a transaction that is waiting for signatures. To create one, add --propose to a command that makes a
-/// change.
+/// A proposal is a transaction that is waiting for signatures. To create one, add --propose to a
+/// command that makes a change.
 #[derive(Debug, clap::Args)]
 pub struct ProposalsCommand {
     #[command(subcommand)]

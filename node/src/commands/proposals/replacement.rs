@@ -19,15 +19,19 @@ pub fn changes(old: &Draft, new: &Draft, keys: &Keys) -> Vec<String> {
     let Differences { records, files, mut terms } = Differences::of(old, new, &keys.fields());
     let of_record = |RecordDifference { row, before, after, fields, terms }| {
         let name = name(if after.is_some() { new } else { old }, row, keys);
-        let sides = [before, after].map(|edit| edit.map(|edit| edit.get("content").cloned().unwrap_or(json!({}))));
+        let sides = [before, after]
+            .map(|edit| edit.map(|edit| edit.get("content").cloned().unwrap_or(json!({}))));
         line(&name, sides, &[fields, terms].concat())
     };
     let of_file = |FieldChange { field, from, to }| {
         let changes = keyed::changes(&json!(from), &json!(to));
         line(&format!("file {field}"), [from, to], &changes)
     };
-    let mut lines: Vec<_> = records.into_iter().map(of_record).chain(files.into_iter().map(of_file)).collect();
-    for FieldChange { from, to, .. } in terms.iter_mut().filter(|change| change.field == "private.until") {
+    let mut lines: Vec<_> =
+        records.into_iter().map(of_record).chain(files.into_iter().map(of_file)).collect();
+    for FieldChange { from, to, .. } in
+        terms.iter_mut().filter(|change| change.field == "private.until")
+    {
         for time in from.iter_mut().chain(to) {
             *time = rfc3339(Timestamp::from_millis(time.as_u64().unwrap_or_default())).into();
         }
@@ -72,16 +76,23 @@ mod tests {
 
     #[test]
     fn replacement_is_described_as_the_vectors_say() {
-        let vectors: Value = serde_json::from_str(include_str!("../../../clients/core/vectors.json")).unwrap();
+        let vectors: Value =
+            serde_json::from_str(include_str!("../../../clients/core/vectors.json")).unwrap();
         let rules = KeyRules { key: vec!["id".into()], ..KeyRules::default() };
         let keys = Keys::from(BTreeMap::from([("lot".parse().unwrap(), rules)]));
         for case in vectors["changes"].as_array().unwrap() {
             let [before, after] = ["before", "after"].map(|side| {
                 let body = json!({
-                    "network": Hash::ZERO, "author": {"name": "a", "organisation": "Farm"}, "created": 0, "expires": 1,
+                    "network": Hash::ZERO, "author": {
+                        "name": "a",
+                        "organisation": "Farm",
+                    }, "created": 0, "expires": 1,
                     "nonce": 0, "operation": case[side],
                 });
-                let (signed, body) = (SignedTransaction::new(vec![], UNSIGNED), serde_json::from_value(body).unwrap());
+                let (signed, body) = (
+                    SignedTransaction::new(vec![], UNSIGNED),
+                    serde_json::from_value(body).unwrap(),
+                );
                 Draft { signed, body, id: Hash::ZERO, content: None, batch: vec![] }
             });
             assert_eq!(json!(changes(&before, &after, &keys)), case["lines"], "{}", case["name"]);

@@ -38,7 +38,8 @@ impl Choice {
         patiently(async || Review::fetch(node, &self.id, network).await).await
     }
 
-    /// Refuses a line that was edited: who deletes one of its records must not believe that he leaves that out.
+    /// Refuses a line that was edited: who deletes one of its records must not believe that he
+    /// leaves that out.
     pub fn check(&self, review: &Review, signer: &Name, keys: &Keys) -> Result<(), ClientError> {
         if self.text.as_ref().is_some_and(|text| text != review_text(review, signer, keys).trim()) {
             return Err(ClientError::Usage(
@@ -52,7 +53,11 @@ impl Choice {
 /// Parses an id, or its first digits.
 pub fn id(text: &str) -> Result<String, String> {
     let is_id = (4..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if is_id { Ok(text.to_ascii_lowercase()) } else { Err("expected 4 to 64 hexadecimal digits".into()) }
+    if is_id {
+        Ok(text.to_ascii_lowercase())
+    } else {
+        Err("expected 4 to 64 hexadecimal digits".into())
+    }
 }
 
 /// The proposal whose id begins so: one that waits, or else one that has ended.
@@ -65,14 +70,22 @@ pub async fn find(digits: &str, node: &NodeClient) -> Result<Hash, ClientError> 
         match all.filter(|id| id.to_string().starts_with(digits)).collect::<Vec<_>>()[..] {
             [] => {}
             [id] => return Ok(id),
-            _ => return Err(ClientError::Usage(format!("several proposals begin with {digits}: give more digits"))),
+            _ => {
+                return Err(ClientError::Usage(format!(
+                    "several proposals begin with {digits}: give more digits"
+                )));
+            }
         }
     }
     Err(ClientError::Usage(format!("no proposal begins with {digits}")))
 }
 
 /// The proposals of a file, or else those with these ids; each once.
-pub async fn choose(ids: &[String], from: Option<&Path>, node: &NodeClient) -> Result<Vec<Choice>, ClientError> {
+pub async fn choose(
+    ids: &[String],
+    from: Option<&Path>,
+    node: &NodeClient,
+) -> Result<Vec<Choice>, ClientError> {
     let mut choices = from.map(read).transpose()?.unwrap_or_default();
     for digits in ids {
         choices.push(Choice::of(find(digits, node).await?));
@@ -84,12 +97,20 @@ pub async fn choose(ids: &[String], from: Option<&Path>, node: &NodeClient) -> R
 
 fn read(path: &Path) -> Result<Vec<Choice>, ClientError> {
     let text = read_text(path, MAX_REVIEW_BYTES)?;
-    let lines = (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
+    let lines = (1..)
+        .zip(text.lines().map(str::trim))
+        .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
     let choice = |(number, line): (u64, &str)| {
-        let (id, text) =
-            line.split_once(char::is_whitespace).map_or((line, None), |(id, rest)| (id, Some(rest.trim())));
-        let what = || format!("line {number} does not begin with the whole id of a proposal; nothing was done");
-        let id = id.parse().map_err(|_| ClientError::Content { path: path.into(), what: what() })?;
+        let (id, text) = line
+            .split_once(char::is_whitespace)
+            .map_or((line, None), |(id, rest)| (id, Some(rest.trim())));
+        let what = || {
+            format!(
+                "line {number} does not begin with the whole id of a proposal; nothing was done"
+            )
+        };
+        let id =
+            id.parse().map_err(|_| ClientError::Content { path: path.into(), what: what() })?;
         Ok(Choice { id, text: text.map(str::to_owned) })
     };
     lines.map(choice).collect()
@@ -106,7 +127,9 @@ pub struct Tally {
 }
 
 fn rest(failed: usize, left: usize) -> String {
-    let any = |count: usize, what: &str| if count == 0 { String::new() } else { format!(", {count} {what}") };
+    let any = |count: usize, what: &str| {
+        if count == 0 { String::new() } else { format!(", {count} {what}") }
+    };
     any(failed, "not") + &any(left, "left when this was interrupted")
 }
 
@@ -121,16 +144,19 @@ impl Tally {
     }
 }
 
-/// Does something with each proposal, a few at a time, and prints what `act` says of it. One failure stops no other.
+/// Does something with each proposal, a few at a time, and prints what `act` says of it. One
+/// failure stops no other.
 pub async fn each(
     choices: &[Choice],
     what: &'static str,
     act: impl AsyncFn(&Choice) -> Result<Option<String>, Failure>,
 ) -> Result<Tally, Failure> {
-    let (mut tally, mut progress) = (Tally { what, all: choices.len(), done: 0, failed: 0 }, Meter::new("proposals"));
+    let (mut tally, mut progress) =
+        (Tally { what, all: choices.len(), done: 0, failed: 0 }, Meter::new("proposals"));
     let work = async {
         let act = &act;
-        let acts = stream::iter(choices).map(|choice| async move { (choice.id, act(choice).await) });
+        let acts =
+            stream::iter(choices).map(|choice| async move { (choice.id, act(choice).await) });
         let mut outcomes = acts.buffered(UNDER_WAY);
         while let Some((id, outcome)) = outcomes.next().await {
             *(if outcome.is_ok() { &mut tally.done } else { &mut tally.failed }) += 1;

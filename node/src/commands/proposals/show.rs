@@ -45,8 +45,8 @@ pub struct Show {
     /// Download the attachments to this directory
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
-    /// Write the proposal to FILE for `minidlt verify-receipt`, including private content, signatures, declines and
-    /// comments
+    /// Write the proposal to FILE for `minidlt verify-receipt`, including private content,
+    /// signatures, declines and comments
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }
@@ -55,14 +55,16 @@ impl Show {
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.connect.session()?;
         let (node, _) = session.first_alive().await?;
-        let review = Review::fetch(&node, &find(&self.id, &node).await?, &session.user.network).await?;
+        let review =
+            Review::fetch(&node, &find(&self.id, &node).await?, &session.user.network).await?;
         if let Some(path) = &self.out {
             let proof = ProposalProof::fetch(&review, &node, &session.user.genesis).await?;
             write_private(path, proof.to_text(), to_device)?;
         }
         if let Some(directory) = &self.save {
             // A file that is not complete is removed when this is dropped.
-            let saved = Interrupts::listen()?.unless_told(save(&review.draft, directory, &node)).await;
+            let saved =
+                Interrupts::listen()?.unless_told(save(&review.draft, directory, &node)).await;
             saved.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
         }
         present(&review, &session, &node).await??;
@@ -91,20 +93,35 @@ async fn save(draft: &Draft, directory: &Path, node: &NodeClient) -> Result<(), 
     fs::create_dir_all(directory).map_err(failed)?;
     let operation = &draft.body.operation;
     let private = operation.private_ids(draft.id).zip(draft.contents());
-    let attachments = private.flat_map(|((id, _), content)| content.attachments.iter().map(move |it| (id, it.clone())));
-    for (id, file) in attachments.chain(operation.documents().into_iter().map(|file| (draft.id, file))) {
+    let attachments = private
+        .flat_map(|((id, _), content)| content.attachments.iter().map(move |it| (id, it.clone())));
+    for (id, file) in
+        attachments.chain(operation.documents().into_iter().map(|file| (draft.id, file)))
+    {
         let path = node.fetch_attachment(FileOwner::Proposal(&id), &file, directory).await?;
         say::note(format_args!("saved {}", path.display()));
     }
     Ok(())
 }
 
-/// Prints what a proposal does, what that changes, and its notes. The inner error is that of printing.
-pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> Result<io::Result<()>, ClientError> {
+/// Prints what a proposal does, what that changes, and its notes. The inner error is that of
+/// printing.
+pub async fn present(
+    review: &Review,
+    session: &Session,
+    node: &NodeClient,
+) -> Result<io::Result<()>, ClientError> {
     let (Review { proposal, draft, moves }, keys) = (review, Keys::of_node(node).await);
-    let of_file = |Attachment { name, bytes, sha256 }| format!("file     {name}, {bytes} bytes, SHA-256 {sha256}");
-    let mut lines: Vec<String> = files(&draft.body.operation, draft.contents()).into_iter().map(of_file).collect();
-    lines.extend(review.lacks_content().then(|| "its private content is destroyed, or not for you to see here".into()));
+    let of_file = |Attachment { name, bytes, sha256 }| {
+        format!("file     {name}, {bytes} bytes, SHA-256 {sha256}")
+    };
+    let mut lines: Vec<String> =
+        files(&draft.body.operation, draft.contents()).into_iter().map(of_file).collect();
+    lines.extend(
+        review
+            .lacks_content()
+            .then(|| "its private content is destroyed, or not for you to see here".into()),
+    );
     if proposal.ended.is_none() {
         lines.extend(amendments::describe(draft, async || Ok(node.clone())).await);
     }
@@ -115,22 +132,42 @@ pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> R
             }
             Ok(before) => {
                 lines.push(format!("replaces {former}:"));
-                lines.extend(changes(&before.draft, draft, &keys).iter().map(|change| format!("  {change}")));
+                lines.extend(
+                    changes(&before.draft, draft, &keys).iter().map(|change| format!("  {change}")),
+                );
             }
-            Err(error) => lines.push(format!("replaces {former}, which cannot be compared: {error}")),
+            Err(error) => {
+                lines.push(format!("replaces {former}, which cannot be compared: {error}"))
+            }
         }
     }
     let names = node.display_names().await?;
-    lines.extend(names.of(&draft.body.author).map(|name| format!("proposed by {}", name.beside(&draft.body.author))));
+    lines.extend(
+        names
+            .of(&draft.body.author)
+            .map(|name| format!("proposed by {}", name.beside(&draft.body.author))),
+    );
     let writers = proposal.notes.iter().map(|signed| &signed.note.by);
     let signers = SigningKeys::fetch(writers, node, &session.user.genesis).await?;
     for signed in &proposal.notes {
-        let doubt = if signers.have_signed(signed, draft) { "" } else { "NOT SIGNED with the key on the ledger: " };
-        lines.push(format!("{}  {doubt}{}", rfc3339(signed.note.created), said(&signed.note, &names)));
+        let doubt = if signers.have_signed(signed, draft) {
+            ""
+        } else {
+            "NOT SIGNED with the key on the ledger: "
+        };
+        lines.push(format!(
+            "{}  {doubt}{}",
+            rfc3339(signed.note.created),
+            said(&signed.note, &names)
+        ));
     }
     let mut printed = endorse::show((draft, moves), &session.user.identity.organisation, &keys);
     if printed.is_ok() && proposal.ended.is_none() {
-        node.note_authorities(keys.catalog().books_of(&draft.body.operation), &AuthorityNotices::default()).await?;
+        node.note_authorities(
+            keys.catalog().books_of(&draft.body.operation),
+            &AuthorityNotices::default(),
+        )
+        .await?;
         printed = comparison::show(node, &draft.body.operation).await;
         impact::show(&draft.body.operation, || Ok(session.clone())).await;
     }

@@ -30,15 +30,19 @@ pub fn does<'a>(
     let Summary { whom, what } = Summary::from(operation);
     let kind = |name: &Option<Name>| name.as_ref().map_or("record".into(), Name::to_string);
     let of_edit = |edit: &Edit| match (keys.tell(edit, &author.organisation), &edit.content) {
-        // These words leave out fields and the end of long values, and only a node has said which fields are the key.
+        // These words leave out fields and the end of long values, and only a node has said which
+        // fields are the key.
         (told, Some(content)) => format!("{told}: {}", json!(content)),
         (told, None) => format!("{told}: {}", json!(edit.before)),
     };
     let contents = Vec::from_iter(contents);
     let of_private = |(at, private): (usize, &PrivateRecord)| {
         let (audience, what) = (Audience::from(private), Summary::from(private).what);
-        let until = private.until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
-        let record = contents.get(at).map_or("not shown".into(), |content| json!(content.record).to_string());
+        let until =
+            private.until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
+        let record = contents
+            .get(at)
+            .map_or("not shown".into(), |content| json!(content.record).to_string());
         format!("{} {audience}{until}, to be {what}: {record}", kind(&private.record_type))
     };
     let mut parts: Vec<String> = match operation {
@@ -46,23 +50,34 @@ pub fn does<'a>(
             let private = operation.private_records().iter().enumerate().map(of_private);
             operation.edits().iter().map(of_edit).chain(private).collect()
         }
-        Operation::Record { record_type, contents, .. } => {
-            contents.iter().map(|content| format!("{} {}", kind(record_type), json!(content))).collect()
-        }
+        Operation::Record { record_type, contents, .. } => contents
+            .iter()
+            .map(|content| format!("{} {}", kind(record_type), json!(content)))
+            .collect(),
         _ => vec![format!("{whom}, to be {what}: {}", readable(operation).unwrap_or_default())],
     };
     let files = files(operation, contents);
-    parts.extend(files.iter().map(|Attachment { name, bytes, .. }| format!("with the file {name:?} of {bytes} bytes")));
+    parts.extend(
+        files.iter().map(|Attachment { name, bytes, .. }| {
+            format!("with the file {name:?} of {bytes} bytes")
+        }),
+    );
     one_line(&parts.join("; "))
 }
 
-/// What stands after a proposal's id in a file for review. It comes from the signed bytes and their types.
+/// What stands after a proposal's id in a file for review. It comes from the signed bytes and their
+/// types.
 pub fn review_text(Review { draft, moves, .. }: &Review, signer: &Name, keys: &Keys) -> String {
     let body = &draft.body;
-    let what = format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys));
+    let what =
+        format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys));
     // A private revision does not tell the version that it replaces.
-    let upgrades = moves.iter().flatten().filter(|edit| upgrade_of(edit).is_some() || edit.before == edit.content);
-    let upgrades = upgrades.map(|edit| one_line(&keys.tell(edit, &body.author.organisation))).collect();
+    let upgrades = moves
+        .iter()
+        .flatten()
+        .filter(|edit| upgrade_of(edit).is_some() || edit.before == edit.content);
+    let upgrades =
+        upgrades.map(|edit| one_line(&keys.tell(edit, &body.author.organisation))).collect();
     [vec![what], upgrades, payments((draft, moves), signer, keys)].concat().join("; ")
 }
 
@@ -84,7 +99,8 @@ pub fn outcome(Ending { outcome, time, .. }: &Ending) -> String {
 
 /// Why a user cannot sign or decline a proposal. `None` if he can.
 pub fn not_asked(proposal: &Proposal, user: &Identity) -> Option<String> {
-    let has_declined = proposal.notes.iter().any(|one| one.note.kind == NoteKind::Decline && one.note.by == *user);
+    let has_declined =
+        proposal.notes.iter().any(|one| one.note.kind == NoteKind::Decline && one.note.by == *user);
     let why = match (&proposal.ended, &proposal.refusal) {
         (Some(ending), _) => return Some(format!("it has ended: {}", ending.reason)),
         _ if proposal.asks_you => return None,

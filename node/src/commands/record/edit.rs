@@ -39,8 +39,8 @@ use crate::{
 
 /// Change fields of a record
 ///
-/// Values are parsed according to the schema: as text, a number, a date, or a list (L-1,L-2 or JSON). FIELD= without a
-/// value removes the field. Use dots for nested fields, as in address.city.
+/// Values are parsed according to the schema: as text, a number, a date, or a list (L-1,L-2 or
+/// JSON). FIELD= without a value removes the field. Use dots for nested fields, as in address.city.
 #[derive(Debug, clap::Args)]
 pub struct Set {
     #[command(flatten)]
@@ -88,9 +88,10 @@ struct One {
 
 /// Create, amend and cancel records of any types in one atomic transaction
 ///
-/// FILE contains a JSON array. Each item is `{"type": TYPE, "create": RECORD}`, `{"type": TYPE, "key": KEY, "set":
-/// {FIELD: VALUE}, "remove": [FIELD]}` or `{"type": TYPE, "key": KEY, "cancel": true}`. Add `"revision": N` to require
-/// that revision. Public and private records can be mixed, but all private ones must have the same holders.
+/// FILE contains a JSON array. Each item is `{"type": TYPE, "create": RECORD}`,
+/// `{"type": TYPE, "key": KEY, "set": {FIELD: VALUE}, "remove": [FIELD]}` or
+/// `{"type": TYPE, "key": KEY, "cancel": true}`. Add `"revision": N` to require that revision.
+/// Public and private records can be mixed, but all private ones must have the same holders.
 #[derive(Debug, clap::Args)]
 pub struct Apply {
     #[command(flatten)]
@@ -98,7 +99,8 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Publish a record even if your organisation holds a private one with the same key; implies --accept-keys
+    /// Publish a record even if your organisation holds a private one with the same key; implies
+    /// --accept-keys
     #[arg(long = "force", alias = "insist")]
     insist: bool,
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
@@ -111,7 +113,9 @@ pub struct Apply {
 
 pub fn assignment(text: &str) -> Result<(String, String), String> {
     let parts = text.split_once('=').filter(|(field, _)| !field.is_empty());
-    parts.map(|(field, value)| (field.into(), value.into())).ok_or_else(|| "expected FIELD=VALUE".into())
+    parts
+        .map(|(field, value)| (field.into(), value.into()))
+        .ok_or_else(|| "expected FIELD=VALUE".into())
 }
 
 impl One {
@@ -128,13 +132,20 @@ impl One {
             warn_if_superseded(&current);
             let edit = make(node, &current).await?;
             // Nodes of release 0.3 do not tell the holders.
-            let holders = if current.holders.is_empty() { privacy.holders.names(session) } else { current.holders };
+            let holders = if current.holders.is_empty() {
+                privacy.holders.names(session)
+            } else {
+                current.holders
+            };
             Ok(Vec::from_iter(edit.map(|edit| HeldEdit { edit, holders })))
         })
     }
 
     fn request(&self) -> Request {
-        Request { revision: self.revision, ..Request::of(self.target.record_type.clone(), &self.target.key) }
+        Request {
+            revision: self.revision,
+            ..Request::of(self.target.record_type.clone(), &self.target.key)
+        }
     }
 }
 
@@ -161,13 +172,20 @@ impl Set {
 impl Attach {
     pub fn run(self) -> Result<(), Failure> {
         let Self { mut author, target, privacy, paths } = self;
-        author.how.files = paths.iter().map(|path| AttachmentFile::read(path)).collect::<Result<_, _>>()?;
+        author.how.files =
+            paths.iter().map(|path| AttachmentFile::read(path)).collect::<Result<_, _>>()?;
         let documents = AttachmentFile::named(&author.how.files);
         let one = One { target, privacy, revision: None };
         one.revise(author, async |_, current| {
             let Record { record_type, owner, revision, content, .. } = current.clone();
             let (owner, replaces, before) = (Some(owner), Some(revision), Some(content.clone()));
-            Ok(Some(Edit { owner, replaces, before, documents, ..Edit::create(record_type, content) }))
+            Ok(Some(Edit {
+                owner,
+                replaces,
+                before,
+                documents,
+                ..Edit::create(record_type, content)
+            }))
         })
     }
 }
@@ -183,33 +201,59 @@ impl Apply {
     pub fn run(self) -> Result<(), Failure> {
         let invalid = |what: String| ClientError::Content { path: self.file.clone(), what };
         let text = read_text(&self.file, 2 * MAX_BULK_TRANSACTION_BYTES)?;
-        let items = match exact::parse(text.as_bytes()).map_err(|error| invalid(error.to_string()))? {
-            Value::Array(items) if !items.is_empty() => items,
-            _ => return Err(invalid("expected a list of edits; see minidlt record apply --help".into()).into()),
+        let items =
+            match exact::parse(text.as_bytes()).map_err(|error| invalid(error.to_string()))? {
+                Value::Array(items) if !items.is_empty() => items,
+                _ => {
+                    return Err(invalid(
+                        "expected a list of edits; see minidlt record apply --help".into(),
+                    )
+                    .into());
+                }
+            };
+        let read = |(at, item)| {
+            Request::deserialize(item).map_err(|error| invalid(format!("record {at}: {error}")))
         };
-        let read = |(at, item)| Request::deserialize(item).map_err(|error| invalid(format!("record {at}: {error}")));
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
         let types = Vec::from_iter(requests.iter().map(|request| &request.record_type));
-        revise(self.author, (&Privacy::default(), &types), self.insist || self.accept_keys, async |node, _| {
-            let (all, rules) =
-                (Request::held_edits(&requests, node, Some(!self.public_only)).await?, node.keyed_types().await?);
-            let edits =
-                Vec::from_iter(all.iter().filter(|one| !one.may_be_private(&rules)).map(|one| one.edit.clone()));
-            if !self.insist
-                && let Some(record) = held_privately(&edits, node).await?
-            {
-                let advice = "to keep that: submit or record set, with --private-to; to publish permanently: --force";
-                return Err(invalid(format!("{record} is held privately ({advice}); nothing was signed")));
-            }
-            let edits = Vec::from_iter(all.iter().filter(|one| one.holders.is_empty()).map(|one| one.edit.clone()));
-            if !self.insist
-                && !self.accept_keys
-                && let Some((record, why)) = first_refused(&edits, ProblemKind::SuspiciousKey, node).await?
-            {
-                return Err(invalid(format!("{record}: {why}; nothing was signed without --accept-keys")));
-            }
-            Ok(all)
-        })
+        revise(
+            self.author,
+            (&Privacy::default(), &types),
+            self.insist || self.accept_keys,
+            async |node, _| {
+                let (all, rules) = (
+                    Request::held_edits(&requests, node, Some(!self.public_only)).await?,
+                    node.keyed_types().await?,
+                );
+                let edits = Vec::from_iter(
+                    all.iter()
+                        .filter(|one| !one.may_be_private(&rules))
+                        .map(|one| one.edit.clone()),
+                );
+                if !self.insist
+                    && let Some(record) = held_privately(&edits, node).await?
+                {
+                    let advice = "to keep that: submit or record set, with --private-to; to \
+                                  publish permanently: --force";
+                    return Err(invalid(format!(
+                        "{record} is held privately ({advice}); nothing was signed"
+                    )));
+                }
+                let edits = Vec::from_iter(
+                    all.iter().filter(|one| one.holders.is_empty()).map(|one| one.edit.clone()),
+                );
+                if !self.insist
+                    && !self.accept_keys
+                    && let Some((record, why)) =
+                        first_refused(&edits, ProblemKind::SuspiciousKey, node).await?
+                {
+                    return Err(invalid(format!(
+                        "{record}: {why}; nothing was signed without --accept-keys"
+                    )));
+                }
+                Ok(all)
+            },
+        )
     }
 }
 
@@ -230,7 +274,8 @@ fn revise(
             return Ok(writeln!(say::out(), "nothing would change; nothing was signed")?);
         }
         let (all, node) = changes_of(&edits, (&mut session, node), accept_keys).await?;
-        let public = Vec::from_iter(all.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()));
+        let public =
+            Vec::from_iter(all.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()));
         if !public.is_empty() {
             node.check_edits(&public).await?;
         }
@@ -239,15 +284,23 @@ fn revise(
         for one in &all {
             // If nobody reads this, the exit code must not say that it was done.
             writeln!(say::out(), "{}", keys.tell(&one.edit, own)).map_err(Failure::failed)?;
-            let named =
-                keys.catalog().of_edit(&one.edit).map(|rules| outsiders(rules, &one.fields, &one.private.holders));
+            let named = keys
+                .catalog()
+                .of_edit(&one.edit)
+                .map(|rules| outsiders(rules, &one.fields, &one.private.holders));
             named.iter().flatten().for_each(warn_of_outsider);
         }
         let signed = how.signer(&session).await?.sign_changes(&all)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         Audiences::of(&draft.body.operation).lines().iter().for_each(say::note);
-        let private = Vec::from_iter(all.iter().filter(|one| one.is_private()).map(|one| Some(one.edit.clone())));
-        node.note_authorities(keys.catalog().books_of(&draft.body.operation), &AuthorityNotices::default()).await?;
+        let private = Vec::from_iter(
+            all.iter().filter(|one| one.is_private()).map(|one| Some(one.edit.clone())),
+        );
+        node.note_authorities(
+            keys.catalog().books_of(&draft.body.operation),
+            &AuthorityNotices::default(),
+        )
+        .await?;
         payments((&draft, &private), own, &keys).iter().for_each(say::note);
         if how.may_sign_equal()
             && let Some(equal) = sign_equal(&session, &node, &all).await?

@@ -43,9 +43,18 @@ pub struct Links {
 
 impl Links {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, target: Target { record_type, key }, privacy, direction, depth, view, completeness } = self;
+        let Self {
+            connect,
+            target: Target { record_type, key },
+            privacy,
+            direction,
+            depth,
+            view,
+            completeness,
+        } = self;
         let RecordQuery { height, time } = view.moment();
-        let query = LinksQuery { direction: Some(direction), depth, height, time, ..LinksQuery::default() };
+        let query =
+            LinksQuery { direction: Some(direction), depth, height, time, ..LinksQuery::default() };
         let mut is_any = false;
         let print = |link: RecordLink| {
             is_any = true;
@@ -54,10 +63,18 @@ impl Links {
         };
         let walked = block_on(async {
             let mut session = connect.session()?;
-            let query =
-                LinksQuery { holders: privacy.query(&session).holders, private: Some(!privacy.public_only), ..query };
-            walk_with_gaps(&privacy.node(&mut session, &[&record_type]).await?, (&record_type, &key), &query, print)
-                .await
+            let query = LinksQuery {
+                holders: privacy.query(&session).holders,
+                private: Some(!privacy.public_only),
+                ..query
+            };
+            walk_with_gaps(
+                &privacy.node(&mut session, &[&record_type]).await?,
+                (&record_type, &key),
+                &query,
+                print,
+            )
+            .await
         })?;
         // The warnings come last, where a long list does not hide them.
         warn_of_other_owners(&walked.answer);
@@ -76,5 +93,10 @@ fn line_of(RecordLink { direction, depth, via, record }: &RecordLink) -> String 
         Direction::Out => "is named by",
         Direction::In => "names",
     };
-    format!("{depth}  {} {}  {how} {via}  {}", record.record_type, record.name, state(record, &Default::default()))
+    format!(
+        "{depth}  {} {}  {how} {via}  {}",
+        record.record_type,
+        record.name,
+        state(record, &Default::default())
+    )
 }

@@ -40,8 +40,8 @@ const NAMED_FIELDS: usize = 20;
 
 /// List or export the records of a type
 ///
-/// Exports include the columns _revision and _owner, so you can edit one and load it with `minidlt submit --amend`
-/// without overwriting changes that others have made since.
+/// Exports include the columns _revision and _owner, so you can edit one and load it with
+/// `minidlt submit --amend` without overwriting changes that others have made since.
 #[derive(Debug, clap::Args)]
 pub struct List {
     #[command(flatten)]
@@ -52,7 +52,8 @@ pub struct List {
     /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
     #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
     conditions: Vec<String>,
-    /// List only records that wait for another party's matching row; see also `minidlt proposals list --breaks`
+    /// List only records that wait for another party's matching row; see also
+    /// `minidlt proposals list --breaks`
     #[arg(long)]
     unmatched: bool,
     /// List only records created by this organisation
@@ -76,11 +77,18 @@ pub struct List {
     /// Export in this format [default: from the extension of --out]
     #[arg(long, conflicts_with = "json", value_parser = export::format())]
     format: Option<Format>,
-    /// Export to this file, which must not exist [default: standard output, or TYPE.xlsx for a workbook on a terminal]
+    /// Export to this file, which must not exist [default: standard output, or TYPE.xlsx for a
+    /// workbook on a terminal]
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     out: Option<PathBuf>,
     /// Show or export a row for each item of this list [default FIELD: the only list of objects]
-    #[arg(long, value_name = "FIELD", num_args = 0..=1, default_missing_value = "", conflicts_with = "json")]
+    #[arg(
+        long,
+        value_name = "FIELD",
+        num_args = 0..=1,
+        default_missing_value = "",
+        conflicts_with = "json"
+    )]
     lines: Option<String>,
 }
 
@@ -105,7 +113,9 @@ impl Pages {
             let page = self.node.records_with_gaps(&self.record_type, &query).await?;
             self.report.add(page.gaps)?;
             let RecordPage { mut records, next, private_omitted, .. } = page.answer;
-            self.superseded += records.extract_if(.., |record| self.is_table && record.superseded_by.is_some()).count();
+            self.superseded += records
+                .extract_if(.., |record| self.is_table && record.superseded_by.is_some())
+                .count();
             if private_omitted == Some(true) && query.after.is_none() {
                 say::note("private records left out, if any; to include them, add --private");
             }
@@ -123,7 +133,8 @@ impl Pages {
         if self.superseded > 0 {
             let records = counted(self.superseded, "superseded record");
             say::warn(format_args!(
-                "left out: {records}, whose later revisions your organisation does not get; --json lists them"
+                "left out: {records}, whose later revisions your organisation does not get; --json \
+                 lists them"
             ));
         }
         self.report.finish();
@@ -133,13 +144,17 @@ impl Pages {
 /// Why a condition will probably not find what is meant. `known` are the fields of the schema.
 pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
     let (field, value) = (condition.split(':').next()?, condition.rsplit(':').next()?);
-    let is_known = |name: &String| condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']));
+    let is_known = |name: &String| {
+        condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']))
+    };
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len());
     match value.split(['.', '/']).map(digits).collect::<Vec<_>>()[..] {
         _ if !known.is_empty() && !known.iter().any(is_known) => {
             Some(format!("the schema has no field {field:?}; it has {}", known.join(", ")))
         }
-        [Some(1 | 2), Some(1 | 2), Some(4)] => Some(format!("{value} is compared as text; write a date as 2026-01-31")),
+        [Some(1 | 2), Some(1 | 2), Some(4)] => {
+            Some(format!("{value} is compared as text; write a date as 2026-01-31"))
+        }
         _ => None,
     }
 }
@@ -150,26 +165,48 @@ impl List {
         block_on(async {
             let RecordQuery { height, time } = self.view.moment();
             let (conditions, owner) = (Some(self.conditions.clone()), self.owner.clone());
-            let query =
-                RecordsQuery { conditions, owner, cancelled: Some(self.cancelled), height, time, ..Default::default() };
+            let query = RecordsQuery {
+                conditions,
+                owner,
+                cancelled: Some(self.cancelled),
+                height,
+                time,
+                ..Default::default()
+            };
             let (mut session, record_type) = (self.connect.session()?, self.record_type.clone());
             let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
             let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
             if self.lines.is_some() && format == Some(Format::Jsonl) {
-                return Err(ClientError::Usage("--lines applies only to tables; use --format csv".into()).into());
+                return Err(ClientError::Usage(
+                    "--lines applies only to tables; use --format csv".into(),
+                )
+                .into());
             }
-            let fields = match format.is_some() || self.lines.is_some() || !self.conditions.is_empty() {
-                true => fields_with_lines(&existing_type(&node, &record_type).await?, self.lines.as_deref())?,
-                false => Fields::default(),
-            };
-            self.conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
+            let fields =
+                match format.is_some() || self.lines.is_some() || !self.conditions.is_empty() {
+                    true => fields_with_lines(
+                        &existing_type(&node, &record_type).await?,
+                        self.lines.as_deref(),
+                    )?,
+                    false => Fields::default(),
+                };
+            self.conditions
+                .iter()
+                .filter_map(|condition| doubt(condition, &fields.names()))
+                .for_each(say::warn);
             let wants_private = format.is_none()
                 || self.private
                 || query.holders.is_some()
-                || node.keyed_types().await?.get(&record_type).is_some_and(|rules| rules.is_all_private());
-            let query = RecordsQuery { private: Some(wants_private && !self.privacy.public_only), ..query };
-            let queries = if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
+                || node
+                    .keyed_types()
+                    .await?
+                    .get(&record_type)
+                    .is_some_and(|rules| rules.is_all_private());
+            let query =
+                RecordsQuery { private: Some(wants_private && !self.privacy.public_only), ..query };
+            let queries =
+                if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
             let pages = &mut Pages {
                 node,
                 record_type,
@@ -189,19 +226,30 @@ impl List {
         })
     }
 
-    async fn only_unmatched(&self, query: RecordsQuery, node: &NodeClient) -> Result<Vec<RecordsQuery>, ClientError> {
+    async fn only_unmatched(
+        &self,
+        query: RecordsQuery,
+        node: &NodeClient,
+    ) -> Result<Vec<RecordsQuery>, ClientError> {
         existing_type(node, &self.record_type).await?;
-        let states = BTreeSet::from_iter(node.type_catalog().await?.all_rules(&self.record_type).flat_map(unmatched));
+        let states = BTreeSet::from_iter(
+            node.type_catalog().await?.all_rules(&self.record_type).flat_map(unmatched),
+        );
         if states.is_empty() {
-            return Err(ClientError::Usage(format!("--unmatched: type {} has no step with `match`", self.record_type)));
+            return Err(ClientError::Usage(format!(
+                "--unmatched: type {} has no step with `match`",
+                self.record_type
+            )));
         }
-        let conditions = states.into_iter().map(|state| Some([self.conditions.clone(), vec![state]].concat()));
+        let conditions =
+            states.into_iter().map(|state| Some([self.conditions.clone(), vec![state]].concat()));
         Ok(conditions.map(|conditions| RecordsQuery { conditions, ..query.clone() }).collect())
     }
 
     async fn print(&self, pages: &mut Pages) -> Result<(), Failure> {
         let mut records = pages.next().await?;
-        let types = if self.view.json { Default::default() } else { pages.node.type_catalog().await? };
+        let types =
+            if self.view.json { Default::default() } else { pages.node.type_catalog().await? };
         if records.is_empty() {
             say::note(format_args!("no {} found", self.record_type));
             self.conditions.iter().filter_map(|condition| hint(condition)).for_each(say::note);
@@ -220,8 +268,14 @@ impl List {
         Ok(())
     }
 
-    async fn export(&self, pages: &mut Pages, fields: Fields, format: Format) -> Result<(), Failure> {
-        let unfit = (format == Format::Xlsx && say::is_terminal()).then(|| format!("{}.xlsx", self.record_type).into());
+    async fn export(
+        &self,
+        pages: &mut Pages,
+        fields: Fields,
+        format: Format,
+    ) -> Result<(), Failure> {
+        let unfit = (format == Format::Xlsx && say::is_terminal())
+            .then(|| format!("{}.xlsx", self.record_type).into());
         let mut interrupts = Interrupts::listen()?;
         // A file that is not complete is removed when the work is dropped.
         let write = async |out: &Path| {
@@ -239,17 +293,17 @@ impl List {
         let file = File::open(out)?;
         drop(directory);
         // While nobody reads what is printed, this thread must still hear signals.
-        let printed = interrupts.unless_told(actix_rt::task::spawn_blocking(|| print_file(file))).await?;
+        let printed =
+            interrupts.unless_told(actix_rt::task::spawn_blocking(|| print_file(file))).await?;
         Ok(printed.map_err(Failure::failed)??)
     }
 }
 
 async fn print_lines(pages: &mut Pages, fields: &Fields) -> Result<(), Failure> {
     let writer = RowWriter::new(fields, &[fields.names(), vec![OWNER.into()]].concat());
-    let columns = writer
-        .columns
-        .iter()
-        .map(|one| (one.heading().to_owned(), one.kind() == Kind::Number || one.field.shape.is_decimal));
+    let columns = writer.columns.iter().map(|one| {
+        (one.heading().to_owned(), one.kind() == Kind::Number || one.field.shape.is_decimal)
+    });
     let (mut records, mut rows) = (VecDeque::<Record>::new(), VecDeque::<Vec<Value>>::new());
     let next = async || -> Result<_, Failure> {
         if records.is_empty() {
@@ -272,7 +326,12 @@ fn content(record: &Record) -> Option<Map<String, Value>> {
 }
 
 /// The columns are the type's fields, and those that the first records have besides.
-async fn write(pages: &mut Pages, fields: Fields, format: Format, out: &Path) -> Result<u64, Failure> {
+async fn write(
+    pages: &mut Pages,
+    fields: Fields,
+    format: Format,
+    out: &Path,
+) -> Result<u64, Failure> {
     let (mut records, mut columns) = (pages.next().await?, fields.names());
     let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
     columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());
@@ -292,11 +351,23 @@ async fn write(pages: &mut Pages, fields: Fields, format: Format, out: &Path) ->
             let room = NAMED_FIELDS - lacking.len();
             lacking.extend(row.keys().filter(|field| !columns.contains(field)).take(room).cloned());
             if let Some((list, known)) = &lines {
-                let items = row.get(list).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_object);
+                let items = row
+                    .get(list)
+                    .and_then(Value::as_array)
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Value::as_object);
                 let others = items.flat_map(Map::keys).filter(|field| !known.contains(field));
-                lacking.extend(others.take(NAMED_FIELDS - lacking.len()).map(|field| format!("{list}.{field}")));
+                lacking.extend(
+                    others
+                        .take(NAMED_FIELDS - lacking.len())
+                        .map(|field| format!("{list}.{field}")),
+                );
             }
-            row.extend([(REVISION.into(), json!(record.revision)), (OWNER.into(), json!(record.owner))]);
+            row.extend([
+                (REVISION.into(), json!(record.revision)),
+                (OWNER.into(), json!(record.owner)),
+            ]);
             file.add(&row.into())?;
             count += 1;
         }

@@ -16,8 +16,8 @@ use crate::{failure::Failure, flags::privacy::Privacy, say};
 
 /// Show, list, amend, cancel and prove records by key
 ///
-/// KEY selects your organisation's record or, if there is none, the only record with that key. Use KEY@OWNER to specify
-/// the organisation. Separate the parts of a composite key with slashes.
+/// KEY selects your organisation's record or, if there is none, the only record with that key. Use
+/// KEY@OWNER to specify the organisation. Separate the parts of a composite key with slashes.
 #[derive(Debug, clap::Args)]
 pub struct RecordCommand {
     #[command(subcommand)]
@@ -53,25 +53,37 @@ struct Target {
 /// Refuses what could not be a part of a path. The node judges the rest.
 pub(super) fn key(text: &str) -> Result<String, String> {
     let key = text.rsplit_once('@').map_or(text, |(key, _)| key);
-    check_key(text).or_else(|_| check_key(key)).map(|()| text.into()).map_err(|why| format!("the key {why}"))
+    check_key(text)
+        .or_else(|_| check_key(key))
+        .map(|()| text.into())
+        .map_err(|why| format!("the key {why}"))
 }
 
 /// Warns if a key alone could have meant other records than this one.
 pub(super) fn warn_of_other_owners(Record { record_type, name, key, other_owners, .. }: &Record) {
     if !other_owners.is_empty() {
-        let others = other_owners.iter().map(|owner| format!("{key}@{owner}")).collect::<Vec<_>>().join(", ");
-        say::warn(format_args!("this applies only to {record_type} {name}; the same key is used by {others}"));
+        let others = other_owners
+            .iter()
+            .map(|owner| format!("{key}@{owner}"))
+            .collect::<Vec<_>>()
+            .join(", ");
+        say::warn(format_args!(
+            "this applies only to {record_type} {name}; the same key is used by {others}"
+        ));
     }
 }
 
 /// Such as `, type version 1`. Empty while its type has only one.
 fn version(record: &Record, types: &TypeCatalog) -> String {
-    let Some(versions) = types.versions(&record.record_type).filter(|versions| versions.first < versions.current)
+    let Some(versions) =
+        types.versions(&record.record_type).filter(|versions| versions.first < versions.current)
     else {
         return String::new();
     };
     match versions.of_record(record) {
-        version if version < versions.current => format!(", type version {version} (current: {})", versions.current),
+        version if version < versions.current => {
+            format!(", type version {version} (current: {})", versions.current)
+        }
         version => format!(", type version {version}"),
     }
 }
@@ -88,7 +100,8 @@ fn state(record: &Record, types: &TypeCatalog) -> String {
 fn warn_if_superseded(Record { record_type, name, superseded_by, .. }: &Record) {
     if let Some(latest) = superseded_by {
         say::warn(format_args!(
-            "{record_type} {name} is superseded by revision {latest}, which your organisation does not get"
+            "{record_type} {name} is superseded by revision {latest}, which your organisation does \
+             not get"
         ));
     }
 }

@@ -10,7 +10,8 @@ use minidlt_client::{
 };
 use minidlt_protocol::keyed::{Document, terms_of};
 use minidlt_wire::{
-    HistoricRecord, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordProofQuery, RecordQuery, RevisionsQuery,
+    HistoricRecord, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordProofQuery,
+    RecordQuery, RevisionsQuery,
 };
 use serde_json::json;
 
@@ -43,7 +44,8 @@ pub struct Show {
 
 #[derive(Debug, clap::Args)]
 pub struct View {
-    /// Show the state after this block, or at this time: 2026-12-22 (start of day, UTC) or 2026-12-22T10:00:00Z
+    /// Show the state after this block, or at this time: 2026-12-22 (start of day, UTC) or
+    /// 2026-12-22T10:00:00Z
     #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
     at: Option<Given<RecordQuery>>,
     /// Print each record and its metadata as one line of JSON
@@ -119,14 +121,25 @@ impl Show {
         let Record { record_type, name, revision, author, height, created, content, .. } = &record;
         let how = if record.cancelled { "cancelled " } else { "" };
         let (name, time) = (one_line(name), rfc3339(*created));
-        let head = format!("{record_type} {name}, revision {revision}, {how}by {author} in block {height} at {time}");
+        let head = format!(
+            "{record_type} {name}, revision {revision}, {how}by {author} in block {height} at \
+             {time}"
+        );
         writeln!(say::lines(), "{head}{}\n{:#}", version(&record, &types), json!(content))?;
         if let Some(id) = record.private_id {
-            let audience = Audience { holders: record.holders, readers: record.readers, ..Audience::default() };
+            let audience = Audience {
+                holders: record.holders,
+                readers: record.readers,
+                ..Audience::default()
+            };
             say::note(format_args!("{audience}; private id {id}"));
         }
         for Document { name, bytes, sha256, transaction } in &record.documents {
-            writeln!(say::out(), "{}, of transaction {transaction}", document(name, *bytes, sha256))?;
+            writeln!(
+                say::out(),
+                "{}, of transaction {transaction}",
+                document(name, *bytes, sha256)
+            )?;
         }
         Ok(())
     }
@@ -147,10 +160,17 @@ impl History {
                 report.add(page.gaps)?;
                 let RecordHistory { revisions, next } = page.answer;
                 revisions.iter().take(1).for_each(|first| warn_of_other_owners(&first.record));
-                revisions.last().filter(|_| next.is_none()).iter().for_each(|last| warn_if_superseded(&last.record));
+                revisions
+                    .last()
+                    .filter(|_| next.is_none())
+                    .iter()
+                    .for_each(|last| warn_if_superseded(&last.record));
                 for revision in revisions {
-                    let line =
-                        if self.json { json!(revision).to_string() } else { revision_line(&revision, last_version) };
+                    let line = if self.json {
+                        json!(revision).to_string()
+                    } else {
+                        revision_line(&revision, last_version)
+                    };
                     last_version = Some(terms_of(revision.record.consent.as_deref()));
                     writeln!(say::out(), "{line}")?;
                     // A key alone may mean another record by the next page.
@@ -166,11 +186,18 @@ impl History {
     }
 }
 
-fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord, last_version: Option<u64>) -> String {
+fn revision_line(
+    HistoricRecord { record, endorsers, changes }: &HistoricRecord,
+    last_version: Option<u64>,
+) -> String {
     let Record { revision, height, created, author, .. } = record;
     let transaction = record.private_id.unwrap_or(record.transaction);
     let endorsers: Vec<String> = endorsers.iter().flatten().map(ToString::to_string).collect();
-    let endorsers = if endorsers.is_empty() { String::new() } else { format!(" endorsed by {}", endorsers.join(", ")) };
+    let endorsers = if endorsers.is_empty() {
+        String::new()
+    } else {
+        format!(" endorsed by {}", endorsers.join(", "))
+    };
     let what = match record {
         Record { cancelled: true, .. } => "cancelled".into(),
         Record { revision: 1, content, .. } => format!("created {}", json!(content)),
@@ -179,10 +206,20 @@ fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord,
     let added = record.documents.iter().filter(|one| one.transaction == transaction);
     let added = added.map(|one| format!("attached {}", one_line(&one.name)));
     let version = terms_of(record.consent.as_deref());
-    let upgrade = last_version.filter(|last| *last != version).map(|_| format!("upgraded to type version {version}"));
-    let what =
-        [what].into_iter().filter(|what| !what.is_empty()).chain(upgrade).chain(added).collect::<Vec<_>>().join(", ");
-    format!("revision {revision}  block {height}  {}  {author}{endorsers}  {what}  {transaction}", rfc3339(*created))
+    let upgrade = last_version
+        .filter(|last| *last != version)
+        .map(|_| format!("upgraded to type version {version}"));
+    let what = [what]
+        .into_iter()
+        .filter(|what| !what.is_empty())
+        .chain(upgrade)
+        .chain(added)
+        .collect::<Vec<_>>()
+        .join(", ");
+    format!(
+        "revision {revision}  block {height}  {}  {author}{endorsers}  {what}  {transaction}",
+        rfc3339(*created)
+    )
 }
 
 impl Proof {
@@ -197,7 +234,11 @@ impl Proof {
             let query = RecordProofQuery { holders, private, disclose };
             let text = match records::fetch_with(&node, record_type, key, &query, genesis).await {
                 // Nodes of release 0.3 prove only public records.
-                Err(error) if error.is(ProblemKind::BadRequest) && private.is_some() && query.disclose.is_none() => {
+                Err(error)
+                    if error.is(ProblemKind::BadRequest)
+                        && private.is_some()
+                        && query.disclose.is_none() =>
+                {
                     records::fetch(&node, record_type, key, genesis).await
                 }
                 fetched => fetched,

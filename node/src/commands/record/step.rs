@@ -23,8 +23,9 @@ use crate::{
 
 /// Move all records that can take a step to a state, as in a settlement run
 ///
-/// Takes the longest-waiting records first, as far as balances cover them, also if they fund each other. Lists the
-/// records that are left, and exits with 1 if there are any. It is safe to repeat, also after an interruption.
+/// Takes the longest-waiting records first, as far as balances cover them, also if they fund each
+/// other. Lists the records that are left, and exits with 1 if there are any. It is safe to repeat,
+/// also after an interruption.
 #[derive(Debug, clap::Args)]
 pub struct Step {
     #[command(flatten)]
@@ -43,21 +44,27 @@ pub struct Step {
     /// Show what would happen without signing anything
     #[arg(long)]
     check: bool,
-    /// Also take the records that your organisation has not yet agreed to pay, issue or authorise; review them first
+    /// Also take the records that your organisation has not yet agreed to pay, issue or authorise;
+    /// review them first
     #[arg(long)]
     consent: bool,
 }
 
 fn step_value(text: &str) -> Result<(String, String), String> {
-    assignment(text).map_err(|expected| format!("{expected}; to choose records, add --where FIELD:eq:VALUE"))
+    assignment(text)
+        .map_err(|expected| format!("{expected}; to choose records, add --where FIELD:eq:VALUE"))
 }
 
 impl Step {
     pub async fn run(self) -> Result<(), Failure> {
         let Self { connect, record_type, state, values, conditions, check, consent } = self;
         let session = connect.session()?;
-        let fields = fields(&type_with_step(&session.first_alive().await?.0, &record_type, &state).await?);
-        conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
+        let fields =
+            fields(&type_with_step(&session.first_alive().await?.0, &record_type, &state).await?);
+        conditions
+            .iter()
+            .filter_map(|condition| doubt(condition, &fields.names()))
+            .for_each(say::warn);
         let mut run = StepRun { state, conditions, check, ..StepRun::default() };
         for (field, text) in values {
             run.set.insert(field.clone(), whole_value(&fields, &field, &text)?);
@@ -74,19 +81,29 @@ impl Step {
         if check {
             payments.iter().for_each(|payment| say::note(&payment.text));
         }
-        let done = format!("{} {}{}", counted(stepped, "record"), if check { "would be " } else { "" }, run.state);
+        let done = format!(
+            "{} {}{}",
+            counted(stepped, "record"),
+            if check { "would be " } else { "" },
+            run.state
+        );
         let left = errors.iter().map(|(name, why)| format!("{record_type} {name}: {}", why.detail));
         let printed = left.chain([done]).try_for_each(|line| writeln!(out, "{line}"));
         let advice = advice(errors.iter().any(|(_, why)| why.kind == CONSENT_REQUIRED));
         let what = format!("{} cannot be {}; {advice}", counted(errors.len(), "record"), run.state);
-        if errors.is_empty() { Ok(printed?) } else { Err(Failure::failed(ClientError::Usage(what))) }
+        if errors.is_empty() {
+            Ok(printed?)
+        } else {
+            Err(Failure::failed(ClientError::Usage(what)))
+        }
     }
 }
 
 pub fn whole_value(fields: &Fields, field: &str, text: &str) -> Result<Value, ClientError> {
     let mut record = json!({});
     fields.assign(&mut record, field, text).map_err(ClientError::Usage)?;
-    let unfit = || ClientError::Usage(format!("{field}: give a top-level field and its whole value"));
+    let unfit =
+        || ClientError::Usage(format!("{field}: give a top-level field and its whole value"));
     record.get(field).cloned().ok_or_else(unfit)
 }
 

@@ -26,9 +26,10 @@ use crate::{
 
 /// Upgrade open records to the current version of their type, by agreement
 ///
-/// An upgrade reverses the moves of a record's version, and applies those of the current one. Records that others must
-/// sign become one proposal per set of parties, who sign it or run the same command. Lists the records that cannot be
-/// upgraded, and exits with 1 if there are any. It is safe to repeat.
+/// An upgrade reverses the moves of a record's version, and applies those of the current one.
+/// Records that others must sign become one proposal per set of parties, who sign it or run the
+/// same command. Lists the records that cannot be upgraded, and exits with 1 if there are any. It
+/// is safe to repeat.
 #[derive(Debug, clap::Args)]
 pub struct Upgrade {
     #[command(flatten)]
@@ -45,7 +46,8 @@ pub struct Upgrade {
     /// Show what would happen, and what you would pay, without signing anything
     #[arg(long)]
     check: bool,
-    /// Also take the records that your organisation has not yet agreed to pay or issue; review them first
+    /// Also take the records that your organisation has not yet agreed to pay or issue; review them
+    /// first
     #[arg(long)]
     consent: bool,
 }
@@ -67,10 +69,14 @@ impl Upgrade {
             }
         }
         let progress = Meter::new("records");
-        let ended = Interrupts::listen()?.unless_told(upgrade_all(&session, &record_type, &run, &progress)).await;
+        let ended = Interrupts::listen()?
+            .unless_told(upgrade_all(&session, &record_type, &run, &progress))
+            .await;
         progress.finish();
-        let report = ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
-        let printed = lines(&record_type, &report, check).try_for_each(|line| writeln!(say::out(), "{line}"));
+        let report =
+            ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+        let printed =
+            lines(&record_type, &report, check).try_for_each(|line| writeln!(say::out(), "{line}"));
         if report.errors.is_empty() {
             return Ok(printed?);
         }
@@ -79,17 +85,28 @@ impl Upgrade {
             true => "give the fields that the new version needs with --set FIELD=VALUE",
             false => advice(has(CONSENT_REQUIRED)),
         };
-        let what = format!("{} cannot be upgraded; {advice}", counted(report.errors.len(), "record"));
+        let what =
+            format!("{} cannot be upgraded; {advice}", counted(report.errors.len(), "record"));
         Err(Failure::failed(ClientError::Usage(what)))
     }
 }
 
-fn lines(record_type: &Name, report: &UpgradeReport, is_check: bool) -> impl Iterator<Item = String> {
+fn lines(
+    record_type: &Name,
+    report: &UpgradeReport,
+    is_check: bool,
+) -> impl Iterator<Item = String> {
     let UpgradeReport { version, upgraded, proposed, signed, proposals, errors, .. } = report;
     let left = errors.iter().cloned().map(move |error| {
-        format!("{record_type} {}: {}", error.name.unwrap_or_default(), error.reason.into_objection().detail)
+        format!(
+            "{record_type} {}: {}",
+            error.name.unwrap_or_default(),
+            error.reason.into_objection().detail
+        )
     });
     let unsent = if is_check { ", if it is run; nothing was signed" } else { "" };
-    let counts = format!("to version {version}: {upgraded} upgraded, {proposed} proposed, {signed} signed{unsent}");
+    let counts = format!(
+        "to version {version}: {upgraded} upgraded, {proposed} proposed, {signed} signed{unsent}"
+    );
     left.chain(proposals.iter().map(|id| format!("proposal {id}"))).chain([counts])
 }

@@ -44,8 +44,10 @@ fn kept(dir: &Path, network: &Path) -> (String, Vec<String>, [bool; 2]) {
     let certificate = certificate(dir);
     let names = certificate.subject_alt_names().into_iter().flatten();
     let names = names.map(|name| format!("{:?} {:?}", name.dnsname(), name.ipaddress())).collect();
-    let authority = minidlt_config::load(&network.join("node0"), Flags::default()).unwrap().authority;
-    let purposes = [Purpose::Server, Purpose::Client].map(|purpose| authority.check(&certificate, purpose).is_ok());
+    let authority =
+        minidlt_config::load(&network.join("node0"), Flags::default()).unwrap().authority;
+    let purposes = [Purpose::Server, Purpose::Client]
+        .map(|purpose| authority.check(&certificate, purpose).is_ok());
     (format!("{:?}", certificate.subject_name()), names, purposes)
 }
 
@@ -55,7 +57,8 @@ fn renewal_keeps_names_and_uses_and_changes_the_key() {
     for member in ["node0", "users/trader"] {
         let at = dir.join(member);
         let (before, old) = (kept(&at, &dir), certificate(&at));
-        renew(at.clone(), dir.join("organisations/Org01")).unwrap_or_else(|failure| panic!("{failure}"));
+        renew(at.clone(), dir.join("organisations/Org01"))
+            .unwrap_or_else(|failure| panic!("{failure}"));
         let new = certificate(&at);
         assert_eq!(kept(&at, &dir), before);
         assert!(!new.public_key().unwrap().public_eq(&old.public_key().unwrap()), "{member}");
@@ -65,10 +68,16 @@ fn renewal_keeps_names_and_uses_and_changes_the_key() {
         assert_eq!((mode("tls.key"), mode("tls.crt")), (0o600, 0o644));
         assert_eq!(at.join("tls.key").metadata().unwrap().nlink(), 1);
     }
-    assert_eq!(minidlt_config::load(&dir.join("node0"), Flags::default()).unwrap().warnings, Vec::<String>::new());
+    assert_eq!(
+        minidlt_config::load(&dir.join("node0"), Flags::default()).unwrap().warnings,
+        Vec::<String>::new()
+    );
     let trader = dir.join("users/trader");
     assert_eq!(user::load(&trader).unwrap().warnings, Vec::<String>::new());
-    let bundle = Pkcs12::from_der(&fs::read(trader.join("tls.p12")).unwrap()).unwrap().parse2(P12_PASSWORD).unwrap();
+    let bundle = Pkcs12::from_der(&fs::read(trader.join("tls.p12")).unwrap())
+        .unwrap()
+        .parse2(P12_PASSWORD)
+        .unwrap();
     let (own, key) = (bundle.cert.unwrap(), bundle.pkey.unwrap());
     assert_eq!(own.to_der().unwrap(), certificate(&trader).to_der().unwrap());
     assert!(own.public_key().unwrap().public_eq(&key));
@@ -106,9 +115,12 @@ fn failed_renewal_keeps_the_old_certificate_and_key() {
     assert_eq!(fs::read(node.join("tls.crt")).unwrap(), before);
     assert!(minidlt_config::load(&node, Flags::default()).is_ok());
     renew(node.clone(), exposed).expect("it is warned of, and used");
-    // A certificate from an unknown CA is installed with a warning, because the ledger may know newer CAs.
-    let (newer, ca) =
-        (dir.join("organisations/newer"), certificates::Authority::new(&"Org01".parse().unwrap()).unwrap());
+    // A certificate from an unknown CA is installed with a warning, because the ledger may know
+    // newer CAs.
+    let (newer, ca) = (
+        dir.join("organisations/newer"),
+        certificates::Authority::new(&"Org01".parse().unwrap()).unwrap(),
+    );
     fs::create_dir(&newer).unwrap();
     fs::write(newer.join("ca.crt"), ca.certificate_pem().unwrap()).unwrap();
     fs::write(newer.join("ca.key"), ca.key_pem().unwrap()).unwrap();
@@ -150,7 +162,9 @@ impl Elsewhere {
     fn sign(&self, asked: &X509Req, ca: &Path) -> Vec<u8> {
         let issuer = X509::from_pem(&fs::read(ca.join("ca.crt")).unwrap()).unwrap();
         let key = PKey::private_key_from_pem(&fs::read(ca.join("ca.key")).unwrap()).unwrap();
-        let day = |days: i64| Asn1Time::from_unix((now().millis() / 1_000).cast_signed() + days * 86_400).unwrap();
+        let day = |days: i64| {
+            Asn1Time::from_unix((now().millis() / 1_000).cast_signed() + days * 86_400).unwrap()
+        };
         let mut builder = X509::builder().unwrap();
         builder.set_version(2).unwrap();
         builder.set_subject_name(asked.subject_name()).unwrap();
@@ -186,8 +200,10 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
     let said = run(None, Some(&issued)).unwrap_err().to_string();
     assert!(said.contains("create one with --csr"), "{said}");
     run(Some(&request), None).unwrap_or_else(|failure| panic!("{failure}"));
-    run(Some(&dir.join("nowhere/node0.csr")), None).expect_err("the request before it still counts");
-    let (before, old) = (kept(&node, &dir), ["tls.crt", "tls.key"].map(|name| fs::read(node.join(name)).unwrap()));
+    run(Some(&dir.join("nowhere/node0.csr")), None)
+        .expect_err("the request before it still counts");
+    let (before, old) =
+        (kept(&node, &dir), ["tls.crt", "tls.key"].map(|name| fs::read(node.join(name)).unwrap()));
     let asked = X509Req::from_pem(&fs::read(&request).unwrap()).unwrap();
     assert!(asked.verify(&asked.public_key().unwrap()).unwrap());
 
@@ -196,8 +212,14 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
     only_client.client_auth();
     let bad = [
         (fs::read(dir.join("node1/tls.crt")).unwrap(), "is not the key of the certificate"),
-        (Elsewhere { copies_names: false, ..Elsewhere::new() }.sign(&asked, &own), "-copy_extensions copy"),
-        (Elsewhere { uses: only_client, ..Elsewhere::new() }.sign(&asked, &own), "= serverAuth, clientAuth"),
+        (
+            Elsewhere { copies_names: false, ..Elsewhere::new() }.sign(&asked, &own),
+            "-copy_extensions copy",
+        ),
+        (
+            Elsewhere { uses: only_client, ..Elsewhere::new() }.sign(&asked, &own),
+            "= serverAuth, clientAuth",
+        ),
         (Elsewhere { to: -1, ..Elsewhere::new() }.sign(&asked, &own), "it expired on "),
         (Elsewhere::new().sign(&asked, &other), "it comes from the CA of Org02"),
     ];
@@ -205,7 +227,11 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
         fs::write(&issued, certificate).unwrap();
         let refused = run(None, Some(&issued)).unwrap_err();
         assert!(refused.code() == 2 && refused.to_string().contains(expected), "{refused}");
-        assert_eq!(["tls.crt", "tls.key"].map(|name| fs::read(node.join(name)).unwrap()), old, "{expected}");
+        assert_eq!(
+            ["tls.crt", "tls.key"].map(|name| fs::read(node.join(name)).unwrap()),
+            old,
+            "{expected}"
+        );
     }
     fs::write(&issued, Elsewhere::new().sign(&asked, &own)).unwrap();
     run(None, Some(&issued)).unwrap_or_else(|failure| panic!("{failure}"));
@@ -217,13 +243,19 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
 #[test]
 fn renewal_keeps_all_hosts_but_a_machines_names_for_itself() {
     let lost = |before: &[&str], now: &[&str]| {
-        let [before, now] = [before, now].map(|hosts| hosts.iter().map(|host| (*host).to_owned()).collect::<Vec<_>>());
+        let [before, now] = [before, now]
+            .map(|hosts| hosts.iter().map(|host| (*host).to_owned()).collect::<Vec<_>>());
         fitness::lost_hosts(before, &now).map_err(|unfit| unfit.to_string())
     };
     let usual = ["localhost", "127.0.0.1", "::1", "a.example"];
-    assert_eq!(lost(&usual, &["::1", "127.0.0.1", "A.example", "localhost", "b.example"]).unwrap(), [""; 0]);
+    assert_eq!(
+        lost(&usual, &["::1", "127.0.0.1", "A.example", "localhost", "b.example"]).unwrap(),
+        [""; 0]
+    );
     assert_eq!(lost(&usual, &["a.example", "localhost"]).unwrap(), ["127.0.0.1", "::1"]);
     assert_eq!(lost(&[], &[]).unwrap(), [""; 0]);
     assert!(lost(&usual, &usual[..3]).unwrap_err().contains("does not name a.example, as"));
-    assert!(lost(&usual[..3], &["localhost"]).unwrap_err().contains("does not name 127.0.0.1, ::1, as"));
+    assert!(
+        lost(&usual[..3], &["localhost"]).unwrap_err().contains("does not name 127.0.0.1, ::1, as")
+    );
 }

@@ -32,8 +32,9 @@ use crate::{
 const SHOWN_ORGANISATIONS: usize = 10;
 
 impl Submit {
-    /// Checks a file before anything of it is signed. JSON lines from a pipe are not checked, because each is signed as
-    /// it arrives. Returns `None` if only a check was asked for. `signs_anew`: whether the journal is left aside.
+    /// Checks a file before anything of it is signed. JSON lines from a pipe are not checked,
+    /// because each is signed as it arrives. Returns `None` if only a check was asked for.
+    /// `signs_anew`: whether the journal is left aside.
     pub async fn check_input(
         &self,
         input: Input,
@@ -43,19 +44,26 @@ impl Submit {
         signs_anew: bool,
     ) -> Result<Option<(Records, Option<Survey>)>, Failure> {
         let calculator = self.calculator(of, session).await;
-        let fill = |records| with_computed(records, calculator.clone(), self.file.display().to_string());
+        let fill =
+            |records| with_computed(records, calculator.clone(), self.file.display().to_string());
         let opened = match input {
             Input::File(opened) => opened,
             Input::Stream(_) if self.check => {
                 return Err(ClientError::Usage(
-                    "--check requires a file; JSON lines from a pipe are signed as they arrive".into(),
+                    "--check requires a file; JSON lines from a pipe are signed as they arrive"
+                        .into(),
                 )
                 .into());
             }
             Input::Stream(_) if !attached.is_empty() => {
-                return Err(ClientError::Usage("--attach takes a record from a file, not from a pipe".into()).into());
+                return Err(ClientError::Usage(
+                    "--attach takes a record from a file, not from a pipe".into(),
+                )
+                .into());
             }
-            Input::Stream(pipe) => return Ok(Some((fill(pipe.records(self.allows_private())), None))),
+            Input::Stream(pipe) => {
+                return Ok(Some((fill(pipe.records(self.allows_private())), None)));
+            }
         };
         let content = of.and_then(|of| of.schema.content().to_json().ok());
         let mut options = self.reading.options(content.as_ref(), self.allows_private())?;
@@ -78,10 +86,14 @@ impl Submit {
             attachments: &attachments,
             signed: signed.as_ref(),
         };
-        let seen = check(&opened, fill(opened.records(&layout).map_err(ClientError::from)?), &wanted, of)?;
+        let seen =
+            check(&opened, fill(opened.records(&layout).map_err(ClientError::from)?), &wanted, of)?;
         if !attached.is_empty() && seen.count != 1 {
-            let what =
-                format!("--attach: {} holds {} records; attachments belong to a single one", opened.name(), seen.count);
+            let what = format!(
+                "--attach: {} holds {} records; attachments belong to a single one",
+                opened.name(),
+                seen.count
+            );
             return Err(ClientError::Usage(what).into());
         }
         let records = fill(opened.records(&layout).map_err(ClientError::from)?);
@@ -100,11 +112,20 @@ impl Submit {
         found.inspect_err(|error| say::warn(format_args!("no field is computed: {error}"))).ok()?
     }
 
-    async fn print_check(&self, seen: Survey, session: &Session, attached: &[AttachmentFile]) -> Result<(), Failure> {
+    async fn print_check(
+        &self,
+        seen: Survey,
+        session: &Session,
+        attached: &[AttachmentFile],
+    ) -> Result<(), Failure> {
         if !self.private_to.is_empty() {
             match session.first_alive().await {
-                Ok((node, _)) => check_holders(&node, &self.holders(&session.user.identity)).await?,
-                Err(error) => say::warn(format_args!("the organisations were not looked up: {error}")),
+                Ok((node, _)) => {
+                    check_holders(&node, &self.holders(&session.user.identity)).await?
+                }
+                Err(error) => {
+                    say::warn(format_args!("the organisations were not looked up: {error}"))
+                }
             }
         }
         let mut out = say::out();
@@ -114,26 +135,34 @@ impl Submit {
         Ok(())
     }
 
-    /// The type of all records. With `--out`, no node is needed otherwise, so the command goes on without
-    /// it if no node answers.
+    /// The type of all records. With `--out`, no node is needed otherwise, so the command goes on
+    /// without it if no node answers.
     pub async fn definition(&self, session: &Session) -> Result<Option<RecordType>, ClientError> {
         let Some(name) = &self.record_type else { return Ok(None) };
         let (node, found) = match fetch_type(name, session).await {
             Err(error) if self.out.is_some() => {
                 say::warn(format_args!(
-                    "the records were not validated against type {name}, which could not be fetched: {error}"
+                    "the records were not validated against type {name}, which could not be \
+                     fetched: {error}"
                 ));
                 return Ok(None);
             }
             found => found?,
         };
-        if found.privacy().is_none() && is_any_private(&node, &[name], &session.user.genesis).await? {
-            let what = format!("a public definition of the private type {name}; try another with --node");
+        if found.privacy().is_none()
+            && is_any_private(&node, &[name], &session.user.genesis).await?
+        {
+            let what =
+                format!("a public definition of the private type {name}; try another with --node");
             return Err(ClientError::Unexpected { url: node.url().to_string(), what });
         }
         if !found.standing.is_active() {
-            let which = if node.type_catalog().await?.versions(name).is_some() { "new" } else { "its" };
-            say::warn(format_args!("record type {name} is {}: {which} records are refused", found.standing));
+            let which =
+                if node.type_catalog().await?.versions(name).is_some() { "new" } else { "its" };
+            say::warn(format_args!(
+                "record type {name} is {}: {which} records are refused",
+                found.standing
+            ));
         }
         crate::change::impact::warn_of_ambiguous_checks(name, &found);
         let Some(version) = self.type_version else { return Ok(Some(found)) };
@@ -149,20 +178,28 @@ fn with_computed(records: Records, calculator: Option<Calculator>, file: String)
         let mut record = record?;
         match calculator.fill(&mut record.value) {
             Ok(_) => Ok(record),
-            Err(error) => {
-                Err(RecordError::Invalid { file: file.clone(), place: record.place, what: error.to_string() })
-            }
+            Err(error) => Err(RecordError::Invalid {
+                file: file.clone(),
+                place: record.place,
+                what: error.to_string(),
+            }),
         }
     }))
 }
 
 /// A type, and the node that has told it.
-async fn fetch_type(name: &Name, session: &Session) -> Result<(NodeClient, RecordType), ClientError> {
+async fn fetch_type(
+    name: &Name,
+    session: &Session,
+) -> Result<(NodeClient, RecordType), ClientError> {
     let (node, _) = session.first_alive().await?;
     match record_type(&node, name).await? {
         Some((found, _)) => Ok((node, found)),
         // Nodes would refuse each record.
-        None => Err(ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) }),
+        None => Err(ClientError::NoEntry {
+            url: node.url().to_string(),
+            key: EntryKey::RecordType(name.clone()),
+        }),
     }
 }
 
@@ -172,13 +209,18 @@ pub async fn check_holders(node: &NodeClient, holders: &[Name]) -> Result<(), Cl
         return Ok(());
     }
     let known = node.organisations().await?;
-    let known: BTreeSet<&str> =
-        known.iter().filter(|member| member.standing.is_active()).map(|member| member.name.as_str()).collect();
+    let known: BTreeSet<&str> = known
+        .iter()
+        .filter(|member| member.standing.is_active())
+        .map(|member| member.name.as_str())
+        .collect();
     match holders.iter().find(|holder| !known.contains(holder.as_str())) {
         None => Ok(()),
         Some(unknown) => {
             let shown = known.into_iter().take(SHOWN_ORGANISATIONS).collect::<Vec<_>>().join(", ");
-            Err(ClientError::Usage(format!("--private-to: there is no organisation {unknown}; there are {shown}")))
+            Err(ClientError::Usage(format!(
+                "--private-to: there is no organisation {unknown}; there are {shown}"
+            )))
         }
     }
 }

@@ -32,19 +32,22 @@ use crate::{
 
 /// Sign and submit records from a spreadsheet, CSV, JSON or XML
 ///
-/// Reports the first ten rejected transactions with the reason and their position in the file, and every transaction
-/// that expired before it was committed ("dumped"). If interrupted, it reports the first ten undecided transactions,
-/// which may still be committed. Run the same command again to resume.
+/// Reports the first ten rejected transactions with the reason and their position in the file, and
+/// every transaction that expired before it was committed ("dumped"). If interrupted, it reports
+/// the first ten undecided transactions, which may still be committed. Run the same command again
+/// to resume.
 ///
-/// If the record type has a key, all rows are first compared with the ledger. Unchanged rows are skipped, changed rows
-/// are listed, and nothing is submitted unless every row is acceptable. Such a load is safe to repeat, with any file
-/// and from any machine, and implies --wait. Fields without a column keep their values.
+/// If the record type has a key, all rows are first compared with the ledger. Unchanged rows are
+/// skipped, changed rows are listed, and nothing is submitted unless every row is acceptable. Such
+/// a load is safe to repeat, with any file and from any machine, and implies --wait. Fields without
+/// a column keep their values.
 ///
-/// With --propose, rows that equal a proposal waiting for you sign it. If the type has a `match` step,
-/// a row that equals the other party's record matches it. A different row is a break, and is proposed to that party.
+/// With --propose, rows that equal a proposal waiting for you sign it. If the type has a `match`
+/// step, a row that equals the other party's record matches it. A different row is a break, and is
+/// proposed to that party.
 ///
-/// Transactions carry the time of signing. Commands warn if the local clock differs from the node's by more than 30 s,
-/// and refuse to sign if it is more than 90 s ahead.
+/// Transactions carry the time of signing. Commands warn if the local clock differs from the node's
+/// by more than 30 s, and refuse to sign if it is more than 90 s ahead.
 #[derive(Debug, clap::Args)]
 pub struct Submit {
     /// The input file, or - for standard input
@@ -52,37 +55,51 @@ pub struct Submit {
     /// With a mapping, further documents; a directory stands for its .xml and .json files
     #[arg(value_name = "DOCUMENT")]
     pub documents: Vec<PathBuf>,
-    /// Read XML or JSON documents by this mapping: en16931, camt.053, or your own file [default: for .xml, the
-    /// built-in one that fits]
+    /// Read XML or JSON documents by this mapping: en16931, camt.053, or your own file [default:
+    /// for .xml, the built-in one that fits]
     ///
     /// Each private record gets its document attached. See node/docs/use/e-invoices.md.
     #[arg(long, value_name = "NAME|FILE", requires = "record_type", help_heading = "Documents")]
     pub mapping: Option<String>,
-    /// CSV file with a column `organisation`, and others with each member's VAT numbers, IBANs or other identifiers
+    /// CSV file with a column `organisation`, and others with each member's VAT numbers, IBANs or
+    /// other identifiers
     #[arg(long, value_name = "FILE", requires = "record_type", help_heading = "Documents")]
     pub parties: Option<PathBuf>,
     /// Validate the file and preview its first records without submitting
-    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"], help_heading = "Submitting")]
+    #[arg(
+        long,
+        conflicts_with_all = ["wait", "blocks", "receipts", "out"],
+        help_heading = "Submitting"
+    )]
     pub check: bool,
     /// Update existing records that differ from their rows
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub amend: bool,
-    /// Accept rows that restore an earlier revision, have a suspicious key or publish a private record, and propose
-    /// declined or committed rows again
+    /// Accept rows that restore an earlier revision, have a suspicious key or publish a private
+    /// record, and propose declined or committed rows again
     ///
-    /// With --amend, private records stay private. Without --type, publishes rows that resemble a private type.
+    /// With --amend, private records stay private. Without --type, publishes rows that resemble a
+    /// private type.
     #[arg(long, help_heading = "Keyed records")]
     pub force: bool,
-    /// The former name of --force. It amends a private record only if --private-to or the type names the holders
+    /// The former name of --force. It amends a private record only if --private-to or the type
+    /// names the holders
     #[arg(long, hide = true, conflicts_with = "force", help_heading = "Keyed records")]
     pub insist: bool,
-    /// Treat all rows as public: never amend a private record, and with --force publish a row that has its key
-    #[arg(long, requires = "record_type", conflicts_with = "private_to", help_heading = "Keyed records")]
+    /// Treat all rows as public: never amend a private record, and with --force publish a row that
+    /// has its key
+    #[arg(
+        long,
+        requires = "record_type",
+        conflicts_with = "private_to",
+        help_heading = "Keyed records"
+    )]
     pub public_only: bool,
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub accept_keys: bool,
-    /// Create records under this version of their type; with --amend, also upgrade existing ones to it
+    /// Create records under this version of their type; with --amend, also upgrade existing ones to
+    /// it
     #[arg(long, value_name = "N", requires = "record_type", help_heading = "Keyed records")]
     pub type_version: Option<u64>,
     /// Wait for the result; exit with 0 only if all records are committed, or proposed as breaks
@@ -94,50 +111,75 @@ pub struct Submit {
     /// Verify each transaction's receipt and save it as DIR/ID.json; implies --wait
     #[arg(long, value_name = "DIR", help_heading = "Submitting")]
     pub receipts: Option<PathBuf>,
-    /// Number of records that share one transaction, and so its signature and result; if omitted, keyed records are
-    /// sent in batches of up to 1000 [default: 1]
+    /// Number of records that share one transaction, and so its signature and result; if omitted,
+    /// keyed records are sent in batches of up to 1000 [default: 1]
     #[arg(long, value_name = "N", value_parser = record_count, help_heading = "Submitting")]
     pub records_per_transaction: Option<usize>,
     /// The record type, whose schema the records must match
     #[arg(long = "type", value_name = "NAME", help_heading = "Submitting")]
     pub record_type: Option<Name>,
-    /// Write the records to FILE as one transaction for `minidlt endorse` and `minidlt send`, instead of submitting
-    /// them
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["wait", "blocks", "receipts"], help_heading = "Signing")]
+    /// Write the records to FILE as one transaction for `minidlt endorse` and `minidlt send`,
+    /// instead of submitting them
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with_all = ["wait", "blocks", "receipts"],
+        help_heading = "Signing"
+    )]
     pub out: Option<PathBuf>,
-    /// Create proposals, which are submitted once everyone required has signed; see `minidlt proposals`
+    /// Create proposals, which are submitted once everyone required has signed; see
+    /// `minidlt proposals`
     ///
-    /// Records that need the same signers share a proposal. Records that need no other signature are submitted
-    /// directly. Records already in one of your pending proposals are skipped. Before rules version 3, all records must
-    /// fit in one transaction.
-    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"], help_heading = "Signing")]
+    /// Records that need the same signers share a proposal. Records that need no other signature
+    /// are submitted directly. Records already in one of your pending proposals are skipped. Before
+    /// rules version 3, all records must fit in one transaction.
+    #[arg(
+        long,
+        conflicts_with_all = ["wait", "blocks", "receipts", "out"],
+        help_heading = "Signing"
+    )]
     pub propose: bool,
     /// Create one proposal per set of parties or per row [default: parties]
     #[arg(long, value_name = "WHAT", requires = "propose", help_heading = "Signing")]
     pub per: Option<Per>,
     /// Replace this earlier proposal of yours with a single new one; signers are shown what changed
-    #[arg(long, value_name = "ID", requires = "propose", conflicts_with = "per", help_heading = "Signing")]
+    #[arg(
+        long,
+        value_name = "ID",
+        requires = "propose",
+        conflicts_with = "per",
+        help_heading = "Signing"
+    )]
     pub replaces: Option<Hash>,
     /// Replace these fields with salted hashes before sending
     #[arg(long, value_name = "FIELD,…", value_parser = names::exact, help_heading = "Privacy")]
     pub hash: Vec<names::Names>,
-    /// Save the salts and original values of hashed fields in this file [default: FILE.openings.jsonl]
+    /// Save the salts and original values of hashed fields in this file [default:
+    /// FILE.openings.jsonl]
     #[arg(long, value_name = "FILE", requires = "hash", help_heading = "Privacy")]
     pub openings: Option<PathBuf>,
-    /// Share the content only with these organisations and yours; others see only the author and holders
+    /// Share the content only with these organisations and yours; others see only the author and
+    /// holders
     ///
-    /// Not needed for a private type. In other types, only this flag keeps rows from other organisations' nodes, and
-    /// each record has its own transaction; to batch keyed records, add --records-per-transaction.
+    /// Not needed for a private type. In other types, only this flag keeps rows from other
+    /// organisations' nodes, and each record has its own transaction; to batch keyed records, add
+    /// --records-per-transaction.
     #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', help_heading = "Privacy")]
     pub private_to: Vec<Name>,
     /// Attach files to a single record; unless it is private, all members receive them permanently
     #[arg(long, value_name = "FILE,…", conflicts_with = "out", help_heading = "Submitting")]
     pub attach: Vec<PathBuf>,
     /// Delete the private records after this time, such as 90d or 12h
-    #[arg(long, value_name = "TIME", requires = "private_to", value_parser = keep_for, help_heading = "Privacy")]
+    #[arg(
+        long,
+        value_name = "TIME",
+        requires = "private_to",
+        value_parser = keep_for,
+        help_heading = "Privacy"
+    )]
     pub keep_for: Option<Duration>,
-    /// Time after which an uncommitted transaction expires, such as 30s; 14d if omitted with --propose or --out
-    /// [default: 1h]
+    /// Time after which an uncommitted transaction expires, such as 30s; 14d if omitted with
+    /// --propose or --out [default: 1h]
     ///
     /// The maximum is 90d, or 24h before rules version 3.
     #[arg(long, value_name = "TIME", value_parser = lifetime, help_heading = "Submitting")]
@@ -167,8 +209,11 @@ fn keep_for(text: &str) -> Result<Duration, String> {
 impl Submit {
     /// Whether the input is read by a mapping.
     pub fn is_mapped(&self) -> bool {
-        let is_document = |path: &PathBuf| has_extension(path, ["xml", "pdf"]) && self.reading.format.is_none();
-        self.mapping.is_some() || self.parties.is_some() || self.documents.iter().chain([&self.file]).any(is_document)
+        let is_document =
+            |path: &PathBuf| has_extension(path, ["xml", "pdf"]) && self.reading.format.is_none();
+        self.mapping.is_some()
+            || self.parties.is_some()
+            || self.documents.iter().chain([&self.file]).any(is_document)
     }
 
     pub fn waits(&self) -> bool {
@@ -195,20 +240,31 @@ impl Submit {
     }
 
     /// Identifies this submission among others of the same file.
-    pub fn submitted(&self, seen: Survey, user: &UserSettings, attached: &[AttachmentFile]) -> Submission<'_> {
+    pub fn submitted(
+        &self,
+        seen: Survey,
+        user: &UserSettings,
+        attached: &[AttachmentFile],
+    ) -> Submission<'_> {
         let networks = networks(&user.genesis);
-        let of =
-            |digest: &Hash| Hash::from_bytes(sha256(format!("{} {} {digest}", networks[0], user.identity).as_bytes()));
+        let of = |digest: &Hash| {
+            Hash::from_bytes(sha256(
+                format!("{} {} {digest}", networks[0], user.identity).as_bytes(),
+            ))
+        };
         let record_type = self.record_type.as_ref().map(ToString::to_string).unwrap_or_default();
-        let mut options = format!("{record_type} {} {}", self.group(), self.hash.concat().join(","));
+        let mut options =
+            format!("{record_type} {} {}", self.group(), self.hash.concat().join(","));
         if !self.private_to.is_empty() {
-            let holders = self.holders(&user.identity).iter().map(ToString::to_string).collect::<Vec<_>>();
+            let holders =
+                self.holders(&user.identity).iter().map(ToString::to_string).collect::<Vec<_>>();
             options.push_str(&format!(" private to {} for {:?}", holders.join(","), self.keep_for));
         }
         for AttachmentFile { attachment, .. } in attached {
             options.push_str(&format!(" with {} {}", attachment.sha256, attachment.name));
         }
-        let header = Header { contents: of(&seen.digest), options, records: seen.count, finished: None };
+        let header =
+            Header { contents: of(&seen.digest), options, records: seen.count, finished: None };
         Submission {
             file: &self.file,
             header,
@@ -222,12 +278,22 @@ impl Submit {
     /// `proposes`: whether what it signs waits at the nodes.
     pub async fn signer(&self, session: &Session, proposes: bool) -> Result<Signer, ClientError> {
         let travels = self.out.is_some()
-            && session.rules_up_to(RulesVersion::THIRD).await.is_ok_and(|rules| rules >= RulesVersion::THIRD);
-        let (user, millis) = (&*session.user, lifetime_millis(self.lifetime, proposes || travels, session).await?);
+            && session
+                .rules_up_to(RulesVersion::THIRD)
+                .await
+                .is_ok_and(|rules| rules >= RulesVersion::THIRD);
+        let (user, millis) =
+            (&*session.user, lifetime_millis(self.lifetime, proposes || travels, session).await?);
         // A private record that is committed after its term would be of no use.
-        let millis =
-            self.keep_for.and_then(|time| u64::try_from(time.as_millis()).ok()).map_or(millis, |term| term.min(millis));
-        if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) }
+        let millis = self
+            .keep_for
+            .and_then(|time| u64::try_from(time.as_millis()).ok())
+            .map_or(millis, |term| term.min(millis));
+        if self.out.is_some() {
+            Signer::to_file(user, millis, &say::notices())
+        } else {
+            Signer::new(user, millis)
+        }
     }
 
     pub fn source(
@@ -249,7 +315,11 @@ impl Submit {
             signer,
             records_per_transaction: self.group(),
             record_type: self.record_type.clone(),
-            documents: if private.holders.is_empty() { private.attachments.clone() } else { vec![] },
+            documents: if private.holders.is_empty() {
+                private.attachments.clone()
+            } else {
+                vec![]
+            },
             private: (!private.holders.is_empty()).then_some(private),
             file: self.file.display().to_string(),
         })
@@ -257,7 +327,11 @@ impl Submit {
 
     /// The organisations that hold private records, in order. Empty if the records are not private.
     pub fn holders(&self, user: &Identity) -> Vec<Name> {
-        if self.private_to.is_empty() { Vec::new() } else { holders(&user.organisation, &self.private_to) }
+        if self.private_to.is_empty() {
+            Vec::new()
+        } else {
+            holders(&user.organisation, &self.private_to)
+        }
     }
 
     /// The file with what opens hidden fields.
@@ -279,11 +353,13 @@ impl Submit {
 }
 
 pub fn has_extension(path: &Path, extensions: [&str; 2]) -> bool {
-    path.extension().is_some_and(|found| extensions.iter().any(|known| found.eq_ignore_ascii_case(known)))
+    path.extension()
+        .is_some_and(|found| extensions.iter().any(|known| found.eq_ignore_ascii_case(known)))
 }
 
 fn default_openings(file: &Path) -> PathBuf {
-    let mut name = if file == Path::new("-") { "stdin".into() } else { file.as_os_str().to_owned() };
+    let mut name =
+        if file == Path::new("-") { "stdin".into() } else { file.as_os_str().to_owned() };
     name.push(".openings.jsonl");
     name.into()
 }
@@ -294,7 +370,10 @@ mod tests {
 
     #[test]
     fn openings_file_is_beside_the_input_file() {
-        assert_eq!(default_openings(Path::new("a/trades.csv")), Path::new("a/trades.csv.openings.jsonl"));
+        assert_eq!(
+            default_openings(Path::new("a/trades.csv")),
+            Path::new("a/trades.csv.openings.jsonl")
+        );
         assert_eq!(default_openings(Path::new("-")), Path::new("stdin.openings.jsonl"));
     }
 }

@@ -1,4 +1,5 @@
-//! `minidlt submit` for a type with a key: skips what is on the ledger already, and submits the rest.
+//! `minidlt submit` for a type with a key: skips what is on the ledger already, and submits the
+//! rest.
 
 use std::{io::Write as _, path::Path};
 
@@ -6,7 +7,10 @@ use minidlt_client::{
     ClientError, NodeClient, Progress, Session,
     api::{attachments::AttachmentFile, authorities::AuthorityNotices, record_types::fields},
     changes::write_new_draft,
-    keyed::{Change, Counts, Holders, Load, LoadError, PrivateMatches, Sending, Sheet, Survey, SurveyOptions},
+    keyed::{
+        Change, Counts, Holders, Load, LoadError, PrivateMatches, Sending, Sheet, Survey,
+        SurveyOptions,
+    },
     proofs::receipts::{ReceiptCounts, fetch_all},
     submission::input::InputFile,
 };
@@ -45,7 +49,10 @@ use crate::{
 enum NotLoaded {
     #[error("{error}; so far {counts}, and {left} left; repeat the command to continue")]
     Stopped { error: LoadError, counts: Counts, left: u64 },
-    #[error("interrupted by {signal}; so far {counts}, and up to {left} left; repeat the command to continue")]
+    #[error(
+        "interrupted by {signal}; so far {counts}, and up to {left} left; repeat the command to \
+         continue"
+    )]
     Interrupted { signal: Signal, counts: Counts, left: u64 },
     #[error("{} receipts are missing, {} are bad; {counts}", receipts.missing, receipts.bad)]
     Receipts { receipts: ReceiptCounts, counts: Counts },
@@ -80,8 +87,11 @@ impl KeyedSubmission<'_> {
         self.check_flags()?;
         let options = self.survey_options().await?;
         let layout = self.layout()?;
-        let node =
-            if self.is_private() { self.session.own_node().await? } else { self.session.clone().into_node().await? };
+        let node = if self.is_private() {
+            self.session.own_node().await?
+        } else {
+            self.session.clone().into_node().await?
+        };
         let holders = Holders { names: flags.holders(&self.session.user.identity), attached };
         check_holders(&node, &holders.names).await?;
         let holders = Some(&holders).filter(|holders| !holders.names.is_empty());
@@ -113,7 +123,8 @@ impl KeyedSubmission<'_> {
     }
 
     fn all_files(&self) -> Files<'_> {
-        let attached = self.attached.iter().chain(self.file.originals().flatten()).cloned().collect();
+        let attached =
+            self.attached.iter().chain(self.file.originals().flatten()).cloned().collect();
         Files { input: self.file, attached }
     }
 
@@ -127,9 +138,15 @@ impl KeyedSubmission<'_> {
 
     fn check_flags(&self) -> Result<(), ClientError> {
         let why = match self.flags {
-            Submit { blocks: true, .. } => "--blocks is not supported; follow the blocks with minidlt watch",
-            Submit { hash, .. } if !hash.is_empty() => "with --hash, a row would never equal its record; leave it out",
-            Submit { keep_for: Some(_), .. } => "--keep-for is not supported; they are kept until they are purged",
+            Submit { blocks: true, .. } => {
+                "--blocks is not supported; follow the blocks with minidlt watch"
+            }
+            Submit { hash, .. } if !hash.is_empty() => {
+                "with --hash, a row would never equal its record; leave it out"
+            }
+            Submit { keep_for: Some(_), .. } => {
+                "--keep-for is not supported; they are kept until they are purged"
+            }
             _ => return Ok(()),
         };
         Err(ClientError::Usage(format!("records of type {} have a key: {why}", self.name)))
@@ -137,10 +154,11 @@ impl KeyedSubmission<'_> {
 
     async fn survey_options(&self) -> Result<SurveyOptions, ClientError> {
         let Self { flags, session, .. } = self;
-        let batch =
-            flags.records_per_transaction.is_some() && session.rules_up_to(Privacy::SINCE).await? >= Privacy::SINCE;
+        let batch = flags.records_per_transaction.is_some()
+            && session.rules_up_to(Privacy::SINCE).await? >= Privacy::SINCE;
         if !batch && flags.records_per_transaction.is_some() && !flags.private_to.is_empty() {
-            let what = "--private-to cannot be used with --records-per-transaction before version 4 of the rules";
+            let what = "--private-to cannot be used with --records-per-transaction before version \
+                        4 of the rules";
             return Err(ClientError::Usage(what.into()));
         }
         let mut options = SurveyOptions::default();
@@ -158,12 +176,19 @@ impl KeyedSubmission<'_> {
     }
 
     fn layout(&self) -> Result<Layout, Failure> {
-        let options = self.flags.reading.options(None, self.has_private_type() || self.flags.allows_private())?;
+        let options = self
+            .flags
+            .reading
+            .options(None, self.has_private_type() || self.flags.allows_private())?;
         Ok(look(self.file, &Options { schema: Some(fields(self.definition)), ..options })?)
     }
 
     /// Fails unless all rows can be loaded.
-    async fn survey(&self, sheet: &Sheet<'_>, options: SurveyOptions) -> Result<Survey, ClientError> {
+    async fn survey(
+        &self,
+        sheet: &Sheet<'_>,
+        options: SurveyOptions,
+    ) -> Result<Survey, ClientError> {
         let mut progress = Meter::new("records");
         let survey = sheet.survey_by(options, &mut progress).await;
         progress.finish();
@@ -171,7 +196,8 @@ impl KeyedSubmission<'_> {
             ClientError::Record(error) => list_faults(error),
             error => error,
         })?;
-        let path = if self.flags.is_mapped() { Path::new(self.file.name()) } else { &self.flags.file };
+        let path =
+            if self.flags.is_mapped() { Path::new(self.file.name()) } else { &self.flags.file };
         refuse(&survey.objections, path, self.file)?;
         Ok(survey)
     }
@@ -189,13 +215,15 @@ impl KeyedSubmission<'_> {
         }
         let rows = counts.total();
         if rows != 1 {
-            let what =
-                format!("--attach: {} holds {rows} records; attachments belong to a single one", self.file.name());
+            let what = format!(
+                "--attach: {} holds {rows} records; attachments belong to a single one",
+                self.file.name()
+            );
             return Err(ClientError::Usage(what).into());
         }
         if counts.new + counts.amended + counts.matched + counts.breaks + counts.signed == 0 {
-            let what = "--attach: the record is unchanged, and only a new revision can have new attachments; \
-                        minidlt record attach adds them";
+            let what = "--attach: the record is unchanged, and only a new revision can have new \
+                        attachments; minidlt record attach adds them";
             return Err(ClientError::Usage(what.into()).into());
         }
         Ok(())
@@ -233,7 +261,9 @@ impl KeyedSubmission<'_> {
             return Err(Failure::failed(people));
         }
         if must_propose {
-            flags.propose_edits(&mut load, self.name, self.definition, &self.all_files(), session).await?;
+            flags
+                .propose_edits(&mut load, self.name, self.definition, &self.all_files(), session)
+                .await?;
             if load.left() == 0 && load.ids.is_empty() {
                 return Ok(());
             }
@@ -253,11 +283,14 @@ impl KeyedSubmission<'_> {
         let mut interrupts = Interrupts::listen()?;
         let mut progress = Amendments(Meter::new("records"));
         let sending = Sending { most, in_order: false, before_proposals: false };
-        let ended = interrupts.unless_told(load.send_possible(&nodes, signer, sending, &mut progress)).await;
+        let ended = interrupts
+            .unless_told(load.send_possible(&nodes, signer, sending, &mut progress))
+            .await;
         progress.0.finish();
         let counts = load.counts;
         let left = load.left();
-        let interrupted = |signal| Failure::interrupted(signal, NotLoaded::Interrupted { signal, counts, left });
+        let interrupted =
+            |signal| Failure::interrupted(signal, NotLoaded::Interrupted { signal, counts, left });
         let stopped = |error| Failure::failed(NotLoaded::Stopped { error, counts, left });
         let ended = ended.map_err(interrupted)?;
         // Also after an error: the next run skips these records.
@@ -266,7 +299,15 @@ impl KeyedSubmission<'_> {
 
         let breaks = load.take_breaks();
         if !breaks.is_empty() {
-            flags.propose_changes(breaks, &load.places, sheet.record_type, &self.all_files(), session).await?;
+            flags
+                .propose_changes(
+                    breaks,
+                    &load.places,
+                    sheet.record_type,
+                    &self.all_files(),
+                    session,
+                )
+                .await?;
         }
         load.check_sent().map_err(stopped)?;
         if receipts.missing + receipts.bad > 0 {
@@ -286,18 +327,34 @@ impl KeyedSubmission<'_> {
     ) -> Result<ReceiptCounts, Failure> {
         let Some(directory) = &self.flags.receipts else { return Ok(ReceiptCounts::default()) };
         let mut progress = Meter::new("receipts");
-        let fetching = fetch_all(nodes, ids, &self.session.user.genesis, directory, RECEIPT_PATIENCE, &mut progress);
+        let fetching = fetch_all(
+            nodes,
+            ids,
+            &self.session.user.genesis,
+            directory,
+            RECEIPT_PATIENCE,
+            &mut progress,
+        );
         let receipts = interrupts.unless_told(fetching).await??;
         say::note(format_args!("{} receipts in {}", receipts.good, directory.display()));
         Ok(receipts)
     }
 
     /// Writes the edits to a file, for people to sign.
-    async fn write_edits(&self, load: &Load<'_>, out: &Path, counts: Counts) -> Result<(), Failure> {
+    async fn write_edits(
+        &self,
+        load: &Load<'_>,
+        out: &Path,
+        counts: Counts,
+    ) -> Result<(), Failure> {
         let session = &self.session;
-        let too_many = || ClientError::Usage("--out is limited to one transaction; select fewer --rows".into());
+        let too_many = || {
+            ClientError::Usage("--out is limited to one transaction; select fewer --rows".into())
+        };
         let changes = load.changes().await.map_err(Failure::failed)?.ok_or_else(too_many)?;
-        if changes.len() > 1 && changes.iter().any(|change| change.is_private() && !change.is_batched) {
+        if changes.len() > 1
+            && changes.iter().any(|change| change.is_private() && !change.is_batched)
+        {
             let what = "--out takes one private record at a time; choose it with --rows";
             return Err(ClientError::Usage(what.into()).into());
         }
@@ -308,6 +365,11 @@ impl KeyedSubmission<'_> {
         let signed = self.flags.signer(session, false).await?.sign_changes(&changes)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         write_new_draft(&draft, out, &session.nodes, to_device).await?;
-        Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)
+        Ok(writeln!(
+            say::out(),
+            "{counts}, once it is sent; have {} {}",
+            out.display(),
+            next_step(&draft)
+        )?)
     }
 }

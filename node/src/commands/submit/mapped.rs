@@ -27,40 +27,52 @@ const LISTED_REFUSALS: usize = 1_000;
 impl Submit {
     pub async fn submit_documents(&self, session: Session) -> Result<(), Failure> {
         if self.out.is_some() || !self.attach.is_empty() || self.reading.is_given() {
-            let what = "documents take no --out, no --attach and no flags for sheets; to ask others, use --propose";
+            let what = "documents take no --out, no --attach and no flags for sheets; to ask \
+                        others, use --propose";
             return Err(ClientError::Usage(what.into()).into());
         }
         self.check_former(&session).await?;
-        let definition = self.definition(&session).await?.filter(|definition| definition.keyed.is_some());
+        let definition =
+            self.definition(&session).await?.filter(|definition| definition.keyed.is_some());
         let (Some(name), Some(definition)) = (&self.record_type, &definition) else {
-            let what = "a document needs a --type with a key; for invoices and bank statements, get one with: minidlt \
-                        app new DIR --example e-invoices";
+            let what = "a document needs a --type with a key; for invoices and bank statements, \
+                        get one with: minidlt app new DIR --example e-invoices";
             return Err(ClientError::Content { path: self.file.clone(), what: what.into() }.into());
         };
         let file = self.read_documents(self.mapper(definition)?)?;
         if definition.privacy().is_none() && self.private_to.is_empty() {
-            say::note(format_args!("type {name} is public, so new records do not get their documents attached"));
+            say::note(format_args!(
+                "type {name} is public, so new records do not get their documents attached"
+            ));
         }
-        KeyedSubmission { flags: self, file: &file, name, definition, attached: &[], session }.run().await
+        KeyedSubmission { flags: self, file: &file, name, definition, attached: &[], session }
+            .run()
+            .await
     }
 
     fn mapper(&self, definition: &RecordType) -> Result<Mapper, ClientError> {
         let mut parties = Parties::default();
         if let Some(path) = &self.parties {
             let table = read_text(path, MAX_PARTIES_BYTES)?;
-            parties.add_table(&table).map_err(|what| ClientError::Content { path: path.clone(), what })?;
+            parties
+                .add_table(&table)
+                .map_err(|what| ClientError::Content { path: path.clone(), what })?;
         }
         let mapping = self.mapping.as_deref().map(mapping_text).transpose()?;
         let schema = definition.schema.content().to_json().unwrap_or_default();
         let path = self.mapping.clone().unwrap_or_default().into();
-        Mapper::new(mapping.as_deref(), &schema, parties).map_err(|what| ClientError::Content { path, what })
+        Mapper::new(mapping.as_deref(), &schema, parties)
+            .map_err(|what| ClientError::Content { path, what })
     }
 
     /// Lists each refused document, and then fails.
     fn read_documents(&self, mapper: Mapper) -> Result<InputFile, ClientError> {
         let mut paths = Vec::new();
         for path in [&self.file].into_iter().chain(&self.documents) {
-            paths.extend(documents_at(path).map_err(|reason| ClientError::Unreadable { path: path.clone(), reason })?);
+            paths.extend(
+                documents_at(path)
+                    .map_err(|reason| ClientError::Unreadable { path: path.clone(), reason })?,
+            );
         }
         let mut input = MappedInput::new(mapper)?;
         let mut progress = Meter::new("documents");
@@ -85,8 +97,14 @@ impl Submit {
         progress.finish();
         let all = counted(paths.len(), "document");
         if refused > 0 {
-            let hint = if self.parties.is_none() { "; --parties FILE names a table of parties" } else { "" };
-            return Err(ClientError::Usage(format!("{refused} of {all} refused; nothing was signed{hint}")));
+            let hint = if self.parties.is_none() {
+                "; --parties FILE names a table of parties"
+            } else {
+                ""
+            };
+            return Err(ClientError::Usage(format!(
+                "{refused} of {all} refused; nothing was signed{hint}"
+            )));
         }
         input.finish(if self.documents.is_empty() { self.file.display().to_string() } else { all })
     }
@@ -98,7 +116,9 @@ fn mapping_text(name: &str) -> Result<String, ClientError> {
         None if Path::new(name).exists() => read_text(Path::new(name), MAX_MAPPING_BYTES),
         None => {
             let known = SHIPPED.map(|(known, _)| known).join(", ");
-            Err(ClientError::Usage(format!("--mapping {name}: there is no such file; built in are {known}")))
+            Err(ClientError::Usage(format!(
+                "--mapping {name}: there is no such file; built in are {known}"
+            )))
         }
     }
 }
@@ -114,10 +134,18 @@ fn documents_at(path: &Path) -> io::Result<Vec<PathBuf>> {
         if entry.file_name().to_string_lossy().starts_with('.') {
             continue;
         }
-        if has_extension(&entry.path(), ["xml", "json"]) { documents.push(entry.path()) } else { others += 1 }
+        if has_extension(&entry.path(), ["xml", "json"]) {
+            documents.push(entry.path())
+        } else {
+            others += 1
+        }
     }
     if others > 0 {
-        say::note(format_args!("{}: skipped {} without .xml or .json", path.display(), counted(others, "file")));
+        say::note(format_args!(
+            "{}: skipped {} without .xml or .json",
+            path.display(),
+            counted(others, "file")
+        ));
     }
     documents.sort();
     Ok(documents)

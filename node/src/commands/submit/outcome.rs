@@ -69,7 +69,8 @@ pub async fn fetch_receipts(
 ) -> ReceiptCounts {
     if !outcome.is_interrupted {
         let mut progress = Meter::new("receipts");
-        let fetching = fetch_all(nodes, &outcome.ids, genesis, directory, RECEIPT_PATIENCE, &mut progress);
+        let fetching =
+            fetch_all(nodes, &outcome.ids, genesis, directory, RECEIPT_PATIENCE, &mut progress);
         tokio::select! {
             fetched = fetching => match fetched {
                 Ok(fetched) => return fetched,
@@ -98,7 +99,10 @@ pub fn conclude(
     let Outcome { tally, error, input_error, .. } = outcome;
     let ReceiptCounts { missing, bad, .. } = fetched;
     if let Some(signal) = interrupted {
-        return Err(Failure::interrupted(signal, Incomplete::Interrupted { signal, tally, missing }));
+        return Err(Failure::interrupted(
+            signal,
+            Incomplete::Interrupted { signal, tally, missing },
+        ));
     }
     if let Some(error) = error.or(input_error) {
         return Err(Failure::failed(Incomplete::Stopped { error, tally }));
@@ -128,11 +132,14 @@ mod tests {
         let none = ReceiptCounts::default();
         assert!(conclude(outcome(all), None, true, none).is_ok());
         assert!(conclude(outcome(all), None, true, ReceiptCounts { missing: 1, ..none }).is_err());
-        let bad = conclude(outcome(all), None, true, ReceiptCounts { good: 2, bad: 1, missing: 0 }).unwrap_err();
+        let bad = conclude(outcome(all), None, true, ReceiptCounts { good: 2, bad: 1, missing: 0 })
+            .unwrap_err();
         assert!(bad.to_string().starts_with("0 receipts are missing, 1 are bad; "), "{bad}");
         let pending = Tally { committed: 0, pending: 3, ..all };
         assert!(conclude(outcome(pending), None, false, none).is_ok());
-        let rejected = conclude(outcome(Tally { committed: 2, rejected: 1, ..all }), None, true, none).unwrap_err();
+        let rejected =
+            conclude(outcome(Tally { committed: 2, rejected: 1, ..all }), None, true, none)
+                .unwrap_err();
         assert!(rejected.to_string().ends_with("2 committed, 1 rejected, 0 dumped"), "{rejected}");
         let mut stopped = outcome(all);
         stopped.input_error = Some(ClientError::Usage("line 3: not JSON".into()));
@@ -141,7 +148,14 @@ mod tests {
 
     #[test]
     fn interrupted_submission_reports_what_was_done() {
-        let tally = Tally { signed: 9, accepted: 7, committed: 4, undecided: 3, unsent: 2, ..Tally::default() };
+        let tally = Tally {
+            signed: 9,
+            accepted: 7,
+            committed: 4,
+            undecided: 3,
+            unsent: 2,
+            ..Tally::default()
+        };
         let outcome = Outcome { tally, is_interrupted: true, ..Outcome::default() };
         let fetched = ReceiptCounts { good: 1, bad: 0, missing: 3 };
         assert_eq!(
@@ -157,6 +171,9 @@ mod tests {
         let ids = [Hash::from_bytes([1; 32]), Hash::from_bytes([2; 32])];
         fs::write(directory.path().join(format!("{}.json", ids[1])), "{}").unwrap();
         fs::write(directory.path().join(format!("{}.json.part", ids[0])), "{").unwrap();
-        assert_eq!(as_they_lie_there(directory.path(), &ids), ReceiptCounts { good: 1, bad: 0, missing: 1 });
+        assert_eq!(
+            as_they_lie_there(directory.path(), &ids),
+            ReceiptCounts { good: 1, bad: 0, missing: 1 }
+        );
     }
 }

@@ -51,7 +51,10 @@ impl Submit {
         let most = if self.check { usize::MAX } else { PRINTED_PAYMENTS };
         payments.iter().take(most).for_each(|payment| say::note(&payment.text));
         if payments.len() > most {
-            say::note(format_args!("… and {} more; --check lists all before a load", payments.len() - most));
+            say::note(format_args!(
+                "… and {} more; --check lists all before a load",
+                payments.len() - most
+            ));
         }
     }
 }
@@ -62,25 +65,38 @@ pub fn refuse(objections: &Objections, path: &Path, file: &InputFile) -> Result<
     if count == 0 {
         return Ok(());
     }
-    listed.iter().for_each(|(place, what)| say::note(format_args!("{}: {what}", file.locate(*place))));
+    listed
+        .iter()
+        .for_each(|(place, what)| say::note(format_args!("{}: {what}", file.locate(*place))));
     if count > listed.len() as u64 {
         say::note(format_args!("… and {} more", count - listed.len() as u64));
     }
     let kinds = [
         (differing, "different from the ledger (to amend: --amend)"),
         (earlier, "as in an earlier revision (to restore it: --amend --force)"),
-        (private, "held privately (to keep that: --private-to; to publish permanently: --force --public-only)"),
+        (
+            private,
+            "held privately (to keep that: --private-to; to publish permanently: --force \
+             --public-only)",
+        ),
         (suspicious, "with a suspicious key or name (if intended: --accept-keys)"),
         (count - differing - earlier - private - suspicious, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);
-    let kinds: Vec<String> = kinds.map(|(count, what)| format!("{} {what}", counted(*count, "record"))).collect();
-    Err(ClientError::Content { path: path.into(), what: format!("{}; nothing was signed", kinds.join(", ")) })
+    let kinds: Vec<String> =
+        kinds.map(|(count, what)| format!("{} {what}", counted(*count, "record"))).collect();
+    Err(ClientError::Content {
+        path: path.into(),
+        what: format!("{}; nothing was signed", kinds.join(", ")),
+    })
 }
 
 fn print_amendments(survey: &Survey, file: &InputFile) -> io::Result<()> {
     let mut out = say::out();
-    survey.amendments.iter().try_for_each(|(place, what)| writeln!(out, "{}: amends {what}", file.describe(*place)))?;
+    survey
+        .amendments
+        .iter()
+        .try_for_each(|(place, what)| writeln!(out, "{}: amends {what}", file.describe(*place)))?;
     match survey.counts.amended.saturating_sub(survey.amendments.len() as u64) {
         0 => Ok(()),
         more => writeln!(out, "… and {more} more"),

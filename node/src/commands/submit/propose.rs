@@ -1,4 +1,5 @@
-//! `minidlt submit --propose`: proposes the records that people must sign. The others are left to be submitted.
+//! `minidlt submit --propose`: proposes the records that people must sign. The others are left to
+//! be submitted.
 
 use std::{collections::BTreeSet, io::Write as _, slice};
 
@@ -47,7 +48,9 @@ pub struct Files<'a> {
 }
 
 #[derive(Debug, Error)]
-#[error("{why}; so far {done} of {total} records wait in proposals; repeat the command to continue")]
+#[error(
+    "{why}; so far {done} of {total} records wait in proposals; repeat the command to continue"
+)]
 struct NotProposed {
     why: String,
     done: usize,
@@ -66,7 +69,10 @@ impl Submit {
             (self.per.is_some(), "--per"),
             (self.replaces.is_some(), "--replaces"),
         ];
-        match (session.rules_up_to(RulesVersion::THIRD).await?, later.iter().find(|(is_given, _)| *is_given)) {
+        match (
+            session.rules_up_to(RulesVersion::THIRD).await?,
+            later.iter().find(|(is_given, _)| *is_given),
+        ) {
             (rules, _) if rules >= RulesVersion::THIRD => Ok(false),
             (rules, Some((_, what))) => Err(needs_rules(what, RulesVersion::THIRD, rules)),
             (_, None) => Ok(true),
@@ -75,7 +81,9 @@ impl Submit {
 
     /// Checks `--replaces`, before any row is shown to a node that may not see private ones.
     pub async fn check_former(&self, session: &Session) -> Result<(), ClientError> {
-        let Some(former) = self.replaces.filter(|_| self.private_to.is_empty()) else { return Ok(()) };
+        let Some(former) = self.replaces.filter(|_| self.private_to.is_empty()) else {
+            return Ok(());
+        };
         let (node, _) = session.first_alive().await?;
         if let Some(name) = &self.record_type
             && node.keyed_types().await?.get(name).is_some_and(|rules| rules.private.is_some())
@@ -85,7 +93,8 @@ impl Submit {
         check_public(&former, session, &node).await
     }
 
-    /// Proposes those records without a key that people must sign. Returns the others, if there are any.
+    /// Proposes those records without a key that people must sign. Returns the others, if there are
+    /// any.
     pub async fn propose_records(
         &self,
         records: Records,
@@ -94,7 +103,8 @@ impl Submit {
         session: &mut Session,
     ) -> Result<Option<Records>, Failure> {
         let Some(name) = &self.record_type else {
-            let what = "--replaces: nobody signs records without a --type; withdraw the proposal, and submit them";
+            let what = "--replaces: nobody signs records without a --type; withdraw the proposal, \
+                        and submit them";
             return if self.replaces.is_some() {
                 Err(ClientError::Usage(what.into()).into())
             } else {
@@ -114,7 +124,8 @@ impl Submit {
             let mut signer = self.signer(session, true).await?.with_type(definition);
             let mut hider = self.hider().map_err(ClientError::from)?;
             let sign = |rows: &[Change]| {
-                let mut records: Vec<Record> = rows.iter().map(|row| record_of(row, &places)).collect();
+                let mut records: Vec<Record> =
+                    rows.iter().map(|row| record_of(row, &places)).collect();
                 if let Some(hider) = &mut hider {
                     records.iter_mut().try_for_each(|record| hider.hide(record))?;
                     hider.keep()?;
@@ -124,21 +135,31 @@ impl Submit {
                 let record_type = Some(name.clone());
                 let files = AttachmentFile::named(attached);
                 if let Some(record) = contents.pop_if(|_| !holders.is_empty()) {
-                    let private = Private { holders: holders.clone(), keep_for: self.keep_for, attachments: files };
+                    let private = Private {
+                        holders: holders.clone(),
+                        keep_for: self.keep_for,
+                        attachments: files,
+                    };
                     return signer.sign_private(record_type, private, record, now());
                 }
-                let signed =
-                    signer.sign_operation(Operation::Record { record_type, contents, documents: files }, now());
-                signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
+                let signed = signer.sign_operation(
+                    Operation::Record { record_type, contents, documents: files },
+                    now(),
+                );
+                signed.map_err(|refusal| {
+                    ClientError::Usage(format!("it would not be accepted: {refusal}"))
+                })
             };
             let batch = self.batch(self.proposer(session, &node, attached), name, &holders);
             propose_rows(batch, waiting, &places, &|place| place.to_string(), sign).await?;
         }
-        Ok((!rest.is_empty())
-            .then(|| Box::new(rest.into_iter().map(move |row| Ok(record_of(&row, &places)))) as Records))
+        Ok((!rest.is_empty()).then(|| {
+            Box::new(rest.into_iter().map(move |row| Ok(record_of(&row, &places)))) as Records
+        }))
     }
 
-    /// All records, each with the people whom the node says it needs. Nothing is signed if one cannot be.
+    /// All records, each with the people whom the node says it needs. Nothing is signed if one
+    /// cannot be.
     async fn compared(
         &self,
         records: Records,
@@ -156,14 +177,20 @@ impl Submit {
             let Record { place, value } = record?;
             let edit = Edit::create(name.clone(), Content::from_json(&value));
             limit.reserve(place, &edit)?;
-            edits.push((edit, SheetRow { content: self.blanked(value), revision: None, owner: None }));
+            edits.push((
+                edit,
+                SheetRow { content: self.blanked(value), revision: None, owner: None },
+            ));
             places.push(place);
         }
         for page in edits.chunks(COMPARED_ROWS) {
             let (edits, rows): (Vec<_>, _) = page.iter().cloned().unzip();
             let asked = Rows { rows, holders: holders.to_vec(), ..Rows::default() };
             for (edit, verdict) in edits.into_iter().zip(node.compare_all(name, asked).await?) {
-                verdict.refusal.iter().for_each(|refusal| faults.add(places[all.len()], refusal.detail.clone()));
+                verdict
+                    .refusal
+                    .iter()
+                    .for_each(|refusal| faults.add(places[all.len()], refusal.detail.clone()));
                 all.push(Change::new(all.len(), edit, verdict));
             }
             progress.update(all.len() as u64, places.len() as u64, "compared");
@@ -176,7 +203,11 @@ impl Submit {
     /// A record without the values of `--hash`, which no node may see.
     fn blanked(&self, mut value: Value) -> Content {
         let hidden = BTreeSet::from_iter(self.hash.concat());
-        let fields = value.as_object_mut().into_iter().flatten().filter(|(field, _)| hidden.contains(*field));
+        let fields = value
+            .as_object_mut()
+            .into_iter()
+            .flatten()
+            .filter(|(field, _)| hidden.contains(*field));
         fields.for_each(|(_, value)| *value = Hash::ZERO.to_string().into());
         Content::from_json(&value)
     }
@@ -217,25 +248,59 @@ impl Submit {
         for Change { row, name, fields, .. } in rows.iter().filter(|row| row.is_break()) {
             let name = name.as_deref().unwrap_or_default();
             let fields = differences(fields);
-            writeln!(say::out(), "{}: break in {record_type} {name}: {fields}", files.input.describe(places[*row]))
-                .map_err(Failure::failed)?;
+            writeln!(
+                say::out(),
+                "{}: break in {record_type} {name}: {fields}",
+                files.input.describe(places[*row])
+            )
+            .map_err(Failure::failed)?;
         }
         let (node, _) = session.first_to_sign_for().await?;
         let mut signer = self.signer(session, true).await?;
         let sign = |rows: &[Change]| signer.sign_changes(rows);
         let holders = self.holders(&session.user.identity);
-        let batch = self.batch(self.proposer(session, &node, &files.attached), record_type, &holders);
-        propose_rows(Batch { is_keyed: true, ..batch }, rows, places, &|place| files.input.describe(place), sign).await
+        let batch =
+            self.batch(self.proposer(session, &node, &files.attached), record_type, &holders);
+        propose_rows(
+            Batch { is_keyed: true, ..batch },
+            rows,
+            places,
+            &|place| files.input.describe(place),
+            sign,
+        )
+        .await
     }
 
-    fn proposer<'a>(&self, session: &'a Session, node: &'a NodeClient, attached: &'a [AttachmentFile]) -> Proposer<'a> {
+    fn proposer<'a>(
+        &self,
+        session: &'a Session,
+        node: &'a NodeClient,
+        attached: &'a [AttachmentFile],
+    ) -> Proposer<'a> {
         Proposer { session, node, attached, replaces: self.replaces }
     }
 
-    fn batch<'a>(&self, proposer: Proposer<'a>, record_type: &'a Name, holders: &'a [Name]) -> Batch<'a> {
-        let most = if self.per == Some(Per::Row) { 1 } else { self.records_per_transaction.unwrap_or(COMPARED_ROWS) };
+    fn batch<'a>(
+        &self,
+        proposer: Proposer<'a>,
+        record_type: &'a Name,
+        holders: &'a [Name],
+    ) -> Batch<'a> {
+        let most = if self.per == Some(Per::Row) {
+            1
+        } else {
+            self.records_per_transaction.unwrap_or(COMPARED_ROWS)
+        };
         let openings = Openings::read(&self.openings()).unwrap_or_default();
-        Batch { proposer, record_type, is_keyed: false, holders, most, openings, insist: self.is_forced() }
+        Batch {
+            proposer,
+            record_type,
+            is_keyed: false,
+            holders,
+            most,
+            openings,
+            insist: self.is_forced(),
+        }
     }
 }
 
@@ -247,10 +312,12 @@ async fn propose_rows(
     describe: &dyn Fn(Place) -> String,
     sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
 ) -> Result<(), Failure> {
-    let mut tally = ProposalTally { total: rows.len(), most: batch.most, ..ProposalTally::default() };
+    let mut tally =
+        ProposalTally { total: rows.len(), most: batch.most, ..ProposalTally::default() };
     let mut progress = Meter::new("records");
-    let proposing =
-        batch.propose_changes((rows, places), sign, |group| tally.add(&group, &describe(group.first), &mut progress));
+    let proposing = batch.propose_changes((rows, places), sign, |group| {
+        tally.add(&group, &describe(group.first), &mut progress)
+    });
     let ended = Interrupts::listen()?.unless_told(proposing).await;
     progress.finish();
     let left = |why: String| NotProposed { why, done: tally.done, total: tally.total };
@@ -282,7 +349,8 @@ impl ProposalTally {
     fn add(&mut self, group: &Group, first: &str, progress: &mut Meter) {
         progress.print(&line_of(group, first, self.total));
         if let Some(refusal) = &group.proposal.refusal {
-            progress.note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
+            progress
+                .note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
         }
         if group.proposal.ended.is_none() {
             if !group.is_new && !group.is_signed && group.rows > self.most {
@@ -304,8 +372,8 @@ impl ProposalTally {
         let proposals = counted(self.proposals, "proposal");
         if waiting < total {
             say::note(format_args!(
-                "{waiting} of {total} records wait in {proposals}; the others were declined or committed, and --force \
-                 proposes them again"
+                "{waiting} of {total} records wait in {proposals}; the others were declined or \
+                 committed, and --force proposes them again"
             ));
         } else if total > 1 {
             say::note(format_args!("{total} records wait in {proposals}"));
@@ -319,13 +387,21 @@ fn record_of(row: &Change, places: &[Place]) -> Record {
 }
 
 /// `first` is the place of its first row.
-pub fn line_of(Group { proposal, rows, is_new, is_signed, .. }: &Group, first: &str, total: usize) -> String {
-    let place = if *rows > 1 { format!("{first} and {} more", rows - 1) } else { first.to_string() };
+pub fn line_of(
+    Group { proposal, rows, is_new, is_signed, .. }: &Group,
+    first: &str,
+    total: usize,
+) -> String {
+    let place =
+        if *rows > 1 { format!("{first} and {} more", rows - 1) } else { first.to_string() };
     if *is_signed {
         return format!("{place}: {}", signed_equal(proposal));
     }
-    let operation =
-        proposal.operation.as_ref().filter(|_| total == 1).and_then(|does| Operation::deserialize(does).ok());
+    let operation = proposal
+        .operation
+        .as_ref()
+        .filter(|_| total == 1)
+        .and_then(|does| Operation::deserialize(does).ok());
     let before = if *is_new { "" } else { " before" };
     let done = match operation.as_ref().map(Summary::from) {
         Some(Summary { whom, what }) => format!("{whom}: proposed{before} to be {what}"),

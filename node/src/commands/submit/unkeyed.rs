@@ -1,4 +1,5 @@
-//! `minidlt submit` for records without a key. A journal lets the command continue where it was interrupted.
+//! `minidlt submit` for records without a key. A journal lets the command continue where it was
+//! interrupted.
 
 use std::{
     collections::BTreeSet,
@@ -16,7 +17,8 @@ use minidlt_client::{
     proposals::Proposer,
     signer::Signer,
     submission::{
-        Carryover, Checkpoint, Options, Outcome, Source, Survey, check_old_networks, input::Input, settle, submit_all,
+        Carryover, Checkpoint, Options, Outcome, Source, Survey, check_old_networks, input::Input,
+        settle, submit_all,
     },
 };
 use minidlt_import::Records;
@@ -67,19 +69,29 @@ struct Start {
 }
 
 impl UnkeyedSubmission<'_> {
-    pub async fn run(mut self, input: Input, definition: Option<RecordType>) -> Result<(), Failure> {
+    pub async fn run(
+        mut self,
+        input: Input,
+        definition: Option<RecordType>,
+    ) -> Result<(), Failure> {
         let flags = self.flags;
         if !flags.private_to.is_empty() && flags.records_per_transaction.is_some() {
-            let what = "--private-to cannot be used with --records-per-transaction unless the type has a key";
+            let what = "--private-to cannot be used with --records-per-transaction unless the type \
+                        has a key";
             return Err(ClientError::Usage(what.into()).into());
         }
         let proposes_whole = flags.proposes_whole(&self.session).await?;
         let is_stream = matches!(input, Input::Stream(_));
         let signs_anew = proposes_whole || flags.out.is_some();
-        let checked = flags.check_input(input, definition.as_ref(), &self.session, self.attached, signs_anew).await?;
+        let checked = flags
+            .check_input(input, definition.as_ref(), &self.session, self.attached, signs_anew)
+            .await?;
         let Some((mut records, survey)) = checked else { return Ok(()) };
         if flags.propose && !proposes_whole {
-            match flags.propose_records(records, definition.clone(), self.attached, &mut self.session).await? {
+            match flags
+                .propose_records(records, definition.clone(), self.attached, &mut self.session)
+                .await?
+            {
                 Some(rest) => records = rest,
                 None => return Ok(()),
             }
@@ -96,11 +108,24 @@ impl UnkeyedSubmission<'_> {
 
     async fn write_out(&self, unsigned: UnsignedRecords, out: &Path) -> Result<(), Failure> {
         let Session { user, nodes, .. } = &self.session;
-        let records = self.flags.check_untyped(unsigned.records, unsigned.is_stream, nodes.first()).await?;
-        let source = self.flags.source(records, unsigned.signer, &user.identity, &mut Checkpoint::default(), &[])?;
+        let records =
+            self.flags.check_untyped(unsigned.records, unsigned.is_stream, nodes.first()).await?;
+        let source = self.flags.source(
+            records,
+            unsigned.signer,
+            &user.identity,
+            &mut Checkpoint::default(),
+            &[],
+        )?;
         let (count, draft) = one_transaction(source, &user.network, "--out").await?;
         write_new_draft(&draft, out, nodes, to_device).await?;
-        writeln!(say::out(), "{} to be kept; have {} {}", counted(count, "record"), out.display(), next_step(&draft))?;
+        writeln!(
+            say::out(),
+            "{} to be kept; have {} {}",
+            counted(count, "record"),
+            out.display(),
+            next_step(&draft)
+        )?;
         Ok(())
     }
 
@@ -108,18 +133,37 @@ impl UnkeyedSubmission<'_> {
         let (node, _) = self.session.first_to_sign_for().await?;
         let source = self.source(unsigned, &mut Checkpoint::default())?;
         let (_, draft) = one_transaction(source, &self.session.user.network, "--propose").await?;
-        propose(&Proposer { session: &self.session, node: &node, attached: &[], replaces: None }, &draft).await
+        propose(
+            &Proposer { session: &self.session, node: &node, attached: &[], replaces: None },
+            &draft,
+        )
+        .await
     }
 
-    fn source(&self, unsigned: UnsignedRecords, checkpoint: &mut Checkpoint) -> Result<Source, ClientError> {
-        self.flags.source(unsigned.records, unsigned.signer, &self.session.user.identity, checkpoint, self.attached)
+    fn source(
+        &self,
+        unsigned: UnsignedRecords,
+        checkpoint: &mut Checkpoint,
+    ) -> Result<Source, ClientError> {
+        self.flags.source(
+            unsigned.records,
+            unsigned.signer,
+            &self.session.user.identity,
+            checkpoint,
+            self.attached,
+        )
     }
 
     /// A pipe has no `survey`, and no journal.
-    async fn send(mut self, unsigned: UnsignedRecords, mut survey: Option<Survey>) -> Result<(), Failure> {
+    async fn send(
+        mut self,
+        unsigned: UnsignedRecords,
+        mut survey: Option<Survey>,
+    ) -> Result<(), Failure> {
         let flags = self.flags;
         flags.make_receipts_directory()?;
-        let excused = survey.as_mut().map(|survey| mem::take(&mut survey.excused)).unwrap_or_default();
+        let excused =
+            survey.as_mut().map(|survey| mem::take(&mut survey.excused)).unwrap_or_default();
         let mut checkpoint = self.open_checkpoint(survey)?;
         let is_first_run = checkpoint.left.transactions.is_empty();
 
@@ -127,18 +171,38 @@ impl UnkeyedSubmission<'_> {
         let started = interrupts.unless_told(self.start(unsigned, &mut checkpoint)).await;
         let Start { nodes, height, unsigned, carryover } = match started {
             Ok(start) => start?,
-            Err(signal) => return conclude(Outcome::default(), Some(signal), flags.waits(), ReceiptCounts::default()),
+            Err(signal) => {
+                return conclude(
+                    Outcome::default(),
+                    Some(signal),
+                    flags.waits(),
+                    ReceiptCounts::default(),
+                );
+            }
         };
         self.check_excused(&excused, &checkpoint)?;
 
         checkpoint.begin()?;
         let source = self.source(unsigned, &mut checkpoint)?;
         let keep_ids = if flags.receipts.is_some() { usize::MAX } else { IDS_KEPT };
-        let options = Options { wait: flags.waits(), blocks: flags.blocks, keep_ids, attachments: self.attached };
+        let options = Options {
+            wait: flags.waits(),
+            blocks: flags.blocks,
+            keep_ids,
+            attachments: self.attached,
+        };
         let mut progress = Meter::new("records");
-        let outcome =
-            submit_all(nodes.clone(), height, source.start(), options, interrupts.next(), &mut progress).await;
-        self.finish(carryover.and(outcome, keep_ids), &nodes, checkpoint, is_first_run, interrupts).await
+        let outcome = submit_all(
+            nodes.clone(),
+            height,
+            source.start(),
+            options,
+            interrupts.next(),
+            &mut progress,
+        )
+        .await;
+        self.finish(carryover.and(outcome, keep_ids), &nodes, checkpoint, is_first_run, interrupts)
+            .await
     }
 
     fn open_checkpoint(&self, survey: Option<Survey>) -> Result<Checkpoint, Failure> {
@@ -149,18 +213,25 @@ impl UnkeyedSubmission<'_> {
     }
 
     /// Finds a node, and asks it what became of earlier runs.
-    async fn start(&mut self, mut unsigned: UnsignedRecords, checkpoint: &mut Checkpoint) -> Result<Start, Failure> {
+    async fn start(
+        &mut self,
+        mut unsigned: UnsignedRecords,
+        checkpoint: &mut Checkpoint,
+    ) -> Result<Start, Failure> {
         let holders = self.flags.holders(&self.session.user.identity);
         if !holders.is_empty() {
             self.session.only_of(&holders).await?;
         }
         let (alive, status) = self.session.first_to_sign_for().await?;
         check_holders(&alive, &holders).await?;
-        unsigned.records = self.flags.check_untyped(unsigned.records, unsigned.is_stream, Some(&alive)).await?;
+        unsigned.records =
+            self.flags.check_untyped(unsigned.records, unsigned.is_stream, Some(&alive)).await?;
 
         let mut nodes = self.session.nodes.clone();
         nodes.sort_by_key(|node| node.url() != alive.url());
-        match settle(checkpoint, &nodes, &self.session.user.identity, unsigned.signer.public_key()).await {
+        match settle(checkpoint, &nodes, &self.session.user.identity, unsigned.signer.public_key())
+            .await
+        {
             Ok(carryover) => Ok(Start { nodes, height: status.height, unsigned, carryover }),
             // The network may tell later.
             Err(error @ ClientError::Usage(_)) => Err(Failure::failed(error)),
@@ -168,10 +239,19 @@ impl UnkeyedSubmission<'_> {
         }
     }
 
-    /// What an earlier run signed is sent as it is, or is on the ledger. The rest is signed anew, and must be right.
-    fn check_excused(&self, excused: &[(Hash, String)], checkpoint: &Checkpoint) -> Result<(), Failure> {
-        let stays: BTreeSet<Hash> =
-            checkpoint.left.transactions.values().flat_map(|earlier| earlier.records.iter().copied()).collect();
+    /// What an earlier run signed is sent as it is, or is on the ledger. The rest is signed anew,
+    /// and must be right.
+    fn check_excused(
+        &self,
+        excused: &[(Hash, String)],
+        checkpoint: &Checkpoint,
+    ) -> Result<(), Failure> {
+        let stays: BTreeSet<Hash> = checkpoint
+            .left
+            .transactions
+            .values()
+            .flat_map(|earlier| earlier.records.iter().copied())
+            .collect();
         if let Some((_, what)) = excused.iter().find(|(digest, _)| !stays.contains(digest)) {
             let what = format!("{what}; nothing was sent now");
             return Err(ClientError::Content { path: self.flags.file.clone(), what }.into());
@@ -191,7 +271,10 @@ impl UnkeyedSubmission<'_> {
         let user = &self.session.user;
         let mut fetched = None;
         if let Some(directory) = &self.flags.receipts {
-            fetched = Some(fetch_receipts(nodes, &mut outcome, &user.genesis, directory, &mut interrupts).await);
+            fetched = Some(
+                fetch_receipts(nodes, &mut outcome, &user.genesis, directory, &mut interrupts)
+                    .await,
+            );
         }
         // A failure is reported even if the result cannot be printed.
         let printed = self.print(&outcome, fetched);
@@ -202,7 +285,9 @@ impl UnkeyedSubmission<'_> {
 
         let begins_anew = is_first_run && outcome.is_all_refused();
         let tally = outcome.tally;
-        if let Err(failure) = conclude(outcome, interrupts.last(), self.flags.waits(), fetched.unwrap_or_default()) {
+        if let Err(failure) =
+            conclude(outcome, interrupts.last(), self.flags.waits(), fetched.unwrap_or_default())
+        {
             if begins_anew {
                 checkpoint.begin_anew()
             } else {
@@ -224,7 +309,9 @@ impl UnkeyedSubmission<'_> {
     fn print(&self, outcome: &Outcome, fetched: Option<ReceiptCounts>) -> io::Result<()> {
         if !outcome.ids.is_empty() {
             let sent = self.attached.iter().map(|file| &file.attachment);
-            sent.for_each(|Attachment { name, bytes, .. }| say::note(format_args!("attachment {name}, {bytes} bytes")));
+            sent.for_each(|Attachment { name, bytes, .. }| {
+                say::note(format_args!("attachment {name}, {bytes} bytes"))
+            });
         }
         if let (Some(fetched), Some(directory)) = (fetched, &self.flags.receipts) {
             writeln!(say::out(), "{} receipts in {}", fetched.good, directory.display())?;
@@ -235,19 +322,29 @@ impl UnkeyedSubmission<'_> {
 
 /// Says who must sign, if a transaction was refused for that.
 async fn name_people(outcome: &Outcome, network: &Hash, node: &NodeClient) {
-    let Some(Ok(draft)) = outcome.unendorsed.clone().map(|bytes| Draft::of(bytes, network)) else { return };
-    if let Some(report) = node.explain(&draft).await.ok().filter(|report| !report.waits_for.is_empty()) {
+    let Some(Ok(draft)) = outcome.unendorsed.clone().map(|bytes| Draft::of(bytes, network)) else {
+        return;
+    };
+    if let Some(report) =
+        node.explain(&draft).await.ok().filter(|report| !report.waits_for.is_empty())
+    {
         say::note(NeedsPeople(report.waits_for));
     }
 }
 
 /// Signs the records as one transaction. Returns their number, too.
-async fn one_transaction(source: Source, network: &Hash, flag: &str) -> Result<(usize, Draft), Failure> {
+async fn one_transaction(
+    source: Source,
+    network: &Hash,
+    flag: &str,
+) -> Result<(usize, Draft), Failure> {
     let mut signed = source.start();
     let first = signed.recv().await.transpose()?;
     let first = first.ok_or_else(|| ClientError::Usage("there is no record".into()))?;
     if signed.recv().await.transpose()?.is_some() {
-        let what = format!("{flag} requires all records to fit in one transaction; see --records-per-transaction");
+        let what = format!(
+            "{flag} requires all records to fit in one transaction; see --records-per-transaction"
+        );
         return Err(ClientError::Usage(what).into());
     }
     Ok((first.records, Draft::of(first.bytes, network).map_err(Failure::usage)?))

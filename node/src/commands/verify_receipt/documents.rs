@@ -18,7 +18,11 @@ enum Finding {
 
 impl Documents {
     pub fn read(paths: &[PathBuf]) -> Result<Self, ClientError> {
-        paths.iter().map(|path| Ok((AttachmentFile::read(path)?, None))).collect::<Result<_, _>>().map(Self)
+        paths
+            .iter()
+            .map(|path| Ok((AttachmentFile::read(path)?, None)))
+            .collect::<Result<_, _>>()
+            .map(Self)
     }
 
     /// Notes a document of this transaction.
@@ -40,10 +44,12 @@ impl Documents {
         self.0.into_iter().map(|(file, finding)| {
             let path = file.path.display();
             match finding {
-                Some(Finding::Same(name, id)) => Ok(format!("{path} is the very document {name} of transaction {id}")),
-                Some(Finding::Differs(id)) => {
-                    Err(format!("{path}: differs from the document of that name in transaction {id}"))
+                Some(Finding::Same(name, id)) => {
+                    Ok(format!("{path} is the very document {name} of transaction {id}"))
                 }
+                Some(Finding::Differs(id)) => Err(format!(
+                    "{path}: differs from the document of that name in transaction {id}"
+                )),
                 None => Err(format!("{path}: no good proof here has this document")),
             }
         })

@@ -24,17 +24,22 @@ pub fn contained_proof(path: &Path, genesis: &Genesis) -> Result<Option<NamedTem
         return Ok(None);
     }
     let name = path.display();
-    let proof =
-        verify(&String::from_utf8_lossy(&html), genesis).map_err(|what| Flaw::Bad(format!("{name}: {what}")))?;
-    let copy = NamedTempFile::new().and_then(|mut copy| copy.write_all(&proof).map(|()| Some(copy)));
-    copy.map_err(|error| Flaw::Unreadable(format!("{name}: no temporary file for its proof: {error}; set TMPDIR")))
+    let proof = verify(&String::from_utf8_lossy(&html), genesis)
+        .map_err(|what| Flaw::Bad(format!("{name}: {what}")))?;
+    let copy =
+        NamedTempFile::new().and_then(|mut copy| copy.write_all(&proof).map(|()| Some(copy)));
+    copy.map_err(|error| {
+        Flaw::Unreadable(format!("{name}: no temporary file for its proof: {error}; set TMPDIR"))
+    })
 }
 
 fn has_html_name(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension.to_string_lossy().to_lowercase().contains("htm"))
+    path.extension()
+        .is_some_and(|extension| extension.to_string_lossy().to_lowercase().contains("htm"))
 }
 
 fn begins_with_doctype(path: &Path) -> bool {
     let mut beginning = [0; 2];
-    File::open(path).and_then(|mut file| file.read_exact(&mut beginning)).is_ok() && beginning == *b"<!"
+    File::open(path).and_then(|mut file| file.read_exact(&mut beginning)).is_ok()
+        && beginning == *b"<!"
 }

@@ -17,20 +17,26 @@ use super::{Flaw, documents::Documents};
 use crate::{lines::document, say};
 
 pub fn verify(file: &Path, genesis: &Genesis, documents: &mut Documents) -> Result<Summary, Flaw> {
-    let compare = |entry: Entry| entry.documents.iter().for_each(|one| documents.compare(one, entry.transaction));
+    let compare = |entry: Entry| {
+        entry.documents.iter().for_each(|one| documents.compare(one, entry.transaction))
+    };
     Ok(statements::verify(file, genesis, compare)?)
 }
 
-/// Prints a line for each record of a statement that is known to be good. It may be too large to be kept from the check.
+/// Prints a line for each record of a statement that is known to be good. It may be too large to be
+/// kept from the check.
 pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Result<()>, Flaw> {
     let mut out = say::out();
     let mut printed = writeln!(out, "    network {}", summary.network);
-    let balance = if let Subject::Balance(balance) = &summary.subject { Some(&**balance) } else { None };
+    let balance =
+        if let Subject::Balance(balance) = &summary.subject { Some(&**balance) } else { None };
     let again = statements::verify_lines(file, genesis, |line| {
         if printed.is_ok() {
             printed = match &line {
                 Line::Entry(entry) => lines(entry).try_for_each(|line| writeln!(out, "    {line}")),
-                Line::Movement(movement) => writeln!(out, "    {}", movement_line(movement, balance)),
+                Line::Movement(movement) => {
+                    writeln!(out, "    {}", movement_line(movement, balance))
+                }
             };
         }
     });
@@ -42,8 +48,19 @@ fn movement_line(
     AccountMovement { movement, created, after, .. }: &AccountMovement,
     summary: Option<&BalanceSummary>,
 ) -> String {
-    let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved, .. } = movement;
-    let (time, owner) = (rfc3339(*created), owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default());
+    let Movement {
+        record_type,
+        key,
+        owner,
+        revision,
+        transaction,
+        counterparty,
+        amount,
+        reserved,
+        ..
+    } = movement;
+    let (time, owner) =
+        (rfc3339(*created), owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default());
     let other = counterparty.as_ref().map(|other| format!(", with {other}")).unwrap_or_default();
     let mut change = format!("{amount:+} = {}", after.balance);
     match summary.and_then(BalanceSummary::control) {
@@ -54,13 +71,17 @@ fn movement_line(
     }
     change.extend(movement.date.map(|date| format!(", value date {date}")));
     change.extend(movement.forced.then_some(", forced"));
-    format!("{time}  {change}  {record_type} {key}{owner}, revision {revision}{other}  {transaction}")
+    format!(
+        "{time}  {change}  {record_type} {key}{owner}, revision {revision}{other}  {transaction}"
+    )
 }
 
 fn lines(
     Entry { transaction, created, author, records, documents, private, .. }: &Entry,
 ) -> impl Iterator<Item = String> {
-    let privacy = private.as_ref().map_or("", |private| if private.destroyed { ", destroyed" } else { ", private" });
+    let privacy = private
+        .as_ref()
+        .map_or("", |private| if private.destroyed { ", destroyed" } else { ", private" });
     let record = move |Record { action, name, revision, content, .. }: &Record| {
         let action = match action {
             Action::Create => "created",
@@ -68,11 +89,17 @@ fn lines(
             Action::Cancel => "cancelled",
             Action::Purge => "purged",
         };
-        let which = name.as_ref().zip(*revision).map(|(name, number)| format!(" {name}, revision {number}"));
+        let which = name
+            .as_ref()
+            .zip(*revision)
+            .map(|(name, number)| format!(" {name}, revision {number}"));
         let (time, which) = (rfc3339(*created), which.unwrap_or_default());
         format!("{time}  {author} {action}{which}{privacy}  {}  {transaction}", json!(content))
     };
-    records.iter().map(record).chain(documents.iter().map(|one| document(&one.name, one.bytes, &one.sha256)))
+    records
+        .iter()
+        .map(record)
+        .chain(documents.iter().map(|one| document(&one.name, one.bytes, &one.sha256)))
 }
 
 /// For each two periods of one tally that follow each other: that they fit, or how they do not.
@@ -91,7 +118,9 @@ pub fn seams(mut all: Vec<(PathBuf, Summary)>) -> Vec<Result<String, String>> {
             (_, Subject::Period { until, .. }, Subject::Period { since, .. }) if since < until => {
                 Err(format!("the periods of {one} and {other} overlap"))
             }
-            _ => Err(format!("records are missing between {one} and {other}; ask for a statement of that time")),
+            _ => Err(format!(
+                "records are missing between {one} and {other}; ask for a statement of that time"
+            )),
         })
     };
     all.windows(2).filter_map(seam).collect()

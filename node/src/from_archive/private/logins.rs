@@ -1,4 +1,5 @@
-//! Restores logins as if they came from another node of the organisation, so a removal wins over an older login.
+//! Restores logins as if they came from another node of the organisation, so a removal wins over an
+//! older login.
 //!
 //! It is all or nothing: any current file that cannot be used may be the one with a removal.
 
@@ -32,11 +33,14 @@ pub enum LoginsError {
     Archive(#[from] ArchiveError),
     #[error("the logins cannot be restored: {0}")]
     Io(#[from] io::Error),
-    #[error("the logins cannot be restored: logins.json cannot be written; check the disk and its permissions")]
+    #[error(
+        "the logins cannot be restored: logins.json cannot be written; check the disk and its \
+         permissions"
+    )]
     Store(#[from] LoginError),
     #[error(
-        "the logins cannot be restored: {} is not signed by a node of this organisation; remove it if it is forged, or \
-         invite the users again",
+        "the logins cannot be restored: {} is not signed by a node of this organisation; remove it \
+         if it is forged, or invite the users again",
         .0.display()
     )]
     Unsigned(PathBuf),
@@ -53,14 +57,17 @@ impl Buckets {
     fn add(&mut self, list: LoginList) {
         self.all.extend(&list.buckets);
         let known = self.newest_lists.get(&list.message.sender);
-        if known.is_none_or(|known| known.message.payload.timestamp < list.message.payload.timestamp) {
+        if known
+            .is_none_or(|known| known.message.payload.timestamp < list.message.payload.timestamp)
+        {
             self.newest_lists.insert(list.message.sender.clone(), list);
         }
     }
 
     /// Leaves out damaged buckets that were superseded, because no node can provide those again.
     fn usable(mut self, reader: &PrivateReader<'_>) -> BTreeSet<Hash> {
-        let current = BTreeSet::from_iter(self.newest_lists.values().flat_map(|list| &list.buckets));
+        let current =
+            BTreeSet::from_iter(self.newest_lists.values().flat_map(|list| &list.buckets));
         self.all.retain(|hash| current.contains(hash) || reader.login_bucket(hash).is_ok());
         self.all
     }
@@ -82,7 +89,11 @@ pub fn verify(reader: &PrivateReader<'_>) -> Result<(), LoginsError> {
     Ok(())
 }
 
-pub fn restore(reader: &PrivateReader<'_>, settings: &Settings, ledger: &Reader) -> Result<(), LoginsError> {
+pub fn restore(
+    reader: &PrivateReader<'_>,
+    settings: &Settings,
+    ledger: &Reader,
+) -> Result<(), LoginsError> {
     let mut buckets = Buckets::default();
     let mut newest = None;
     let mut newest_unsigned = None;

@@ -1,4 +1,5 @@
-//! The private records and logins in an archive: compared with the inventory, and put back into a node.
+//! The private records and logins in an archive: compared with the inventory, and put back into a
+//! node.
 
 mod logins;
 mod restore;
@@ -22,8 +23,8 @@ use crate::failure::Failure;
 pub struct NoArchive;
 
 #[derive(Debug, Error)]
-#[error("{} has no private records for this --private-key; it must be the key of the certificate that minidlt archive \
-     --private was given", .0.display())]
+#[error("{} has no private records for this --private-key; it must be the key of the certificate \
+         that minidlt archive --private was given", .0.display())]
 struct WrongKey(PathBuf);
 
 /// A reader for each organisation that has archived to this key. There is at least one.
@@ -33,7 +34,10 @@ fn readers<'a>(directory: &Path, key: &'a RecipientKey) -> Result<Vec<PrivateRea
         return Err(Failure::usage(WrongKey(directory.into())));
     }
     organisations.sort();
-    Ok(organisations.iter().filter_map(|name: &Name| PrivateReader::open(directory, name, key)).collect())
+    Ok(organisations
+        .iter()
+        .filter_map(|name: &Name| PrivateReader::open(directory, name, key))
+        .collect())
 }
 
 fn amounts(records: usize, attachments: usize) -> String {

@@ -1,4 +1,5 @@
-//! Puts back what a node's ledger gives to its organisation and its hosted members. Nothing is overwritten.
+//! Puts back what a node's ledger gives to its organisation and its hosted members. Nothing is
+//! overwritten.
 
 use std::{
     io::Write as _,
@@ -25,14 +26,20 @@ use crate::{failure::Failure, progress::Meter, say};
 #[derive(Debug, Error)]
 enum PrivateRestoreError {
     #[error(
-        "{} has no private records of {} or its hosted members for this --private-key; if a member has moved here, let \
-         the node fetch that block first",
+        "{} has no private records of {} or its hosted members for this --private-key; if a member \
+         has moved here, let the node fetch that block first",
         .0.display(), .1
     )]
     Foreign(PathBuf, Name),
-    #[error("the archive has {0}, so nothing was restored; use intact copies, or restore the rest with --skip-damaged")]
+    #[error(
+        "the archive has {0}, so nothing was restored; use intact copies, or restore the rest with \
+         --skip-damaged"
+    )]
     Damaged(String),
-    #[error("skipped {0} that the ledger does not have: the archive is forged, or has lost its last blocks")]
+    #[error(
+        "skipped {0} that the ledger does not have: the archive is forged, or has lost its last \
+         blocks"
+    )]
     Forged(String),
 }
 
@@ -43,7 +50,8 @@ pub struct PrivateBackup<'a> {
 }
 
 impl<'a> PrivateBackup<'a> {
-    /// Reads all files, and writes nothing. `registry` is that of the node's ledger, if it keeps that.
+    /// Reads all files, and writes nothing. `registry` is that of the node's ledger, if it keeps
+    /// that.
     pub fn open(
         directory: &Path,
         archive: &Archive,
@@ -55,17 +63,30 @@ impl<'a> PrivateBackup<'a> {
         let mut readers = readers(directory, key)?;
         let inventory = Inventory::read(archive)?;
         let tenants = match registry {
-            Some(registry) => registry.tenants(own).hosted().map(|hosted| &hosted.name).chain([own]).cloned().collect(),
+            Some(registry) => registry
+                .tenants(own)
+                .hosted()
+                .map(|hosted| &hosted.name)
+                .chain([own])
+                .cloned()
+                .collect(),
             None => inventory.tenants(own),
         };
         readers.retain(|reader| inventory.has_served(reader.organisation(), &tenants));
         if readers.is_empty() {
-            return Err(Failure::usage(PrivateRestoreError::Foreign(directory.into(), own.clone())));
+            return Err(Failure::usage(PrivateRestoreError::Foreign(
+                directory.into(),
+                own.clone(),
+            )));
         }
-        let found = inventory.compare(archive, &readers, &tenants, &mut Meter::new("blocks"), drop)?;
+        let found =
+            inventory.compare(archive, &readers, &tenants, &mut Meter::new("blocks"), drop)?;
         warn_of_files(&found);
         if !found.damaged.is_empty() && !skips_damaged {
-            return Err(Failure::failed(PrivateRestoreError::Damaged(counted(found.damaged.len(), "damaged file"))));
+            return Err(Failure::failed(PrivateRestoreError::Damaged(counted(
+                found.damaged.len(),
+                "damaged file",
+            ))));
         }
         Ok(Self { readers, skips_damaged })
     }
@@ -73,7 +94,10 @@ impl<'a> PrivateBackup<'a> {
     /// It can be repeated. A bad file does not hold up the others.
     pub fn restore(&self, settings: &Settings, ledger: &Reader) -> Result<(), Failure> {
         let records = self.restore_records(settings, ledger);
-        let own = self.readers.iter().find(|reader| *reader.organisation() == settings.identity.organisation);
+        let own = self
+            .readers
+            .iter()
+            .find(|reader| *reader.organisation() == settings.identity.organisation);
         match own.map_or(Ok(()), |reader| logins::restore(reader, settings, ledger)) {
             Err(error) if self.skips_damaged || records.is_err() => say::warn(error),
             restored => restored.map_err(Failure::failed)?,
@@ -90,22 +114,34 @@ impl<'a> PrivateBackup<'a> {
         let refill = refill.map_err(Failure::failed)?;
         meter.finish();
 
-        let mut restorer =
-            Restorer { refill, readers: &self.readers, records: 0, attachments: 0, forged: 0, damage: None };
+        let mut restorer = Restorer {
+            refill,
+            readers: &self.readers,
+            records: 0,
+            attachments: 0,
+            forged: 0,
+            damage: None,
+        };
         self.readers.iter().try_for_each(|reader| restorer.take_files(reader))?;
         writeln!(say::out(), "restored {}", amounts(restorer.records, restorer.attachments))?;
         match restorer.refill.lacking().map_err(Failure::failed)? {
             0 => {}
-            lacking if !restorer.refill.has_room().map_err(Failure::failed)? => say::warn(format_args!(
-                "{lacking} private records or attachments are not restored; free some disk space, and run this again"
-            )),
+            lacking if !restorer.refill.has_room().map_err(Failure::failed)? => {
+                say::warn(format_args!(
+                    "{lacking} private records or attachments are not restored; free some disk \
+                     space, and run this again"
+                ))
+            }
             lacking => say::warn(format_args!(
                 "{lacking} private records or attachments are not in the archive; the node asks \
                  other holders, and minidlt private missing lists what it still lacks"
             )),
         }
         if restorer.forged > 0 {
-            return Err(Failure::failed(PrivateRestoreError::Forged(counted(restorer.forged, "private record"))));
+            return Err(Failure::failed(PrivateRestoreError::Forged(counted(
+                restorer.forged,
+                "private record",
+            ))));
         }
         restorer.damage.filter(|_| !self.skips_damaged).map_or(Ok(()), Err)
     }
@@ -138,8 +174,9 @@ impl Restorer<'_> {
     }
 
     fn take_contents(&mut self, contents: Vec<(Hash, PrivateContent)>) -> Result<(), Failure> {
-        let with_files =
-            Vec::from_iter(contents.iter().filter(|(_, content)| !content.attachments.is_empty()).cloned());
+        let with_files = Vec::from_iter(
+            contents.iter().filter(|(_, content)| !content.attachments.is_empty()).cloned(),
+        );
         let (kept, forged) = self.refill.keep(contents).map_err(Failure::failed)?;
         self.records += kept;
         self.forged += forged;
@@ -148,12 +185,18 @@ impl Restorer<'_> {
 
     fn take_attachments(&mut self, id: &Hash, content: &PrivateContent) -> Result<(), Failure> {
         let Ok(root) = content.root() else { return Ok(()) };
-        for (index, (leaf, attachment)) in content.attached().unwrap_or_default().into_iter().enumerate() {
+        for (index, (leaf, attachment)) in
+            content.attached().unwrap_or_default().into_iter().enumerate()
+        {
             for reader in self.readers {
-                let incoming = self.refill.receive(&ContentId { record: *id, root }, &leaf).map_err(Failure::failed)?;
+                let incoming = self
+                    .refill
+                    .receive(&ContentId { record: *id, root }, &leaf)
+                    .map_err(Failure::failed)?;
                 let Some(mut incoming) = incoming else { break };
-                match reader.attachment((id, index), attachment, |piece| incoming.write(piece).map_err(Failure::failed))
-                {
+                match reader.attachment((id, index), attachment, |piece| {
+                    incoming.write(piece).map_err(Failure::failed)
+                }) {
                     Ok(true) => {
                         incoming.finish().map_err(Failure::failed)?;
                         self.attachments += 1;

@@ -16,13 +16,13 @@ use crate::{failure::Failure, from_archive::Source, progress::Meter, say};
 
 #[derive(Debug, Error)]
 #[error(
-    "the archive's private records are incomplete or damaged; remove any damaged files, and run minidlt archive \
-     --private, with --skip-missing if a loss is permanent"
+    "the archive's private records are incomplete or damaged; remove any damaged files, and run \
+     minidlt archive --private, with --skip-missing if a loss is permanent"
 )]
 struct IncompleteArchive;
 
-/// Verifies an archive's chain, and returns what `restore` would give to a node of this organisation. That takes about
-/// 100 bytes of memory for each content.
+/// Verifies an archive's chain, and returns what `restore` would give to a node of this
+/// organisation. That takes about 100 bytes of memory for each content.
 pub fn copies(
     directory: &Path,
     genesis: &Genesis,
@@ -37,11 +37,18 @@ pub fn copies(
     readers.retain(|reader| inventory.has_served(reader.organisation(), &tenants));
     let mut copies = BTreeSet::new();
     let found = |id| _ = copies.insert(id);
-    warn_of_files(&inventory.find_copies(&source.0, &readers, &tenants, &mut Meter::new("blocks"), found)?);
+    warn_of_files(&inventory.find_copies(
+        &source.0,
+        &readers,
+        &tenants,
+        &mut Meter::new("blocks"),
+        found,
+    )?);
     Ok(copies)
 }
 
-/// Reads all that an archive has for a key, and prints a line for each organisation and for each gap.
+/// Reads all that an archive has for a key, and prints a line for each organisation and for each
+/// gap.
 pub fn verify(directory: &Path, archive: &Archive, key: &RecipientKey) -> Result<(), Failure> {
     let readers = readers(directory, key)?;
     let inventory = Inventory::read(archive)?;
@@ -56,8 +63,13 @@ pub fn verify(directory: &Path, archive: &Archive, key: &RecipientKey) -> Result
     if is_sound { Ok(()) } else { Err(Failure::failed(IncompleteArchive)) }
 }
 
-/// Returns whether all is there, except for what the user has skipped, and what no run has come to yet.
-fn verify_records(archive: &Archive, inventory: &Inventory, reader: &PrivateReader<'_>) -> Result<bool, Failure> {
+/// Returns whether all is there, except for what the user has skipped, and what no run has come to
+/// yet.
+fn verify_records(
+    archive: &Archive,
+    inventory: &Inventory,
+    reader: &PrivateReader<'_>,
+) -> Result<bool, Failure> {
     let organisation = reader.organisation();
     let tenants = inventory.tenants(organisation);
     let end = reader.last_searched()?;
@@ -74,7 +86,13 @@ fn verify_records(archive: &Archive, inventory: &Inventory, reader: &PrivateRead
         gaps += 1;
         are_all_skipped &= skipped.contains(&object.id.record);
     };
-    let found = inventory.compare(archive, slice::from_ref(reader), &tenants, &mut Meter::new("blocks"), report)?;
+    let found = inventory.compare(
+        archive,
+        slice::from_ref(reader),
+        &tenants,
+        &mut Meter::new("blocks"),
+        report,
+    )?;
     warn_of_files(&found);
     if !are_all_skipped && let Err(cause) = reader.check_whole() {
         say::warn(cause);
@@ -84,7 +102,8 @@ fn verify_records(archive: &Archive, inventory: &Inventory, reader: &PrivateRead
         0 => organisation.to_string(),
         hosted => format!("{organisation} and {}", counted(hosted, "hosted member")),
     };
-    let summary = format!("{} of {whose} can be decrypted", amounts(found.records, found.attachments));
+    let summary =
+        format!("{} of {whose} can be decrypted", amounts(found.records, found.attachments));
     match gaps {
         0 if first_unsaved.is_some() => writeln!(say::out(), "incomplete: {summary}")?,
         0 => writeln!(say::out(), "ok: {summary}")?,
@@ -92,7 +111,8 @@ fn verify_records(archive: &Archive, inventory: &Inventory, reader: &PrivateRead
     }
     if let Some(height) = first_unsaved {
         say::warn(format_args!(
-            "the private records of {organisation} from block {height} on are not saved; run minidlt archive --private"
+            "the private records of {organisation} from block {height} on are not saved; run \
+             minidlt archive --private"
         ));
     }
     Ok(are_all_skipped && found.damaged.is_empty() && found.forged.is_empty())
@@ -101,6 +121,9 @@ fn verify_records(archive: &Archive, inventory: &Inventory, reader: &PrivateRead
 pub fn warn_of_files(comparison: &Comparison) {
     comparison.damaged.iter().for_each(say::warn);
     for path in &comparison.forged {
-        say::warn(format_args!("{}: it has content that does not match the ledger", path.display()));
+        say::warn(format_args!(
+            "{}: it has content that does not match the ledger",
+            path.display()
+        ));
     }
 }

@@ -18,7 +18,9 @@ impl Pattern for Regex {
 }
 
 pub fn compile(source: &str, shape: &Shape, refs: &[Reference]) -> Result<Rule, CompileError> {
-    Rule::compile(source, shape, refs, &mut |pattern| Ok(Box::new(Regex(pattern.parse().map_err(|_| "bad pattern")?))))
+    Rule::compile(source, shape, refs, &mut |pattern| {
+        Ok(Box::new(Regex(pattern.parse().map_err(|_| "bad pattern")?)))
+    })
 }
 
 /// With exactly the fuel that the rule asks for.
@@ -31,7 +33,8 @@ pub fn evaluate(rule: &Rule, shape: &Shape, record: &Value, now: u64) -> Outcome
 
 /// The JSON that a script prints.
 pub fn python<T: DeserializeOwned>(script: &str) -> T {
-    let output = Command::new("python3").args(["-c", script]).output().expect("python3 is installed");
+    let output =
+        Command::new("python3").args(["-c", script]).output().expect("python3 is installed");
     eprint!("{}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).expect("the script prints JSON")
 }

@@ -1,7 +1,8 @@
 //! Decides which inputs the core accepts, and names the reason for each refusal.
 //!
-//! The library accepts repeated and contradictory messages, block bodies without a proposal, and messages of later
-//! heights. Each of them costs memory and log entries. So they are refused here first:
+//! The library accepts repeated and contradictory messages, block bodies without a proposal, and
+//! messages of later heights. Each of them costs memory and log entries. So they are refused here
+//! first:
 //!
 //! | input | accepted if |
 //! |---|---|
@@ -14,15 +15,22 @@
 //! | verdict on a body | a proposal names the block, and the verdict is new |
 //! | timeout | the timer is set |
 //!
-//! So memory is limited by the number of rounds entered (and a few ahead) times the number of validators, whatever
-//! others send. Equivocation is reported as evidence, once for each validator and kind.
+//! So memory is limited by the number of rounds entered (and a few ahead) times the number of
+//! validators, whatever others send. Equivocation is reported as evidence, once for each validator
+//! and kind.
 
 use super::{
     api::{BodyEntry, Output, PROPOSALS_PER_ROUND, ROUNDS_AHEAD, Refusal, Signer},
     convert,
     core::Core,
-    engine::{Adapter, EngineInput, EngineRound, LocallyProposedValue, ProposedValue, Validity, ValueOrigin},
-    message::{ConsensusMessage, LAST_ROUND, PolkaCertificate, RoundCertificate, RoundReason, VerifiedMessage},
+    engine::{
+        Adapter, EngineInput, EngineRound, LocallyProposedValue, ProposedValue, Validity,
+        ValueOrigin,
+    },
+    message::{
+        ConsensusMessage, LAST_ROUND, PolkaCertificate, RoundCertificate, RoundReason,
+        VerifiedMessage,
+    },
     timers::{Timer, TimerKind},
 };
 use minidlt_core::{
@@ -31,7 +39,11 @@ use minidlt_core::{
 };
 
 impl Core {
-    pub(super) fn on_message(&mut self, message: VerifiedMessage, signer: &mut dyn Signer) -> Result<(), Refusal> {
+    pub(super) fn on_message(
+        &mut self,
+        message: VerifiedMessage,
+        signer: &mut dyn Signer,
+    ) -> Result<(), Refusal> {
         let message = message.into_inner();
         if message.height() != self.effects.height {
             return Err(Refusal::OtherHeight(message.height()));
@@ -60,17 +72,24 @@ impl Core {
         Ok(())
     }
 
-    fn on_proposal(&mut self, proposal: SignedProposal, signer: &mut dyn Signer) -> Result<(), Refusal> {
+    fn on_proposal(
+        &mut self,
+        proposal: SignedProposal,
+        signer: &mut dyn Signer,
+    ) -> Result<(), Refusal> {
         let (round, block) = (proposal.proposal.round, proposal.proposal.block);
         self.check_ahead(round)?;
-        if *self.validator_set.proposer(self.effects.height, convert::round_in(round)) != proposal.proposer {
+        if *self.validator_set.proposer(self.effects.height, convert::round_in(round))
+            != proposal.proposer
+        {
             return Err(Refusal::NotEntitled(proposal.proposer));
         }
         let known = self.proposals.get(&round).map_or(&[][..], Vec::as_slice);
         if known.iter().any(|one| one.proposal == proposal.proposal) {
             return Err(Refusal::Repeat);
         }
-        let polka = self.state.polka_certificate(convert::round_in(round), &Adapter(block)).is_some();
+        let polka =
+            self.state.polka_certificate(convert::round_in(round), &Adapter(block)).is_some();
         let full = known.len() >= PROPOSALS_PER_ROUND && !polka;
         let contradiction = full || known.iter().any(|one| one.proposal.block == block);
         if let Some(first) = known.first().cloned() {
@@ -83,7 +102,11 @@ impl Core {
         Ok(())
     }
 
-    fn on_polka(&mut self, certificate: PolkaCertificate, signer: &mut dyn Signer) -> Result<(), Refusal> {
+    fn on_polka(
+        &mut self,
+        certificate: PolkaCertificate,
+        signer: &mut dyn Signer,
+    ) -> Result<(), Refusal> {
         let vote = certificate.vote();
         let votes = certificate.signatures.iter().map(|one| SignedVote {
             voter: one.voter.clone(),
@@ -91,14 +114,22 @@ impl Core {
             signature: one.signature,
         });
         votes.for_each(|vote| self.look_at(&vote));
-        if self.state.polka_certificate(convert::round_in(certificate.round), &Adapter(certificate.block)).is_some() {
+        if self
+            .state
+            .polka_certificate(convert::round_in(certificate.round), &Adapter(certificate.block))
+            .is_some()
+        {
             return Err(Refusal::Repeat);
         }
         self.feed(EngineInput::PolkaCertificate(convert::polka_in(&certificate)), signer);
         Ok(())
     }
 
-    fn on_round_certificate(&mut self, certificate: RoundCertificate, signer: &mut dyn Signer) -> Result<(), Refusal> {
+    fn on_round_certificate(
+        &mut self,
+        certificate: RoundCertificate,
+        signer: &mut dyn Signer,
+    ) -> Result<(), Refusal> {
         certificate.signed_votes().for_each(|vote| self.look_at(&vote));
         let past = match certificate.reason {
             RoundReason::Skip => certificate.round <= self.round(),
@@ -107,24 +138,48 @@ impl Core {
         if past {
             return Err(Refusal::Repeat);
         }
-        self.feed(EngineInput::RoundCertificate(convert::round_certificate_in(&certificate)), signer);
+        self.feed(
+            EngineInput::RoundCertificate(convert::round_certificate_in(&certificate)),
+            signer,
+        );
         Ok(())
     }
 
-    pub(super) fn on_built(&mut self, round: Round, block: Hash, signer: &mut dyn Signer) -> Result<(), Refusal> {
-        if self.effects.wants_block != Some(round) || round != self.round() || !self.state.driver.step_is_propose() {
+    pub(super) fn on_built(
+        &mut self,
+        round: Round,
+        block: Hash,
+        signer: &mut dyn Signer,
+    ) -> Result<(), Refusal> {
+        if self.effects.wants_block != Some(round)
+            || round != self.round()
+            || !self.state.driver.step_is_propose()
+        {
             return Err(Refusal::NotAsked(round));
         }
         self.effects.wants_block = None;
         self.bodies.insert(block, true);
-        let value = LocallyProposedValue::new(Adapter(self.effects.height), convert::round_in(round), Adapter(block));
+        let value = LocallyProposedValue::new(
+            Adapter(self.effects.height),
+            convert::round_in(round),
+            Adapter(block),
+        );
         self.feed(EngineInput::Propose(value), signer);
         Ok(())
     }
 
-    pub(super) fn on_body(&mut self, block: Hash, valid: bool, signer: &mut dyn Signer) -> Result<(), Refusal> {
+    pub(super) fn on_body(
+        &mut self,
+        block: Hash,
+        valid: bool,
+        signer: &mut dyn Signer,
+    ) -> Result<(), Refusal> {
         // The latest round first: it is most likely the current one.
-        let proposed = self.proposals.iter().rev().find(|(_, all)| all.iter().any(|one| one.proposal.block == block));
+        let proposed = self
+            .proposals
+            .iter()
+            .rev()
+            .find(|(_, all)| all.iter().any(|one| one.proposal.block == block));
         let Some((round, _)) = proposed else {
             return Err(Refusal::NotProposed(block));
         };
@@ -132,13 +187,20 @@ impl Core {
         match self.bodies.get(&block) {
             Some(known) if *known || !valid => Err(Refusal::Repeat),
             _ => {
-                self.take_body(&BodyEntry { height: self.effects.height, round, block, valid }, signer);
+                self.take_body(
+                    &BodyEntry { height: self.effects.height, round, block, valid },
+                    signer,
+                );
                 Ok(())
             }
         }
     }
 
-    pub(super) fn on_timeout(&mut self, timer: Timer, signer: &mut dyn Signer) -> Result<(), Refusal> {
+    pub(super) fn on_timeout(
+        &mut self,
+        timer: Timer,
+        signer: &mut dyn Signer,
+    ) -> Result<(), Refusal> {
         if !self.effects.timers.remove(&timer) {
             return Err(Refusal::StaleTimer(timer));
         }
@@ -146,7 +208,9 @@ impl Core {
             return Err(Refusal::LastRound(timer.round));
         }
         let is_for_proposal = timer.kind == TimerKind::Propose && timer.round == self.round();
-        if let Some(proposer) = self.awaited_proposer().filter(|one| is_for_proposal && !self.absent.contains(one)) {
+        if let Some(proposer) =
+            self.awaited_proposer().filter(|one| is_for_proposal && !self.absent.contains(one))
+        {
             self.effects.emit(Output::Missed(proposer.clone()));
         }
         self.feed(EngineInput::TimeoutElapsed(convert::timeout_in(timer)), signer);
@@ -184,8 +248,10 @@ impl Core {
         }
         if proposal.proposer == self.effects.me {
             let waiting = self.effects.unsigned_proposal.take();
-            self.effects.unsigned_proposal = waiting.filter(|waiting| *waiting != proposal.proposal);
-            // An error means that this node has already contradicted itself. Nothing can be done about it here.
+            self.effects.unsigned_proposal =
+                waiting.filter(|waiting| *waiting != proposal.proposal);
+            // An error means that this node has already contradicted itself. Nothing can be done
+            // about it here.
             let _ = self.effects.guard.proposal(&proposal.proposal);
         }
     }
@@ -221,7 +287,8 @@ impl Core {
     /// Whether this vote contradicts a counted one. If so, this reports the equivocation.
     fn witness(&mut self, vote: &SignedVote) -> bool {
         let engine_vote = convert::vote_in(vote);
-        let first = self.state.driver.votes().conflicting_vote(&engine_vote).and_then(convert::vote_out);
+        let first =
+            self.state.driver.votes().conflicting_vote(&engine_vote).and_then(convert::vote_out);
         let contradiction = first.is_some();
         if let Some(first) = first {
             self.accuse(Equivocation::Votes { first, second: vote.clone() });

@@ -16,19 +16,22 @@ use super::{
 use minidlt_core::{
     crypto::Signature,
     types::{Hash, Height, Identity, Round},
-    vote::{Certificate, Equivocation, Phase, Proposal, SignedProposal, SignedVote, ValidatorSet, Vote},
+    vote::{
+        Certificate, Equivocation, Phase, Proposal, SignedProposal, SignedVote, ValidatorSet, Vote,
+    },
 };
 
 /// Limit: most validators that the consensus core takes. Certificates are bounded by it.
 pub const MAX_SUPPORTED_VALIDATORS: usize = 1_000;
 
-/// Limit: votes and proposals are accepted up to this many rounds after the current one. Round certificates contain
-/// their own proof, so they are accepted for any round up to [`LAST_ROUND`](super::LAST_ROUND).
+/// Limit: votes and proposals are accepted up to this many rounds after the current one. Round
+/// certificates contain their own proof, so they are accepted for any round up to
+/// [`LAST_ROUND`](super::LAST_ROUND).
 pub const ROUNDS_AHEAD: u32 = 10;
 
-/// Limit: most blocks for which proposals are accepted in one round. An honest proposer makes one proposal. A second
-/// one proves equivocation, and may be the one that other nodes saw. A further one is accepted only with a polka, which
-/// shows that others accepted it.
+/// Limit: most blocks for which proposals are accepted in one round. An honest proposer makes one
+/// proposal. A second one proves equivocation, and may be the one that other nodes saw. A further
+/// one is accepted only with a polka, which shows that others accepted it.
 pub const PROPOSALS_PER_ROUND: usize = 2;
 
 /// The settings of a core, which decides one height.
@@ -42,9 +45,9 @@ pub struct Settings {
     pub timeouts: Timeouts,
 }
 
-/// The holder of the private key. The driver implements it. A signer must refuse everything that contradicts an earlier
-/// signature (see [`VoteGuard`](super::VoteGuard)), and may refuse for other reasons. The core then abstains, and asks
-/// again when it rebroadcasts.
+/// The holder of the private key. The driver implements it. A signer must refuse everything that
+/// contradicts an earlier signature (see [`VoteGuard`](super::VoteGuard)), and may refuse for other
+/// reasons. The core then abstains, and asks again when it rebroadcasts.
 pub trait Signer {
     fn sign_vote(&mut self, vote: &Vote) -> Option<Signature>;
     fn sign_proposal(&mut self, proposal: &Proposal) -> Option<Signature>;
@@ -57,15 +60,17 @@ pub enum Input {
     Message(VerifiedMessage),
     /// The block that [`Output::NeedBlock`] asked for. Its body must be stored before.
     Built { round: Round, block: Hash },
-    /// The verdict on a body that [`Output::NeedBody`] asked for. A valid body must be stored before. A verdict may
-    /// change from invalid to valid, but not back.
+    /// The verdict on a body that [`Output::NeedBody`] asked for. A valid body must be stored
+    /// before. A verdict may change from invalid to valid, but not back.
     Body { block: Hash, valid: bool },
     /// A timer has expired.
     Timeout(Timer),
-    /// A validator has connected again, and may have missed messages. `quorum_restored` is true if only now a quorum is
-    /// connected. Timeouts then start from their first duration again, because they grew while the network was down.
+    /// A validator has connected again, and may have missed messages. `quorum_restored` is true if
+    /// only now a quorum is connected. Timeouts then start from their first duration again, because
+    /// they grew while the network was down.
     Rebroadcast { quorum_restored: bool },
-    /// The validators whose proposals are not waited for from now on: see [`Attendance`](super::Attendance).
+    /// The validators whose proposals are not waited for from now on: see
+    /// [`Attendance`](super::Attendance).
     Absent(BTreeSet<Identity>),
 }
 
@@ -74,7 +79,8 @@ pub enum Input {
 pub enum Output {
     /// Append this entry to the vote log of this height.
     Log(LogEntry),
-    /// Sync all earlier log entries, and the block bodies that they name, to disk. Then send the message to all nodes.
+    /// Sync all earlier log entries, and the block bodies that they name, to disk. Then send the
+    /// message to all nodes.
     Broadcast(ConsensusMessage),
     /// Sync to disk in the same way. Then send the body of this block to all nodes.
     SendBody {
@@ -85,19 +91,20 @@ pub enum Output {
     Schedule(Timer, Duration),
     Cancel(Timer),
     CancelAll,
-    /// Build a block, store its body, and answer with [`Input::Built`]. The propose timeout is already running.
+    /// Build a block, store its body, and answer with [`Input::Built`]. The propose timeout is
+    /// already running.
     NeedBlock {
         round: Round,
     },
-    /// Find the body of this block, store and check it, and answer with [`Input::Body`]. The core repeats the request
-    /// until it gets an answer.
+    /// Find the body of this block, store and check it, and answer with [`Input::Body`]. The core
+    /// repeats the request until it gets an answer.
     NeedBody {
         round: Round,
         proposer: Identity,
         block: Hash,
     },
-    /// Store block and certificate in one durable write, then create the core of the next height. This is always the
-    /// last output: the core accepts no more input.
+    /// Store block and certificate in one durable write, then create the core of the next height.
+    /// This is always the last output: the core accepts no more input.
     Decided(Certificate),
     /// Proof that a validator equivocated. Reported once for each validator, height and kind.
     Equivocation(Equivocation),
@@ -109,8 +116,8 @@ pub enum Output {
     Fault(Fault),
 }
 
-/// An entry of the vote log. It must survive a crash. After a restart, [`Core::start`](super::Core::start) gets all
-/// entries in order.
+/// An entry of the vote log. It must survive a crash. After a restart,
+/// [`Core::start`](super::Core::start) gets all entries in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LogEntry {
@@ -218,7 +225,8 @@ pub struct Status {
     pub proposer: Identity,
     /// The round in which this node locked a block, and that block.
     pub locked: Option<(Round, Hash)>,
-    /// The prevotes of this round. A validator without an entry has not voted, as far as this node knows.
+    /// The prevotes of this round. A validator without an entry has not voted, as far as this node
+    /// knows.
     pub prevotes: BTreeMap<Identity, Option<Hash>>,
     pub precommits: BTreeMap<Identity, Option<Hash>>,
 }

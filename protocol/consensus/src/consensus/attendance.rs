@@ -1,5 +1,6 @@
-//! Which validators are absent, so that a round does not wait for their proposals. Unlike a core, this lasts over all
-//! heights. Only what this node has seen of a validator itself counts, never what another one says of it.
+//! Which validators are absent, so that a round does not wait for their proposals. Unlike a core,
+//! this lasts over all heights. Only what this node has seen of a validator itself counts, never
+//! what another one says of it.
 //!
 //! | a validator is absent if | until | this is so when it |
 //! |---|---|---|
@@ -12,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ConsensusMessage;
 use minidlt_core::types::{Height, Identity};
 
-/// A validator that has voted in one of this many heights before is not behind, whatever it said last: under load, its
-/// `Alive` waits behind all other messages.
+/// A validator that has voted in one of this many heights before is not behind, whatever it said
+/// last: under load, its `Alive` waits behind all other messages.
 const LATEST_HEIGHTS: u64 = 2;
 
 /// What the [`Synchroniser`](crate::sync::Synchroniser) knows of a validator that is away.
@@ -35,8 +36,8 @@ pub struct Attendance {
 }
 
 impl Attendance {
-    /// Takes the absences of this moment. Whoever comes back is waited for again: under steady load, it cannot get in
-    /// step otherwise.
+    /// Takes the absences of this moment. Whoever comes back is waited for again: under steady
+    /// load, it cannot get in step otherwise.
     pub fn follow(&mut self, absences: Absences) {
         self.silent.retain(|one| !self.absences.contains_key(one) || absences.contains_key(one));
         // It may come back without its ledger, before there is another block.
@@ -44,11 +45,14 @@ impl Attendance {
         self.absences = absences;
     }
 
-    /// This verified message came from this peer. It counts only if the peer has signed it: anybody can pass on an old vote.
+    /// This verified message came from this peer. It counts only if the peer has signed it: anybody
+    /// can pass on an old vote.
     pub fn heard(&mut self, peer: &Identity, message: &ConsensusMessage) {
         let height = match message {
             ConsensusMessage::Vote(signed) if signed.voter == *peer => signed.vote.height,
-            ConsensusMessage::Proposal(signed) if signed.proposer == *peer => signed.proposal.height,
+            ConsensusMessage::Proposal(signed) if signed.proposer == *peer => {
+                signed.proposal.height
+            }
             _ => return,
         };
         self.silent.remove(peer);
@@ -65,8 +69,12 @@ impl Attendance {
 
     /// For [`Input::Absent`](super::Input::Absent) at this height.
     pub fn absent(&self, height: Height) -> BTreeSet<Identity> {
-        let keeps_up = |one| self.signed.get(one).is_some_and(|at| at.get() + LATEST_HEIGHTS >= height.get());
-        let away = self.absences.iter().filter(|(one, why)| **why == Absence::Disconnected || !keeps_up(*one));
+        let keeps_up =
+            |one| self.signed.get(one).is_some_and(|at| at.get() + LATEST_HEIGHTS >= height.get());
+        let away = self
+            .absences
+            .iter()
+            .filter(|(one, why)| **why == Absence::Disconnected || !keeps_up(*one));
         away.map(|(one, _)| one).chain(&self.silent).cloned().collect()
     }
 }
@@ -88,8 +96,17 @@ mod tests {
     }
 
     fn vote(height: u64) -> ConsensusMessage {
-        let vote = Vote { phase: Phase::Prevote, height: Height::new(height), round: Round::ZERO, block: None };
-        ConsensusMessage::Vote(SignedVote { voter: peer(), vote, signature: Signature::from_bytes([1; 64]) })
+        let vote = Vote {
+            phase: Phase::Prevote,
+            height: Height::new(height),
+            round: Round::ZERO,
+            block: None,
+        };
+        ConsensusMessage::Vote(SignedVote {
+            voter: peer(),
+            vote,
+            signature: Signature::from_bytes([1; 64]),
+        })
     }
 
     fn is_absent(attendance: &Attendance) -> bool {

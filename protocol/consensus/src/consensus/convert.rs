@@ -1,12 +1,13 @@
 //! Converts between the protocol's types and those of the library.
 //!
-//! Rounds of the library may be nil, ours are never. So converting a value back can fail; [`Core`](super::Core) reports
-//! this as a fault.
+//! Rounds of the library may be nil, ours are never. So converting a value back can fail;
+//! [`Core`](super::Core) reports this as a fault.
 
 use super::{
     engine::{
-        Adapter, Engine, EngineCommit, EnginePolka, EngineProposal, EngineRound, EngineRoundCertificate, EngineVote,
-        NilOrVal, PolkaSignature, RoundCertificateType, RoundSignature, SignedMessage, Timeout, TimeoutKind, VoteType,
+        Adapter, Engine, EngineCommit, EnginePolka, EngineProposal, EngineRound,
+        EngineRoundCertificate, EngineVote, NilOrVal, PolkaSignature, RoundCertificateType,
+        RoundSignature, SignedMessage, Timeout, TimeoutKind, VoteType,
     },
     message::{PolkaCertificate, RoundCertificate, RoundReason, RoundVote},
     timers::{Timer, TimerKind},
@@ -63,7 +64,12 @@ pub(super) fn vote_in(signed: &SignedVote) -> SignedMessage<Engine, EngineVote> 
 
 pub(super) fn bare_vote_out(vote: &EngineVote) -> Option<Vote> {
     let round = round_out(vote.round)?;
-    Some(Vote { phase: kind_out(vote.kind), height: vote.height.0, round, block: value_out(&vote.value) })
+    Some(Vote {
+        phase: kind_out(vote.kind),
+        height: vote.height.0,
+        round,
+        block: value_out(&vote.value),
+    })
 }
 
 pub(super) fn vote_out(signed: &SignedMessage<Engine, EngineVote>) -> Option<SignedVote> {
@@ -92,13 +98,20 @@ pub(super) fn bare_proposal_out(proposal: &EngineProposal) -> Option<Proposal> {
     })
 }
 
-pub(super) fn proposal_out(signed: &SignedMessage<Engine, EngineProposal>) -> Option<SignedProposal> {
+pub(super) fn proposal_out(
+    signed: &SignedMessage<Engine, EngineProposal>,
+) -> Option<SignedProposal> {
     let proposal = bare_proposal_out(&signed.message)?;
-    Some(SignedProposal { proposer: signed.message.proposer.0.clone(), proposal, signature: signed.signature })
+    Some(SignedProposal {
+        proposer: signed.message.proposer.0.clone(),
+        proposal,
+        signature: signed.signature,
+    })
 }
 
 pub(super) fn polka_in(certificate: &PolkaCertificate) -> EnginePolka<Engine> {
-    let signature = |one: &CommitSignature| PolkaSignature::new(Adapter(one.voter.clone()), one.signature);
+    let signature =
+        |one: &CommitSignature| PolkaSignature::new(Adapter(one.voter.clone()), one.signature);
     EnginePolka {
         height: Adapter(certificate.height),
         round: round_in(certificate.round),
@@ -108,8 +121,10 @@ pub(super) fn polka_in(certificate: &PolkaCertificate) -> EnginePolka<Engine> {
 }
 
 pub(super) fn polka_out(certificate: &EnginePolka<Engine>) -> Option<PolkaCertificate> {
-    let signature =
-        |one: &PolkaSignature<Engine>| CommitSignature { voter: one.address.0.clone(), signature: one.signature };
+    let signature = |one: &PolkaSignature<Engine>| CommitSignature {
+        voter: one.address.0.clone(),
+        signature: one.signature,
+    };
     Some(PolkaCertificate {
         height: certificate.height.0,
         round: round_out(certificate.round)?,
@@ -118,13 +133,20 @@ pub(super) fn polka_out(certificate: &EnginePolka<Engine>) -> Option<PolkaCertif
     })
 }
 
-pub(super) fn round_certificate_in(certificate: &RoundCertificate) -> EngineRoundCertificate<Engine> {
+pub(super) fn round_certificate_in(
+    certificate: &RoundCertificate,
+) -> EngineRoundCertificate<Engine> {
     let cert_type = match certificate.reason {
         RoundReason::Skip => RoundCertificateType::Skip,
         RoundReason::Precommit => RoundCertificateType::Precommit,
     };
     let vote = |one: &RoundVote| {
-        RoundSignature::new(kind_in(one.phase), value_in(one.block), Adapter(one.voter.clone()), one.signature)
+        RoundSignature::new(
+            kind_in(one.phase),
+            value_in(one.block),
+            Adapter(one.voter.clone()),
+            one.signature,
+        )
     };
     EngineRoundCertificate {
         height: Adapter(certificate.height),
@@ -134,7 +156,9 @@ pub(super) fn round_certificate_in(certificate: &RoundCertificate) -> EngineRoun
     }
 }
 
-pub(super) fn round_certificate_out(certificate: &EngineRoundCertificate<Engine>) -> Option<RoundCertificate> {
+pub(super) fn round_certificate_out(
+    certificate: &EngineRoundCertificate<Engine>,
+) -> Option<RoundCertificate> {
     let reason = match certificate.cert_type {
         RoundCertificateType::Skip => RoundReason::Skip,
         RoundCertificateType::Precommit => RoundReason::Precommit,
@@ -150,7 +174,8 @@ pub(super) fn round_certificate_out(certificate: &EngineRoundCertificate<Engine>
     Some(RoundCertificate { height: certificate.height.0, round, reason, votes })
 }
 
-/// The library keeps precommits in the order of arrival. A certificate has them in the order of the validators.
+/// The library keeps precommits in the order of arrival. A certificate has them in the order of the
+/// validators.
 pub(super) fn commit_out(certificate: &EngineCommit<Engine>) -> Option<Certificate> {
     let mut signatures: Vec<_> = certificate
         .commit_signatures
@@ -160,7 +185,12 @@ pub(super) fn commit_out(certificate: &EngineCommit<Engine>) -> Option<Certifica
     signatures.sort_by(|a, b| a.voter.cmp(&b.voter));
     signatures.dedup_by(|a, b| a.voter == b.voter);
     let round = round_out(certificate.round)?;
-    Some(Certificate { height: certificate.height.0, round, block: certificate.value_id.0, signatures })
+    Some(Certificate {
+        height: certificate.height.0,
+        round,
+        block: certificate.value_id.0,
+        signatures,
+    })
 }
 
 pub(super) fn timeout_in(timer: Timer) -> Timeout {

@@ -1,19 +1,20 @@
 //! The core, which decides one height. It wraps the state of the consensus library.
 //!
-//! Input passes admission before it reaches the library. The [`EffectHandler`] converts the effects of the library to
-//! outputs.
+//! Input passes admission before it reaches the library. The [`EffectHandler`] converts the effects
+//! of the library to outputs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     api::{
-        Fault, Input, LogEntry, MAX_SUPPORTED_VALIDATORS, Output, Refusal, Settings, Signer, StartError, Status, Step,
+        Fault, Input, LogEntry, MAX_SUPPORTED_VALIDATORS, Output, Refusal, Settings, Signer,
+        StartError, Status, Step,
     },
     convert,
     effects::EffectHandler,
     engine::{
-        self, Adapter, Engine, EngineError, EngineInput, EngineValidatorSet, Params, State, ValuePayload,
-        VoteExtensionPolicy,
+        self, Adapter, Engine, EngineError, EngineInput, EngineValidatorSet, Params, State,
+        ValuePayload, VoteExtensionPolicy,
     },
     guard::VoteGuard,
     timers::{Timer, TimerKind},
@@ -41,8 +42,8 @@ pub struct Core {
 impl Core {
     /// Starts a height, or resumes it from its vote log. An empty log means a new height.
     ///
-    /// The first outputs set the timers, repeat the messages of the current round, and ask for what is missing. If the
-    /// log already leads to a decision, the decision is the only output.
+    /// The first outputs set the timers, repeat the messages of the current round, and ask for what
+    /// is missing. If the log already leads to a decision, the decision is the only output.
     pub fn start(
         settings: Settings,
         log: Vec<LogEntry>,
@@ -51,16 +52,30 @@ impl Core {
         let mut core = Self::new(settings)?;
         let foreign = |entry: &LogEntry| entry.height() != core.effects.height;
         if let Some((at, entry)) = log.iter().enumerate().find(|(_, entry)| foreign(entry)) {
-            return Err(StartError::ForeignEntry { at, height: core.effects.height, found: entry.height() });
+            return Err(StartError::ForeignEntry {
+                at,
+                height: core.effects.height,
+                found: entry.height(),
+            });
         }
         core.effects.replaying = !log.is_empty();
         if core.effects.replaying {
-            // An empty index, because own votes in the log are counted like all others. See the module `effects`.
+            // An empty index, because own votes in the log are counted like all others. See the
+            // module `effects`.
             core.state.index_wal_entries(std::iter::empty());
         }
         let (height, validator_set) = (Adapter(core.effects.height), core.validator_set.clone());
         // No target time. With one, the library would read the clock.
-        core.feed(EngineInput::StartHeight(height, validator_set, false, None, VoteExtensionPolicy::Disabled), signer);
+        core.feed(
+            EngineInput::StartHeight(
+                height,
+                validator_set,
+                false,
+                None,
+                VoteExtensionPolicy::Disabled,
+            ),
+            signer,
+        );
         core.replay(log, signer);
         if core.effects.replaying {
             core.state.reset_entries_index();
@@ -112,7 +127,8 @@ impl Core {
             round,
             step,
             proposer: self.proposer().clone(),
-            locked: locked.and_then(|locked| Some((convert::round_out(locked.round)?, locked.value.0))),
+            locked: locked
+                .and_then(|locked| Some((convert::round_out(locked.round)?, locked.value.0))),
             prevotes: self.votes(round, Phase::Prevote),
             precommits: self.votes(round, Phase::Precommit),
         }
@@ -128,14 +144,16 @@ impl Core {
             return Err(StartError::NotAValidator(me));
         }
         let (mode, quorum) = (validators.mode(), validators.quorum());
-        let validator_set = EngineValidatorSet::new(validators).ok_or_else(|| StartError::NotAValidator(me.clone()))?;
+        let validator_set = EngineValidatorSet::new(validators)
+            .ok_or_else(|| StartError::NotAValidator(me.clone()))?;
         let params = Params {
             address: Adapter(me.clone()),
             threshold_params: engine::thresholds(mode),
             value_payload: ValuePayload::ProposalAndParts,
             enabled: true,
         };
-        // The library's queue for later heights stays empty, because admission refuses other heights.
+        // The library's queue for later heights stays empty, because admission refuses other
+        // heights.
         let state = State::new(Engine, Adapter(height), validator_set.clone(), params, 1, 1);
         let effects = EffectHandler {
             me,
@@ -158,10 +176,12 @@ impl Core {
         Ok(Self { state, effects, validator_set, proposals, bodies, accused, absent })
     }
 
-    /// Makes sure that the propose step has a timeout, so that it ends. The library sets none if the proposer proposes
-    /// a known block again, because this step ends at once. But it does not end if the signer refuses the proposal.
+    /// Makes sure that the propose step has a timeout, so that it ends. The library sets none if
+    /// the proposer proposes a known block again, because this step ends at once. But it does not
+    /// end if the signer refuses the proposal.
     fn keep_moving(&mut self) {
-        let timer = Timer { height: self.effects.height, round: self.round(), kind: TimerKind::Propose };
+        let timer =
+            Timer { height: self.effects.height, round: self.round(), kind: TimerKind::Propose };
         let waits = !self.effects.decided && self.state.driver.step_is_propose();
         if waits && !self.effects.timers.contains(&timer) {
             self.effects.schedule(timer);
@@ -180,7 +200,9 @@ impl Core {
             self.effects.fault(Fault::Library(error.to_string()));
         }
         // Own proposals do not pass admission, so they are recorded here.
-        std::mem::take(&mut self.effects.made).iter().for_each(|proposal| self.note_proposal(proposal));
+        std::mem::take(&mut self.effects.made)
+            .iter()
+            .for_each(|proposal| self.note_proposal(proposal));
     }
 
     /// Whether a proposal for the current round is here.
@@ -200,30 +222,47 @@ impl Core {
 
     /// The validators that this round is waiting for, as far as this node knows.
     ///
-    /// These are the validators that have not prevoted for the block or, once a quorum has, have not precommitted. If
-    /// this node accepted the block, nil votes of others count as missing. If it voted nil itself, only validators
-    /// without a vote do. If it has neither voted nor seen a proposal, the answer is the proposer.
+    /// These are the validators that have not prevoted for the block or, once a quorum has, have
+    /// not precommitted. If this node accepted the block, nil votes of others count as missing. If
+    /// it voted nil itself, only validators without a vote do. If it has neither voted nor seen a
+    /// proposal, the answer is the proposer.
     pub fn missing(&self, round: Round) -> Vec<Identity> {
         let validators = self.validator_set.validators().as_slice();
         let prevotes = self.votes(round, Phase::Prevote);
         let mine = prevotes.get(&self.effects.me);
         if mine.is_none() && self.proposals.get(&round).is_none_or(Vec::is_empty) {
-            return vec![self.validator_set.proposer(self.effects.height, convert::round_in(round)).clone()];
+            return vec![
+                self.validator_set.proposer(self.effects.height, convert::round_in(round)).clone(),
+            ];
         }
         let accepted = mine.is_some_and(Option::is_some);
         let without = |votes: &BTreeMap<Identity, Option<Hash>>| -> Vec<Identity> {
-            let accepts = |voter: &&Identity| votes.get(voter).is_some_and(|vote| vote.is_some() || !accepted);
-            validators.iter().map(|voter| &voter.identity).filter(|voter| !accepts(voter)).cloned().collect()
+            let accepts = |voter: &&Identity| {
+                votes.get(voter).is_some_and(|vote| vote.is_some() || !accepted)
+            };
+            validators
+                .iter()
+                .map(|voter| &voter.identity)
+                .filter(|voter| !accepts(voter))
+                .cloned()
+                .collect()
         };
         let polka = prevotes.values().flatten().count() >= self.effects.quorum;
         if polka { without(&self.votes(round, Phase::Precommit)) } else { without(&prevotes) }
     }
 
-    /// Whether a quorum has accepted this block in some round so far. Others may then be locked on it.
+    /// Whether a quorum has accepted this block in some round so far. Others may then be locked on
+    /// it.
     pub fn has_polka(&self, block: &Hash) -> bool {
         (0..=self.round().get()).map(Round::new).any(|round| {
-            let accepts = self.votes(round, Phase::Prevote).into_values().flatten().filter(|one| one == block).count();
-            let shown = self.state.polka_certificate(convert::round_in(round), &Adapter(*block)).is_some();
+            let accepts = self
+                .votes(round, Phase::Prevote)
+                .into_values()
+                .flatten()
+                .filter(|one| one == block)
+                .count();
+            let shown =
+                self.state.polka_certificate(convert::round_in(round), &Adapter(*block)).is_some();
             shown || accepts >= self.effects.quorum
         })
     }

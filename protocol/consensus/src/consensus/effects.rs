@@ -1,17 +1,17 @@
 //! Converts the effects of the consensus library to [`Output`]s.
 //!
-//! The library yields an effect, waits for an answer, and continues. It silently treats an error as success. Therefore
-//! nothing is carried out here: each effect becomes an output, and the answer never fails. The driver carries out the
-//! output, or ends the process.
+//! The library yields an effect, waits for an answer, and continues. It silently treats an error as
+//! success. Therefore nothing is carried out here: each effect becomes an output, and the answer
+//! never fails. The driver carries out the output, or ends the process.
 //!
-//! **Abstaining.** The library does not know that a signature can be refused. It gets its vote back with [`UNSIGNED`].
-//! The "verification" of this vote fails, so the library does not count it, and hands it over for publishing, where it
-//! is dropped. The round continues as if the vote had been lost. The vote stays in `unsigned`, so that the signer can
-//! be asked again.
+//! **Abstaining.** The library does not know that a signature can be refused. It gets its vote back
+//! with [`UNSIGNED`]. The "verification" of this vote fails, so the library does not count it, and
+//! hands it over for publishing, where it is dropped. The round continues as if the vote had been
+//! lost. The vote stays in `unsigned`, so that the signer can be asked again.
 //!
-//! **Replay.** During the replay of a vote log, nothing is signed, logged or sent. Own votes are in the log like all
-//! others, and are counted at the same position. So the library gets the same sequence as before the crash, even if a
-//! vote was signed late.
+//! **Replay.** During the replay of a vote log, nothing is signed, logged or sent. Own votes are in
+//! the log like all others, and are counted at the same position. So the library gets the same
+//! sequence as before the crash, even if a vote was signed late.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,8 +19,8 @@ use super::{
     api::{BodyEntry, Fault, LogEntry, Output, Signer},
     convert,
     engine::{
-        Effect, Engine, EngineCommit, EngineInput, EngineProposal, EngineRound, EngineVote, LivenessMsg, Resumable,
-        SignedConsensusMsg, SignedMessage, Timeout,
+        Effect, Engine, EngineCommit, EngineInput, EngineProposal, EngineRound, EngineVote,
+        LivenessMsg, Resumable, SignedConsensusMsg, SignedMessage, Timeout,
     },
     guard::VoteGuard,
     message::ConsensusMessage,
@@ -44,14 +44,14 @@ pub(super) struct EffectHandler {
     pub quorum: usize,
     pub replaying: bool,
     pub decided: bool,
-    /// The decision. It is held back until all other outputs are emitted, because this node's own precommit must be
-    /// sent first.
+    /// The decision. It is held back until all other outputs are emitted, because this node's own
+    /// precommit must be sent first.
     pub decision: Option<Certificate>,
     pub guard: VoteGuard,
     /// The timers that are set. Timeouts of other timers are stale.
     pub timers: BTreeSet<Timer>,
-    /// The round from which timeouts grow. It is the round of the start, or the one in which a quorum was last
-    /// connected again.
+    /// The round from which timeouts grow. It is the round of the start, or the one in which a
+    /// quorum was last connected again.
     pub calm_round: Round,
     /// Votes of this round that the signer refused. The library treats them as cast.
     pub unsigned: BTreeMap<Phase, Vote>,
@@ -101,21 +101,24 @@ impl EffectHandler {
                 resume.resume_with(())
             }
             Effect::RepublishRoundCertificate(certificate, resume) => {
-                self.broadcast(convert::round_certificate_out(&certificate).map(ConsensusMessage::Round));
+                self.broadcast(
+                    convert::round_certificate_out(&certificate).map(ConsensusMessage::Round),
+                );
                 resume.resume_with(())
             }
             Effect::GetValue(_, round, _, resume) => {
                 self.ask_for_block(round);
                 resume.resume_with(())
             }
-            // Nothing to do: `publish` sends the body after its proposal. If it were sent here, it would arrive before
-            // the proposal, and others would drop it.
+            // Nothing to do: `publish` sends the body after its proposal. If it were sent here, it
+            // would arrive before the proposal, and others would drop it.
             Effect::RestreamProposal(.., resume) => resume.resume_with(()),
             Effect::Decide(certificate, _, resume) => {
                 self.decide(&certificate);
                 resume.resume_with(())
             }
-            // Nothing to do: evidence was reported when it was found, and the next height has its own core.
+            // Nothing to do: evidence was reported when it was found, and the next height has its
+            // own core.
             Effect::Finalize(_, _, _, resume) => resume.resume_with(()),
             Effect::SignVote(vote, resume) => {
                 let signature = self.sign_engine_vote(&vote, signer);
@@ -125,20 +128,22 @@ impl EffectHandler {
                 let signature = self.sign_engine_proposal(&proposal, signer);
                 resume.resume_with(SignedMessage::new(proposal, signature))
             }
-            // All input was verified before, also that from the vote log. Only an own vote that the signer refused is
-            // not valid.
-            Effect::VerifySignature(message, _, resume) => resume.resume_with(message.signature != UNSIGNED),
+            // All input was verified before, also that from the vote log. Only an own vote that the
+            // signer refused is not valid.
+            Effect::VerifySignature(message, _, resume) => {
+                resume.resume_with(message.signature != UNSIGNED)
+            }
             Effect::VerifyPolkaCertificate(_, _, _, resume) => resume.resume_with(Ok(())),
             Effect::VerifyRoundCertificate(_, _, _, resume) => resume.resume_with(Ok(())),
-            // The library made this certificate from votes that it counted itself. It panics if the answer is an error.
-            // So `decide` checks the quorum.
+            // The library made this certificate from votes that it counted itself. It panics if the
+            // answer is an error. So `decide` checks the quorum.
             Effect::VerifyCommitCertificate(_, _, _, resume) => resume.resume_with(Ok(())),
             Effect::WalAppend(_, input, resume) => {
                 self.log(input);
                 resume.resume_with(())
             }
-            // The other effects belong to features that are not used: vote extensions, and decided blocks that were
-            // fetched from others. Those are stored without a core.
+            // The other effects belong to features that are not used: vote extensions, and decided
+            // blocks that were fetched from others. Those are stored without a core.
             Effect::VerifyExtendedCommitCertificate(_, _, _, _, resume) => {
                 self.fault(Fault::Unexpected("the check of an extended certificate"));
                 resume.resume_with(Err(CertificateError::VerificationError(None)))
@@ -162,7 +167,8 @@ impl EffectHandler {
         }
     }
 
-    /// Signs a vote if the guard and the signer allow it; otherwise reports a fault. Always `None` during replay.
+    /// Signs a vote if the guard and the signer allow it; otherwise reports a fault. Always `None`
+    /// during replay.
     pub fn sign_vote(&mut self, vote: &Vote, signer: &mut dyn Signer) -> Option<Signature> {
         if self.replaying {
             self.unsigned.insert(vote.phase, vote.clone());
@@ -185,7 +191,11 @@ impl EffectHandler {
     }
 
     /// Like [`Self::sign_vote`], for a proposal.
-    pub fn sign_proposal(&mut self, proposal: &Proposal, signer: &mut dyn Signer) -> Option<Signature> {
+    pub fn sign_proposal(
+        &mut self,
+        proposal: &Proposal,
+        signer: &mut dyn Signer,
+    ) -> Option<Signature> {
         self.unsigned_proposal = None;
         if !self.replaying {
             if let Err(reason) = self.guard.proposal(proposal) {
@@ -201,7 +211,8 @@ impl EffectHandler {
         None
     }
 
-    /// Sets a timer. Does nothing after the decision, because the library still processes its remaining effects then.
+    /// Sets a timer. Does nothing after the decision, because the library still processes its
+    /// remaining effects then.
     pub fn schedule(&mut self, timer: Timer) {
         if self.decided {
             return;
@@ -240,7 +251,11 @@ impl EffectHandler {
         vote.and_then(|vote| self.sign_vote(&vote, signer)).unwrap_or(UNSIGNED)
     }
 
-    fn sign_engine_proposal(&mut self, proposal: &EngineProposal, signer: &mut dyn Signer) -> Signature {
+    fn sign_engine_proposal(
+        &mut self,
+        proposal: &EngineProposal,
+        signer: &mut dyn Signer,
+    ) -> Signature {
         let proposal = convert::bare_proposal_out(proposal);
         proposal.and_then(|proposal| self.sign_proposal(&proposal, signer)).unwrap_or(UNSIGNED)
     }
@@ -252,7 +267,8 @@ impl EffectHandler {
             SignedConsensusMsg::Proposal(proposal) => {
                 let signed = convert::proposal_out(&proposal);
                 let said = signed.as_ref().map(|signed| &signed.proposal);
-                let body = said.map(|said| Output::SendBody { round: said.round, block: said.block });
+                let body =
+                    said.map(|said| Output::SendBody { round: said.round, block: said.block });
                 self.broadcast(signed.map(ConsensusMessage::Proposal));
                 body.into_iter().for_each(|body| self.emit(body));
             }
@@ -266,7 +282,9 @@ impl EffectHandler {
                 self.broadcast(convert::polka_out(&polka).map(ConsensusMessage::Polka))
             }
             LivenessMsg::SkipRoundCertificate(certificate) => {
-                self.broadcast(convert::round_certificate_out(&certificate).map(ConsensusMessage::Round));
+                self.broadcast(
+                    convert::round_certificate_out(&certificate).map(ConsensusMessage::Round),
+                );
             }
         }
     }
@@ -293,7 +311,9 @@ impl EffectHandler {
     }
 
     fn decide(&mut self, certificate: &EngineCommit<Engine>) {
-        match convert::commit_out(certificate).filter(|certificate| certificate.signatures.len() >= self.quorum) {
+        match convert::commit_out(certificate)
+            .filter(|certificate| certificate.signatures.len() >= self.quorum)
+        {
             Some(certificate) => {
                 self.cancel_all();
                 self.decided = true;
@@ -309,12 +329,21 @@ impl EffectHandler {
         }
         let entry = match input {
             EngineInput::Vote(vote) => convert::vote_out(&vote).map(LogEntry::Vote),
-            EngineInput::Proposal(proposal) => convert::proposal_out(&proposal).map(LogEntry::Proposal),
+            EngineInput::Proposal(proposal) => {
+                convert::proposal_out(&proposal).map(LogEntry::Proposal)
+            }
             EngineInput::PolkaCertificate(polka) => convert::polka_out(&polka).map(LogEntry::Polka),
-            EngineInput::TimeoutElapsed(timeout) => convert::timeout_out(self.height, timeout).map(LogEntry::Timeout),
+            EngineInput::TimeoutElapsed(timeout) => {
+                convert::timeout_out(self.height, timeout).map(LogEntry::Timeout)
+            }
             EngineInput::ProposedValue(value, _) => convert::round_out(value.round).map(|round| {
                 let valid = value.validity.is_valid();
-                LogEntry::Body(BodyEntry { height: value.height.0, round, block: value.value.0, valid })
+                LogEntry::Body(BodyEntry {
+                    height: value.height.0,
+                    round,
+                    block: value.value.0,
+                    valid,
+                })
             }),
             _ => None,
         };

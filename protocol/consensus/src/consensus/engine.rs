@@ -1,8 +1,8 @@
 //! Adapts the protocol's types to the traits of the consensus library.
 //!
-//! There are no decisions here. The library is generic over a `Context`. In ours, the address of a validator is its
-//! identity, the value is the hash of a block, and each validator has a voting power of 1. There are no vote
-//! extensions.
+//! There are no decisions here. The library is generic over a `Context`. In ours, the address of a
+//! validator is its identity, the value is the hash of a block, and each validator has a voting
+//! power of 1. There are no vote extensions.
 
 use std::{fmt, sync::Arc};
 
@@ -10,13 +10,14 @@ use arc_malachitebft_core_consensus as library;
 use arc_malachitebft_core_types as library_types;
 
 pub(super) use library::{
-    Effect, Error as EngineError, Input as EngineInput, LivenessMsg, LocallyProposedValue, Params, ProposedValue,
-    Resumable, SignedConsensusMsg, State, process,
+    Effect, Error as EngineError, Input as EngineInput, LivenessMsg, LocallyProposedValue, Params,
+    ProposedValue, Resumable, SignedConsensusMsg, State, process,
 };
 pub(super) use library_types::{
-    CommitCertificate as EngineCommit, NilOrVal, PolkaCertificate as EnginePolka, Round as EngineRound,
-    RoundCertificate as EngineRoundCertificate, SignedMessage, ThresholdParam, ThresholdParams, Timeout, TimeoutKind,
-    Validity, ValueOrigin, ValuePayload, VoteExtensionPolicy,
+    CommitCertificate as EngineCommit, NilOrVal, PolkaCertificate as EnginePolka,
+    Round as EngineRound, RoundCertificate as EngineRoundCertificate, SignedMessage,
+    ThresholdParam, ThresholdParams, Timeout, TimeoutKind, Validity, ValueOrigin, ValuePayload,
+    VoteExtensionPolicy,
 };
 pub(super) use library_types::{PolkaSignature, RoundCertificateType, RoundSignature, VoteType};
 
@@ -27,11 +28,13 @@ use minidlt_core::{
     vote::{ConsensusMode, Validator, ValidatorSet},
 };
 
-// Admission and the library must have the same limits. Otherwise, the library silently drops what admission accepted.
+// Admission and the library must have the same limits. Otherwise, the library silently drops what
+// admission accepted.
 const _: () = assert!(ROUNDS_AHEAD == library::MAX_FUTURE_ROUND_LOOKAHEAD);
 const _: () = assert!(PROPOSALS_PER_ROUND == library::full_proposal::MAX_PROPOSALS_PER_ROUND);
 
-/// Wraps a type of the protocol. The library's traits can only be implemented for types of this crate.
+/// Wraps a type of the protocol. The library's traits can only be implemented for types of this
+/// crate.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Adapter<T>(pub T);
 
@@ -83,7 +86,10 @@ pub(super) struct EngineValidator {
 
 impl EngineValidatorSet {
     pub fn new(validators: ValidatorSet) -> Option<Self> {
-        let known = |voter: &Validator| EngineValidator { identity: Adapter(voter.identity.clone()), key: voter.key };
+        let known = |voter: &Validator| EngineValidator {
+            identity: Adapter(voter.identity.clone()),
+            key: voter.key,
+        };
         let known: Arc<[EngineValidator]> = validators.as_slice().iter().map(known).collect();
         Some(Self { validators: Arc::new(validators), first: known.first()?.clone(), known })
     }
@@ -110,8 +116,8 @@ impl EngineValidatorSet {
 
 /// The thresholds of the library. They must give the same quorum as [`ValidatorSet::quorum`].
 ///
-/// Full consent is "more than 999,999 of 1,000,000". For fewer than a million validators, this means all of them,
-/// whatever their number is.
+/// Full consent is "more than 999,999 of 1,000,000". For fewer than a million validators, this
+/// means all of them, whatever their number is.
 pub(super) fn thresholds(mode: ConsensusMode) -> ThresholdParams {
     let quorum = match mode {
         ConsensusMode::Bft => ThresholdParam::TWO_F_PLUS_ONE,
@@ -297,7 +303,8 @@ impl library_types::Proposal<Engine> for EngineProposal {
     }
 }
 
-/// The library's type for parts of a proposal. It is not used, because block bodies do not pass through the library.
+/// The library's type for parts of a proposal. It is not used, because block bodies do not pass
+/// through the library.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct NoPart;
 
@@ -351,9 +358,15 @@ mod tests {
             let ThresholdParams { quorum, honest } = thresholds(mode);
             for validators in 1..=MAX_SUPPORTED_VALIDATORS {
                 let (least, total) = (mode.quorum(validators) as u64, validators as u64);
-                assert!(quorum.is_met(least, total) && !quorum.is_met(least - 1, total), "{mode:?}, {validators}");
+                assert!(
+                    quorum.is_met(least, total) && !quorum.is_met(least - 1, total),
+                    "{mode:?}, {validators}"
+                );
                 let least = super::super::message::honest(validators) as u64;
-                assert!(honest.is_met(least, total) && !honest.is_met(least - 1, total), "{mode:?}, {validators}");
+                assert!(
+                    honest.is_met(least, total) && !honest.is_met(least - 1, total),
+                    "{mode:?}, {validators}"
+                );
                 assert!(
                     least <= mode.quorum(validators) as u64,
                     "{mode:?}, {validators}: a quorum has an honest voter"
@@ -366,13 +379,18 @@ mod tests {
     fn proposer_exists_for_every_round_also_nil() {
         for count in [1, 4] {
             let key = |n: u8| SecretKey::from_bytes(&[n + 1; 32]).unwrap().public_key();
-            let voter = |n: u8| Validator { identity: format!("node{n}@Org").parse().unwrap(), key: key(n) };
+            let voter = |n: u8| Validator {
+                identity: format!("node{n}@Org").parse().unwrap(),
+                key: key(n),
+            };
             let validators = ValidatorSet::new(ConsensusMode::Bft, (0..count).map(voter).collect());
             let validator_set = EngineValidatorSet::new(validators).unwrap();
             for height in [0, 1, 4, u64::MAX].map(Height::new) {
                 let proposer = |round| validator_set.proposer(height, round).clone();
                 assert_eq!(proposer(EngineRound::Nil), proposer(EngineRound::new(0)));
-                assert!(validator_set.validators().get(&proposer(EngineRound::new(u32::MAX))).is_some());
+                assert!(
+                    validator_set.validators().get(&proposer(EngineRound::new(u32::MAX))).is_some()
+                );
             }
         }
     }

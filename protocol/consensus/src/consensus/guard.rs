@@ -1,14 +1,14 @@
-//! Prevents equivocation. A node may sign only one vote for each height, round and phase, and only one proposal for
-//! each height and round. The same one may be signed again. A different one is refused, and so is everything below the
-//! first height of the guard.
+//! Prevents equivocation. A node may sign only one vote for each height, round and phase, and only
+//! one proposal for each height and round. The same one may be signed again. A different one is
+//! refused, and so is everything below the first height of the guard.
 //!
-//! The guard protects the key even if the consensus code is wrong, so it does not depend on that code. A node has two
-//! guards:
+//! The guard protects the key even if the consensus code is wrong, so it does not depend on that
+//! code. A node has two guards:
 //!
-//! - The signer, which holds the key, restores its guard from everything that this node is known to have signed: the
-//!   vote log, and the signer's own store of guard entries.
-//! - The core has another one. It also learns from own votes that come back from other nodes. So a node that lost its
-//!   vote log abstains, and does not contradict itself.
+//! - The signer, which holds the key, restores its guard from everything that this node is known to
+//!   have signed: the vote log, and the signer's own store of guard entries.
+//! - The core has another one. It also learns from own votes that come back from other nodes. So a
+//!   node that lost its vote log abstains, and does not contradict itself.
 //!
 //! Memory: one entry for each vote and each proposal since the first height.
 
@@ -75,7 +75,11 @@ impl VoteGuard {
     }
 
     fn check_height(&self, height: Height) -> Result<(), GuardError> {
-        if height < self.first { Err(GuardError::Past { height, first: self.first }) } else { Ok(()) }
+        if height < self.first {
+            Err(GuardError::Past { height, first: self.first })
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -97,7 +101,11 @@ mod tests {
         for other in [Some(2), None] {
             assert!(guard.vote(&vote(1, 0, Phase::Prevote, other)).is_err());
         }
-        assert_eq!(guard.vote(&vote(1, 0, Phase::Prevote, Some(1))), Ok(()), "a refusal changes nothing");
+        assert_eq!(
+            guard.vote(&vote(1, 0, Phase::Prevote, Some(1))),
+            Ok(()),
+            "a refusal changes nothing"
+        );
         assert_eq!(guard.vote(&vote(1, 0, Phase::Precommit, None)), Ok(()));
         assert_eq!(guard.vote(&vote(1, 1, Phase::Prevote, None)), Ok(()));
         assert_eq!(guard.vote(&vote(2, 0, Phase::Prevote, None)), Ok(()));
@@ -106,7 +114,12 @@ mod tests {
     #[test]
     fn guard_refuses_proposal_with_another_polka_round() {
         let mut guard = VoteGuard::default();
-        let first = Proposal { height: Height::new(1), round: Round::new(2), polka_round: None, block: Hash::ZERO };
+        let first = Proposal {
+            height: Height::new(1),
+            round: Round::new(2),
+            polka_round: None,
+            block: Hash::ZERO,
+        };
         assert_eq!(guard.proposal(&first), Ok(()));
         assert_eq!(guard.proposal(&first), Ok(()));
         assert!(guard.proposal(&Proposal { polka_round: Some(Round::ZERO), ..first }).is_err());
@@ -118,9 +131,15 @@ mod tests {
         assert_eq!(guard.vote(&vote(4, 0, Phase::Precommit, Some(1))), Ok(()));
         assert_eq!(guard.vote(&vote(5, 0, Phase::Prevote, Some(1))), Ok(()));
         guard.advance(Height::new(5));
-        assert!(matches!(guard.vote(&vote(4, 0, Phase::Precommit, Some(1))), Err(GuardError::Past { .. })));
+        assert!(matches!(
+            guard.vote(&vote(4, 0, Phase::Precommit, Some(1))),
+            Err(GuardError::Past { .. })
+        ));
         assert!(guard.vote(&vote(5, 0, Phase::Prevote, None)).is_err());
         guard.advance(Height::new(1));
-        assert!(guard.vote(&vote(4, 0, Phase::Precommit, Some(1))).is_err(), "a guard never goes back");
+        assert!(
+            guard.vote(&vote(4, 0, Phase::Precommit, Some(1))).is_err(),
+            "a guard never goes back"
+        );
     }
 }

@@ -7,14 +7,16 @@
 //! | `polka` | the proof that a block has a quorum of prevotes | prevotes | a quorum |
 //! | `round` | the reason to enter a round | votes of this round, or precommits of the last | see [`RoundReason`] |
 //!
-//! Only [`ConsensusMessage::verify`] makes a [`VerifiedMessage`] message, and the core accepts no other. It needs
-//! nothing but the id of the network and the validator set of the height, so it can run on other threads. It refuses
-//! unknown signers, bad signatures, repeated signers in a certificate, proposals by others than the proposer of the
-//! round, and rounds that no network reaches. Checks that depend on the state of the core (its height and round) are
-//! made by the core.
+//! Only [`ConsensusMessage::verify`] makes a [`VerifiedMessage`] message, and the core accepts no
+//! other. It needs nothing but the id of the network and the validator set of the height, so it can
+//! run on other threads. It refuses unknown signers, bad signatures, repeated signers in a
+//! certificate, proposals by others than the proposer of the round, and rounds that no network
+//! reaches. Checks that depend on the state of the core (its height and round) are made by the
+//! core.
 //!
-//! A certificate with a repeated signer or a bad signature is refused as a whole, because an honest node never makes
-//! one. Its size is checked against the number of validators before any signature is.
+//! A certificate with a repeated signer or a bad signature is refused as a whole, because an honest
+//! node never makes one. Its size is checked against the number of validators before any signature
+//! is.
 
 use std::collections::BTreeSet;
 
@@ -27,11 +29,13 @@ use minidlt_core::{
     vote::{CommitSignature, Phase, SignedProposal, SignedVote, ValidatorSet, Vote},
 };
 
-/// Limit: the last round of a height. Without this limit, more than a third of the validators could lie together, and
-/// move the others to the largest round number. A million rounds of one second each take eleven days.
+/// Limit: the last round of a height. Without this limit, more than a third of the validators could
+/// lie together, and move the others to the largest round number. A million rounds of one second
+/// each take eleven days.
 pub const LAST_ROUND: Round = Round::new(1_000_000);
 
-/// A consensus message between nodes. In CBOR, it is a map with one entry, from the name of the message to its content.
+/// A consensus message between nodes. In CBOR, it is a map with one entry, from the name of the
+/// message to its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ConsensusMessage {
@@ -55,9 +59,11 @@ pub struct PolkaCertificate {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RoundReason {
-    /// More than a third of the validators have voted in this round. At least one of them is honest.
+    /// More than a third of the validators have voted in this round. At least one of them is
+    /// honest.
     Skip,
-    /// A quorum has precommitted in this round, but not for the same block. So the next round starts.
+    /// A quorum has precommitted in this round, but not for the same block. So the next round
+    /// starts.
     Precommit,
 }
 
@@ -92,7 +98,9 @@ pub enum ConsensusMessageError {
     Signature { voter: Identity, reason: CryptoError },
     #[error("round {0} is beyond {LAST_ROUND}")]
     AbsurdRound(Round),
-    #[error("a proposal of round {round} names the polka of round {polka_round}, which is not before it")]
+    #[error(
+        "a proposal of round {round} names the polka of round {polka_round}, which is not before it"
+    )]
     PolkaNotBefore { round: Round, polka_round: Round },
     #[error("{0} stands twice in a certificate")]
     Twice(Identity),
@@ -139,8 +147,13 @@ impl ConsensusMessage {
         }
     }
 
-    /// Makes all checks that do not need the core. `validators` must be the validator set of the message's height.
-    pub fn verify(self, network: &Hash, validators: &ValidatorSet) -> Result<VerifiedMessage, ConsensusMessageError> {
+    /// Makes all checks that do not need the core. `validators` must be the validator set of the
+    /// message's height.
+    pub fn verify(
+        self,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<VerifiedMessage, ConsensusMessageError> {
         if self.round() > LAST_ROUND {
             return Err(ConsensusMessageError::AbsurdRound(self.round()));
         }
@@ -154,8 +167,8 @@ impl ConsensusMessage {
     }
 }
 
-/// The fewest votes that include one of an honest validator. It is the same with full consent, because skipping rounds
-/// is never unsafe.
+/// The fewest votes that include one of an honest validator. It is the same with full consent,
+/// because skipping rounds is never unsafe.
 pub(super) fn honest(validators: usize) -> usize {
     validators / 3 + 1
 }
@@ -166,31 +179,59 @@ fn verify_proposal(
     validators: &ValidatorSet,
 ) -> Result<(), ConsensusMessageError> {
     let (height, round) = (signed.proposal.height, signed.proposal.round);
-    if let Some(polka_round) = signed.proposal.polka_round.filter(|polka_round| *polka_round >= round) {
+    if let Some(polka_round) =
+        signed.proposal.polka_round.filter(|polka_round| *polka_round >= round)
+    {
         return Err(ConsensusMessageError::PolkaNotBefore { round, polka_round });
     }
     match validators.proposer(height, round) {
-        Some(proposer) if proposer.identity == signed.proposer => {
-            verify_one(validators, &signed.proposer, &signed.proposal.statement(network), &signed.signature)
-        }
-        _ => Err(ConsensusMessageError::NotTheProposer { sender: signed.proposer.clone(), height, round }),
+        Some(proposer) if proposer.identity == signed.proposer => verify_one(
+            validators,
+            &signed.proposer,
+            &signed.proposal.statement(network),
+            &signed.signature,
+        ),
+        _ => Err(ConsensusMessageError::NotTheProposer {
+            sender: signed.proposer.clone(),
+            height,
+            round,
+        }),
     }
 }
 
-fn verify_vote(signed: &SignedVote, network: &Hash, validators: &ValidatorSet) -> Result<(), ConsensusMessageError> {
+fn verify_vote(
+    signed: &SignedVote,
+    network: &Hash,
+    validators: &ValidatorSet,
+) -> Result<(), ConsensusMessageError> {
     verify_one(validators, &signed.voter, &signed.vote.statement(network), &signed.signature)
 }
 
 impl PolkaCertificate {
     /// The vote that every signature in the certificate is for.
     pub fn vote(&self) -> Vote {
-        Vote { phase: Phase::Prevote, height: self.height, round: self.round, block: Some(self.block) }
+        Vote {
+            phase: Phase::Prevote,
+            height: self.height,
+            round: self.round,
+            block: Some(self.block),
+        }
     }
 
-    fn verify(&self, network: &Hash, validators: &ValidatorSet) -> Result<(), ConsensusMessageError> {
-        verify_signers(self.signatures.iter().map(|signature| &signature.voter), validators, validators.quorum())?;
+    fn verify(
+        &self,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<(), ConsensusMessageError> {
+        verify_signers(
+            self.signatures.iter().map(|signature| &signature.voter),
+            validators,
+            validators.quorum(),
+        )?;
         let statement = self.vote().statement(network);
-        self.signatures.iter().try_for_each(|one| verify_one(validators, &one.voter, &statement, &one.signature))
+        self.signatures
+            .iter()
+            .try_for_each(|one| verify_one(validators, &one.voter, &statement, &one.signature))
     }
 }
 
@@ -199,12 +240,21 @@ impl RoundCertificate {
     pub fn signed_votes(&self) -> impl Iterator<Item = SignedVote> + '_ {
         self.votes.iter().map(|one| SignedVote {
             voter: one.voter.clone(),
-            vote: Vote { phase: one.phase, height: self.height, round: self.round, block: one.block },
+            vote: Vote {
+                phase: one.phase,
+                height: self.height,
+                round: self.round,
+                block: one.block,
+            },
             signature: one.signature,
         })
     }
 
-    fn verify(&self, network: &Hash, validators: &ValidatorSet) -> Result<(), ConsensusMessageError> {
+    fn verify(
+        &self,
+        network: &Hash,
+        validators: &ValidatorSet,
+    ) -> Result<(), ConsensusMessageError> {
         let least = match self.reason {
             RoundReason::Skip => honest(validators.as_slice().len()),
             RoundReason::Precommit => validators.quorum(),
@@ -212,7 +262,9 @@ impl RoundCertificate {
         verify_signers(self.votes.iter().map(|vote| &vote.voter), validators, least)?;
         let prevote = self.votes.iter().find(|vote| vote.phase == Phase::Prevote);
         match (self.reason, prevote) {
-            (RoundReason::Precommit, Some(prevote)) => Err(ConsensusMessageError::NotAPrecommit(prevote.voter.clone())),
+            (RoundReason::Precommit, Some(prevote)) => {
+                Err(ConsensusMessageError::NotAPrecommit(prevote.voter.clone()))
+            }
             _ => self.signed_votes().try_for_each(|vote| verify_vote(&vote, network, validators)),
         }
     }
@@ -246,7 +298,8 @@ fn verify_one(
     statement: &Statement<'_>,
     signature: &Signature,
 ) -> Result<(), ConsensusMessageError> {
-    let known = validators.get(voter).ok_or_else(|| ConsensusMessageError::NotAValidator(voter.clone()))?;
+    let known =
+        validators.get(voter).ok_or_else(|| ConsensusMessageError::NotAValidator(voter.clone()))?;
     known
         .key
         .verify(statement, signature)

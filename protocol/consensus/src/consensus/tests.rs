@@ -8,7 +8,8 @@ use minidlt_core::{
     crypto::{SecretKey, Signature},
     types::{Hash, Height, Identity, Round},
     vote::{
-        CommitSignature, ConsensusMode, Phase, Proposal, SignedProposal, SignedVote, Validator, ValidatorSet, Vote,
+        CommitSignature, ConsensusMode, Phase, Proposal, SignedProposal, SignedVote, Validator,
+        ValidatorSet, Vote,
     },
 };
 
@@ -24,7 +25,10 @@ fn id(node: u8) -> Identity {
 }
 
 fn validators(mode: ConsensusMode, count: u8) -> ValidatorSet {
-    ValidatorSet::new(mode, (0..count).map(|i| Validator { identity: id(i), key: key(i).public_key() }).collect())
+    ValidatorSet::new(
+        mode,
+        (0..count).map(|i| Validator { identity: id(i), key: key(i).public_key() }).collect(),
+    )
 }
 
 fn block(n: u8) -> Hash {
@@ -37,10 +41,14 @@ fn signed(node: u8, vote: Vote) -> SignedVote {
 }
 
 fn vote(node: u8, phase: Phase, round: u32, block: Option<Hash>) -> ConsensusMessage {
-    ConsensusMessage::Vote(signed(node, Vote { phase, height: HEIGHT, round: Round::new(round), block }))
+    ConsensusMessage::Vote(signed(
+        node,
+        Vote { phase, height: HEIGHT, round: Round::new(round), block },
+    ))
 }
 
-/// With four validators, node 0 is the proposer of round 0 in height 4, node 1 of round 1, and so on.
+/// With four validators, node 0 is the proposer of round 0 in height 4, node 1 of round 1, and so
+/// on.
 fn proposal(round: u32, block: Hash, polka_round: Option<u32>) -> ConsensusMessage {
     let node = ((HEIGHT.get() + u64::from(round)) % 4) as u8;
     let polka_round = polka_round.map(Round::new);
@@ -50,10 +58,13 @@ fn proposal(round: u32, block: Hash, polka_round: Option<u32>) -> ConsensusMessa
 }
 
 fn polka(round: u32, block: Hash, signers: &[u8]) -> PolkaCertificate {
-    let mut polka = PolkaCertificate { height: HEIGHT, round: Round::new(round), block, signatures: vec![] };
+    let mut polka =
+        PolkaCertificate { height: HEIGHT, round: Round::new(round), block, signatures: vec![] };
     let digest = polka.vote().statement(&NETWORK);
-    polka.signatures =
-        signers.iter().map(|i| CommitSignature { voter: id(*i), signature: key(*i).sign(&digest) }).collect();
+    polka.signatures = signers
+        .iter()
+        .map(|i| CommitSignature { voter: id(*i), signature: key(*i).sign(&digest) })
+        .collect();
     polka
 }
 
@@ -86,10 +97,19 @@ impl Bench {
         Self::with(me, validators(mode, 4), Vec::new(), false)
     }
 
-    fn with(me: u8, validators: ValidatorSet, log: Vec<LogEntry>, refuses: bool) -> (Self, Vec<Output>) {
+    fn with(
+        me: u8,
+        validators: ValidatorSet,
+        log: Vec<LogEntry>,
+        refuses: bool,
+    ) -> (Self, Vec<Output>) {
         let mut signer = Holder { key: key(me), refuses };
-        let settings =
-            Settings { me: id(me), validators: validators.clone(), height: HEIGHT, timeouts: Timeouts::default() };
+        let settings = Settings {
+            me: id(me),
+            validators: validators.clone(),
+            height: HEIGHT,
+            timeouts: Timeouts::default(),
+        };
         let (core, outputs) = Core::start(settings, log.clone(), &mut signer).unwrap();
         let mut bench = Self { core, signer, validators, me, log };
         bench.keep(&outputs);
@@ -122,7 +142,8 @@ impl Bench {
     /// The two validators before this one vote nil in both phases.
     fn hear_nil(&mut self, round: u32) -> Vec<Output> {
         let others = [self.me - 1, self.me - 2];
-        let votes = [Phase::Prevote, Phase::Precommit].map(|phase| others.map(|node| vote(node, phase, round, None)));
+        let votes = [Phase::Prevote, Phase::Precommit]
+            .map(|phase| others.map(|node| vote(node, phase, round, None)));
         votes.into_iter().flatten().flat_map(|vote| self.hear(vote)).collect()
     }
 
@@ -164,7 +185,10 @@ fn single_validator_decides_alone() {
         refused(&bench.step(Input::Body { block: block(1), valid: true }), Refusal::Decided);
         // A crash before the block was stored: the log leads to the same decision.
         let (_, outputs) = bench.restart();
-        assert!(matches!(&outputs[..], [Output::Decided(again)] if again == certificate), "{outputs:?}");
+        assert!(
+            matches!(&outputs[..], [Output::Decided(again)] if again == certificate),
+            "{outputs:?}"
+        );
     }
 }
 
@@ -179,7 +203,9 @@ fn vote_and_proposal_are_logged_before_they_are_sent() {
     for output in &outputs {
         match output {
             Output::Log(LogEntry::Vote(vote)) => logged.push(ConsensusMessage::Vote(vote.clone())),
-            Output::Log(LogEntry::Proposal(proposal)) => logged.push(ConsensusMessage::Proposal(proposal.clone())),
+            Output::Log(LogEntry::Proposal(proposal)) => {
+                logged.push(ConsensusMessage::Proposal(proposal.clone()))
+            }
             Output::Broadcast(wire) => assert!(logged.contains(wire), "{wire:?}"),
             _ => {}
         }
@@ -199,7 +225,8 @@ fn restart_repeats_the_same_votes_and_keeps_the_lock() {
     assert_eq!(before.step, Step::Precommit);
     let (mut bench, outputs) = bench.restart();
     assert_eq!(bench.core.status(), before);
-    let said = [vote(1, Phase::Prevote, 0, Some(block(1))), vote(1, Phase::Precommit, 0, Some(block(1)))];
+    let said =
+        [vote(1, Phase::Prevote, 0, Some(block(1))), vote(1, Phase::Precommit, 0, Some(block(1)))];
     assert_eq!(sent(&outputs), said.iter().collect::<Vec<_>>());
     assert!(!outputs.iter().any(|output| matches!(output, Output::Log(_))));
     // The lock also holds in the next round: this node prevotes nil for another block.
@@ -209,7 +236,11 @@ fn restart_repeats_the_same_votes_and_keeps_the_lock() {
     bench.fire(0, TimerKind::Precommit);
     bench.hear(vote(0, Phase::Prevote, 1, None));
     let (mut bench, _) = bench.restart();
-    assert_eq!(bench.core.status().round, Round::new(1), "and we are its proposer, with our locked block");
+    assert_eq!(
+        bench.core.status().round,
+        Round::new(1),
+        "and we are its proposer, with our locked block"
+    );
     bench.hear(vote(2, Phase::Prevote, 1, None));
     assert_eq!(bench.core.status().locked, Some((Round::ZERO, block(1))));
 }
@@ -220,7 +251,10 @@ fn prevote_timeout_ends_early_when_all_have_prevoted() {
     let (mut bench, _) = Bench::new(1, ConsensusMode::FullConsent);
     bench.propose(0, block(1), None);
     bench.hear(vote(0, Phase::Prevote, 0, Some(block(1))));
-    assert!(sent(&bench.hear(vote(2, Phase::Prevote, 0, None))).is_empty(), "node 3 may yet prevote");
+    assert!(
+        sent(&bench.hear(vote(2, Phase::Prevote, 0, None))).is_empty(),
+        "node 3 may yet prevote"
+    );
     assert_eq!(sent(&bench.hear(vote(3, Phase::Prevote, 0, None))), [&precommit]);
     let before = bench.core.status();
     assert_eq!(bench.restart().0.core.status(), before);
@@ -237,7 +271,11 @@ fn prevote_timeout_ends_early_when_all_have_prevoted() {
 #[test]
 fn round_of_an_absent_proposer_needs_no_timeout() {
     let (mut bench, _) = Bench::new(2, ConsensusMode::Bft);
-    assert_eq!(bench.step(Input::Absent([id(1), id(2)].into())), [], "neither proposes in this round");
+    assert_eq!(
+        bench.step(Input::Absent([id(1), id(2)].into())),
+        [],
+        "neither proposes in this round"
+    );
     let outputs = bench.step(Input::Absent([id(0)].into()));
     assert_eq!(sent(&outputs), [&vote(2, Phase::Prevote, 0, None)]);
     assert!(!outputs.contains(&Output::Missed(id(0))), "it had no time");
@@ -262,7 +300,10 @@ fn proposer_that_lets_its_time_pass_is_reported() {
     assert!(bench.fire(0, TimerKind::Propose).contains(&Output::Missed(id(0))));
     let (mut bench, _) = Bench::new(2, ConsensusMode::Bft);
     bench.hear(proposal(0, block(1), None));
-    assert!(!bench.fire(0, TimerKind::Propose).contains(&Output::Missed(id(0))), "only its block is late");
+    assert!(
+        !bench.fire(0, TimerKind::Propose).contains(&Output::Missed(id(0))),
+        "only its block is late"
+    );
 }
 
 #[test]
@@ -272,7 +313,10 @@ fn rounds_that_keep_failing_wait_again() {
     bench.hear_nil(0);
     let outputs = bench.hear_nil(1);
     let timer = Timer { height: HEIGHT, round: Round::new(2), kind: TimerKind::Propose };
-    assert!(outputs.contains(&Output::Schedule(timer, std::time::Duration::from_secs(2))), "{outputs:?}");
+    assert!(
+        outputs.contains(&Output::Schedule(timer, std::time::Duration::from_secs(2))),
+        "{outputs:?}"
+    );
     assert_eq!((bench.core.round(), bench.core.status().step), (Round::new(2), Step::Propose));
     bench.fire(2, TimerKind::Propose);
     bench.hear_nil(2);
@@ -288,7 +332,10 @@ fn signer_that_refused_a_vote_is_asked_again() {
     bench.signer.refuses = true;
     let outputs = bench.propose(0, block(1), None);
     assert!(sent(&outputs).is_empty());
-    assert!(outputs.contains(&Output::Fault(Fault::VoteNotSigned { phase: Phase::Prevote, round: Round::ZERO })));
+    assert!(outputs.contains(&Output::Fault(Fault::VoteNotSigned {
+        phase: Phase::Prevote,
+        round: Round::ZERO
+    })));
     for node in [0, 2, 3] {
         bench.hear(vote(node, Phase::Prevote, 0, Some(block(1))));
     }
@@ -296,7 +343,8 @@ fn signer_that_refused_a_vote_is_asked_again() {
     assert!(sent(&bench.fire(0, TimerKind::Rebroadcast)).is_empty());
     bench.signer.refuses = false;
     let outputs = bench.fire(0, TimerKind::Rebroadcast);
-    let said = [vote(1, Phase::Prevote, 0, Some(block(1))), vote(1, Phase::Precommit, 0, Some(block(1)))];
+    let said =
+        [vote(1, Phase::Prevote, 0, Some(block(1))), vote(1, Phase::Precommit, 0, Some(block(1)))];
     assert!(said.iter().all(|vote| sent(&outputs).contains(&vote)), "{outputs:?}");
     // The late votes are in the log, and the replay leads to the same state.
     let before = bench.core.status();
@@ -311,11 +359,19 @@ fn signer_that_refused_a_proposal_is_asked_again() {
     bench.signer.refuses = true;
     let outputs = bench.step(Input::Built { round: Round::ZERO, block: block(1) });
     assert!(outputs.contains(&Output::Fault(Fault::ProposalNotSigned(Round::ZERO))));
-    let waits = |output: &Output| matches!(output, Output::Schedule(timer, _) if timer.kind == TimerKind::Propose);
+    let waits = |output: &Output| {
+        matches!(
+            output,
+            Output::Schedule(timer, _) if timer.kind == TimerKind::Propose
+        )
+    };
     assert!(outputs.iter().any(waits), "{outputs:?}");
     bench.signer.refuses = false;
     let outputs = bench.fire(0, TimerKind::Rebroadcast);
-    assert!(matches!(sent(&outputs)[..], [ConsensusMessage::Vote(_), ConsensusMessage::Proposal(_)]), "{outputs:?}");
+    assert!(
+        matches!(sent(&outputs)[..], [ConsensusMessage::Vote(_), ConsensusMessage::Proposal(_)]),
+        "{outputs:?}"
+    );
     assert!(outputs.contains(&Output::SendBody { round: Round::ZERO, block: block(1) }));
 }
 
@@ -323,14 +379,30 @@ fn signer_that_refused_a_proposal_is_asked_again() {
 fn message_with_wrong_signer_is_refused() {
     let validators = validators(ConsensusMode::Bft, 4);
     let check = |wire: ConsensusMessage| wire.verify(&NETWORK, &validators).map(|_| ());
-    let ConsensusMessage::Vote(mut forged) = vote(1, Phase::Prevote, 0, None) else { unreachable!() };
+    let ConsensusMessage::Vote(mut forged) = vote(1, Phase::Prevote, 0, None) else {
+        unreachable!()
+    };
     forged.voter = id(2);
-    assert!(matches!(check(ConsensusMessage::Vote(forged)), Err(ConsensusMessageError::Signature { .. })));
-    assert_eq!(check(vote(7, Phase::Prevote, 0, None)), Err(ConsensusMessageError::NotAValidator(id(7))));
-    let ConsensusMessage::Proposal(mut usurped) = proposal(0, block(1), None) else { unreachable!() };
+    assert!(matches!(
+        check(ConsensusMessage::Vote(forged)),
+        Err(ConsensusMessageError::Signature { .. })
+    ));
+    assert_eq!(
+        check(vote(7, Phase::Prevote, 0, None)),
+        Err(ConsensusMessageError::NotAValidator(id(7)))
+    );
+    let ConsensusMessage::Proposal(mut usurped) = proposal(0, block(1), None) else {
+        unreachable!()
+    };
     usurped.proposer = id(2);
-    assert!(matches!(check(ConsensusMessage::Proposal(usurped)), Err(ConsensusMessageError::NotTheProposer { .. })));
-    assert!(matches!(check(proposal(1, block(1), Some(1))), Err(ConsensusMessageError::PolkaNotBefore { .. })));
+    assert!(matches!(
+        check(ConsensusMessage::Proposal(usurped)),
+        Err(ConsensusMessageError::NotTheProposer { .. })
+    ));
+    assert!(matches!(
+        check(proposal(1, block(1), Some(1))),
+        Err(ConsensusMessageError::PolkaNotBefore { .. })
+    ));
     assert_eq!(check(ConsensusMessage::Polka(polka(0, block(1), &[0, 1, 2]))), Ok(()));
     assert_eq!(
         check(ConsensusMessage::Polka(polka(0, block(1), &[0, 1]))),
@@ -361,8 +433,14 @@ fn core_starts_only_for_validators() {
         let settings = Settings { me, validators, height: HEIGHT, timeouts: Timeouts::default() };
         Core::start(settings, vec![], &mut Holder { key: key(0), refuses: false }).map(|_| ())
     };
-    assert_eq!(start(id(9), validators(ConsensusMode::Bft, 4)), Err(StartError::NotAValidator(id(9))));
-    assert_eq!(start(id(0), validators(ConsensusMode::Bft, 0)), Err(StartError::NotAValidator(id(0))));
+    assert_eq!(
+        start(id(9), validators(ConsensusMode::Bft, 4)),
+        Err(StartError::NotAValidator(id(9)))
+    );
+    assert_eq!(
+        start(id(0), validators(ConsensusMode::Bft, 0)),
+        Err(StartError::NotAValidator(id(0)))
+    );
 }
 
 #[test]
@@ -374,7 +452,11 @@ fn vote_log_of_another_height_is_refused() {
         height: HEIGHT,
         timeouts: Timeouts::default(),
     };
-    let started = Core::start(settings, vec![LogEntry::Timeout(timer)], &mut Holder { key: key(0), refuses: false });
+    let started = Core::start(
+        settings,
+        vec![LogEntry::Timeout(timer)],
+        &mut Holder { key: key(0), refuses: false },
+    );
     assert!(matches!(started.map(|_| ()), Err(StartError::ForeignEntry { at: 0, .. })));
 }
 
@@ -401,22 +483,34 @@ fn messages_and_log_entries_survive_encoding() {
 
 #[test]
 fn missing_validators_are_those_that_did_not_accept_the_block() {
-    let names = |core: &Core| core.missing(Round::ZERO).iter().map(|one| one.name.to_string()).collect::<Vec<_>>();
+    let names = |core: &Core| {
+        core.missing(Round::ZERO).iter().map(|one| one.name.to_string()).collect::<Vec<_>>()
+    };
     let (mut bench, _) = Bench::new(1, ConsensusMode::Bft);
     bench.propose(0, block(1), None);
     assert_eq!(names(&bench.core), ["node0", "node2", "node3"], "we have accepted it");
     bench.hear(vote(0, Phase::Prevote, 0, Some(block(1))));
     bench.hear(vote(2, Phase::Prevote, 0, None));
-    assert_eq!(names(&bench.core), ["node2", "node3"], "nil is no acceptance of a block that is there");
+    assert_eq!(
+        names(&bench.core),
+        ["node2", "node3"],
+        "nil is no acceptance of a block that is there"
+    );
     bench.hear(vote(3, Phase::Prevote, 0, Some(block(1))));
-    assert_eq!(names(&bench.core), ["node0", "node2", "node3"], "a quorum has: now it waits for precommits");
+    assert_eq!(
+        names(&bench.core),
+        ["node0", "node2", "node3"],
+        "a quorum has: now it waits for precommits"
+    );
     bench.hear(vote(0, Phase::Precommit, 0, Some(block(1))));
     assert_eq!(names(&bench.core), ["node2", "node3"]);
 }
 
 #[test]
 fn missing_validators_without_a_proposal_are_the_silent_ones() {
-    let names = |core: &Core| core.missing(Round::ZERO).iter().map(|one| one.name.to_string()).collect::<Vec<_>>();
+    let names = |core: &Core| {
+        core.missing(Round::ZERO).iter().map(|one| one.name.to_string()).collect::<Vec<_>>()
+    };
     let (mut bench, _) = Bench::new(1, ConsensusMode::Bft);
     assert_eq!(names(&bench.core), ["node0"], "all wait for the proposer");
     bench.fire(0, TimerKind::Propose);

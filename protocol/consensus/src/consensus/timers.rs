@@ -1,8 +1,8 @@
 //! The timeouts of consensus: which timers there are, and how long they run.
 //!
-//! The core has no clock. It asks for a timer with `Output::Schedule`, and gets `Input::Timeout` when the timer
-//! expires. It accepts only timers that are still set. A [`Timer`] names its height. So a timeout that was queued when
-//! its height ended is not confused with one of the next height.
+//! The core has no clock. It asks for a timer with `Output::Schedule`, and gets `Input::Timeout`
+//! when the timer expires. It accepts only timers that are still set. A [`Timer`] names its height.
+//! So a timeout that was queued when its height ended is not confused with one of the next height.
 
 use std::time::Duration;
 
@@ -33,9 +33,9 @@ pub struct Timer {
     pub kind: TimerKind,
 }
 
-/// The durations of the timers: the first one, and what each further round adds (`…_more`). Rounds get longer until
-/// messages arrive in time, however slow the network is. The liveness of Tendermint depends on this. No timer runs
-/// longer than `most`.
+/// The durations of the timers: the first one, and what each further round adds (`…_more`). Rounds
+/// get longer until messages arrive in time, however slow the network is. The liveness of
+/// Tendermint depends on this. No timer runs longer than `most`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timeouts {
     pub propose: Duration,

@@ -1,8 +1,9 @@
 //! Which peer to fetch blocks from, and how many.
 //!
-//! One peer at a time is the responder. While this node commits one answer, it already requests the next one, but no
-//! more. So at most two answers are in memory. A responder that is too late, sends nothing or sends an invalid block is
-//! not asked for some time, longer each time. Another peer continues where it stopped.
+//! One peer at a time is the responder. While this node commits one answer, it already requests the
+//! next one, but no more. So at most two answers are in memory. A responder that is too late, sends
+//! nothing or sends an invalid block is not asked for some time, longer each time. Another peer
+//! continues where it stopped.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -12,18 +13,22 @@ use std::{
 use super::{ASK_AGAIN, Fault, Output, Peer, Synchroniser};
 use minidlt_core::types::{Height, Identity};
 
-/// Limit: how long a node may take for one answer with blocks. Then another is asked. An answer that comes later is
-/// taken all the same, if it is the first: a large block takes long on a slow way, whoever sends it.
+/// Limit: how long a node may take for one answer with blocks. Then another is asked. An answer
+/// that comes later is taken all the same, if it is the first: a large block takes long on a slow
+/// way, whoever sends it.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(5);
-/// After an answer within this time, the next request is for twice as many bytes, otherwise for half.
+/// After an answer within this time, the next request is for twice as many bytes, otherwise for
+/// half.
 const QUICK: Duration = Duration::from_secs(1);
-/// Limit: least bytes of blocks that are asked for at once. They double after an answer within [`QUICK`], and are
-/// halved otherwise.
+/// Limit: least bytes of blocks that are asked for at once. They double after an answer within
+/// [`QUICK`], and are halved otherwise.
 ///
-/// A responder is too slow if its answer takes longer than `QUICK`. It is also too slow if it sends less than half of
-/// the requested bytes although it has more blocks. Then the next peer that is ahead is asked first.
+/// A responder is too slow if its answer takes longer than `QUICK`. It is also too slow if it sends
+/// less than half of the requested bytes although it has more blocks. Then the next peer that is
+/// ahead is asked first.
 pub const LEAST_BYTES: usize = 256 << 10;
-/// Limit: most bytes of blocks in one answer. A single block may be larger. The rest is asked for next.
+/// Limit: most bytes of blocks in one answer. A single block may be larger. The rest is asked for
+/// next.
 pub const MOST_BYTES: usize = 4 << 20;
 /// Limit: most blocks in one answer, whatever their size.
 pub const ANSWER_BLOCKS: u64 = 500;
@@ -31,8 +36,8 @@ pub const ANSWER_BLOCKS: u64 = 500;
 const ACCEPTED_ANSWERS: usize = 1;
 /// Limit: how long a peer that did not deliver is asked only after all others.
 pub(super) const PASS_OVER: Duration = Duration::from_secs(10);
-/// Limit: how long a peer is not asked after its first invalid block. The time doubles with each further one, up to
-/// [`LEAVE_ALONE_MOST`].
+/// Limit: how long a peer is not asked after its first invalid block. The time doubles with each
+/// further one, up to [`LEAVE_ALONE_MOST`].
 const LEAVE_ALONE: Duration = Duration::from_secs(10);
 const LEAVE_ALONE_MOST: Duration = Duration::from_secs(320);
 
@@ -58,20 +63,21 @@ pub(super) struct Fetcher {
     responder: Option<Identity>,
     asked: Option<PendingRequest>,
     accepted: VecDeque<AcceptedAnswer>,
-    /// The last request that was dropped although its responder did nothing wrong. Its answer may still arrive, and is
-    /// ignored.
+    /// The last request that was dropped although its responder did nothing wrong. Its answer may
+    /// still arrive, and is ignored.
     taken_back: Option<(Identity, Height)>,
     /// How many bytes to request at once.
     bytes: usize,
-    /// The last responder. The next one is the peer after it, in order, that is ahead. So no peer can become the only
-    /// responder, whatever it proves.
+    /// The last responder. The next one is the peer after it, in order, that is ahead. So no peer
+    /// can become the only responder, whatever it proves.
     last: Option<Identity>,
     /// The last overdue request to each peer. Its answer may still come.
     stalled: BTreeMap<Identity, Height>,
 }
 
 impl Fetcher {
-    /// Stops using this peer as responder. Its accepted blocks stay, because every block is checked anyway.
+    /// Stops using this peer as responder. Its accepted blocks stay, because every block is checked
+    /// anyway.
     pub fn forget(&mut self, peer: &Identity) {
         if self.responder.as_ref() == Some(peer) {
             self.responder = None;
@@ -103,17 +109,30 @@ impl Fetcher {
 }
 
 impl Synchroniser {
-    pub(super) fn on_answer(&mut self, now: Duration, peer: &Identity, from: Height, (count, bytes): (u64, usize)) {
+    pub(super) fn on_answer(
+        &mut self,
+        now: Duration,
+        peer: &Identity,
+        from: Height,
+        (count, bytes): (u64, usize),
+    ) {
         let responds = self.fetching.responder.as_ref() == Some(peer);
         let stalled = self.fetching.stalled.get(peer) == Some(&from);
         if stalled {
             self.fetching.stalled.remove(peer);
         }
         let has_room = self.fetching.accepted.len() <= ACCEPTED_ANSWERS;
-        let is_late = stalled && has_room && count > 0 && from == self.fetching.reach(self.head.height).next();
-        let asked = self.fetching.asked.take_if(|asked| (responds || is_late) && asked.from == from);
+        let is_late = stalled
+            && has_room
+            && count > 0
+            && from == self.fetching.reach(self.head.height).next();
+        let asked =
+            self.fetching.asked.take_if(|asked| (responds || is_late) && asked.from == from);
         if asked.is_none() && !is_late {
-            let late = self.fetching.taken_back.take_if(|(whom, height)| (&*whom, *height) == (peer, from));
+            let late = self
+                .fetching
+                .taken_back
+                .take_if(|(whom, height)| (&*whom, *height) == (peer, from));
             if late.is_none() && !stalled {
                 self.outputs.push(Output::Unsolicited);
             }
@@ -123,9 +142,11 @@ impl Synchroniser {
             // Whoever was asked instead may still answer.
             self.fetching.taken_back = self.fetching.responder.clone().map(|other| (other, from));
         }
-        let Some(last) = count.checked_sub(1).and_then(|more| from.get().checked_add(more)).map(Height::new) else {
-            // Its claim counts no more, but the block that it proved does. So it is also left alone for a moment. Otherwise,
-            // it could be asked in vain without a pause.
+        let Some(last) =
+            count.checked_sub(1).and_then(|more| from.get().checked_add(more)).map(Height::new)
+        else {
+            // Its claim counts no more, but the block that it proved does. So it is also left alone
+            // for a moment. Otherwise, it could be asked in vain without a pause.
             self.peers.entry(peer.clone()).and_modify(|known| {
                 known.claim = None;
                 known.alone_until = known.alone_until.max(now + ASK_AGAIN);
@@ -167,13 +188,20 @@ impl Synchroniser {
         if self.fetching.asked.is_some() || self.fetching.accepted.len() > ACCEPTED_ANSWERS {
             return;
         }
-        let ahead =
-            |peer: &Peer| peer.connected && peer.alone_until <= now && peer.reach().is_some_and(|last| last > reach);
+        let ahead = |peer: &Peer| {
+            peer.connected
+                && peer.alone_until <= now
+                && peer.reach().is_some_and(|last| last > reach)
+        };
         let goes_on = |name: &Identity| self.peers.get(name).is_some_and(ahead);
         let responder = self.fetching.responder.take().filter(goes_on).or_else(|| {
             self.fetching.bytes = LEAST_BYTES;
             let order = |(name, peer): &(&Identity, &Peer)| {
-                (peer.passed_over_until > now, Some(*name) <= self.fetching.last.as_ref(), (*name).clone())
+                (
+                    peer.passed_over_until > now,
+                    Some(*name) <= self.fetching.last.as_ref(),
+                    (*name).clone(),
+                )
             };
             let ahead = self.peers.iter().filter(|(_, peer)| ahead(peer));
             ahead.min_by_key(order).map(|(name, _)| name.clone())
@@ -186,8 +214,9 @@ impl Synchroniser {
         self.outputs.push(Output::GetBlocks { peer, from, bytes });
     }
 
-    /// A validator that has committed all that it fetched asks at once what was decided meanwhile. Others wait for it as
-    /// soon as it is near, and claims come only twice a second. Each such question follows a new block.
+    /// A validator that has committed all that it fetched asks at once what was decided meanwhile.
+    /// Others wait for it as soon as it is near, and claims come only twice a second. Each such
+    /// question follows a new block.
     pub(super) fn ask_for_the_rest(&mut self, now: Duration, responder: &Identity) {
         let is_idle = self.fetching.asked.is_none() && self.fetching.accepted.is_empty();
         let is_free = self.peers.get(responder).is_some_and(|peer| peer.connected && peer.answered);
@@ -196,13 +225,14 @@ impl Synchroniser {
         }
     }
 
-    /// Asks peers that claim to be at least two blocks ahead for a proof. Only then are blocks fetched from them. Also
-    /// asks those that could not prove their last block before.
+    /// Asks peers that claim to be at least two blocks ahead for a proof. Only then are blocks
+    /// fetched from them. Also asks those that could not prove their last block before.
     fn ask_those_far_ahead(&mut self, now: Duration) {
         self.ask_those_above(now, self.head.height.next());
     }
 
-    /// Asks peers that claim to be ahead, even by one block. Called when this node has been behind for a while.
+    /// Asks peers that claim to be ahead, even by one block. Called when this node has been behind
+    /// for a while.
     pub(super) fn ask_those_just_ahead(&mut self, now: Duration) {
         self.ask_those_above(now, self.head.height);
     }
@@ -215,7 +245,12 @@ impl Synchroniser {
             let above = peer.has_more || peer.claim.is_some_and(|claim| claim.height > height);
             above && peer.alone_until <= now && peer.may_be_asked(now)
         };
-        let ahead: Vec<_> = self.peers.iter().filter(|(_, peer)| claims(peer)).map(|(name, _)| name.clone()).collect();
+        let ahead: Vec<_> = self
+            .peers
+            .iter()
+            .filter(|(_, peer)| claims(peer))
+            .map(|(name, _)| name.clone())
+            .collect();
         ahead.iter().for_each(|peer| self.ask(now, peer, None));
     }
 }

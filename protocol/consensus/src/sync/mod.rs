@@ -1,6 +1,7 @@
-//! Synchronising: which nodes are there and ahead, from which peer to fetch blocks, and when this node may take part in
-//! consensus. These are the rules of the messages `Alive`, `Synchronise` and `Blocks`. There is no clock and no I/O.
-//! Blocks and certificates do not pass through this module; the driver checks them and reports the result.
+//! Synchronising: which nodes are there and ahead, from which peer to fetch blocks, and when this
+//! node may take part in consensus. These are the rules of the messages `Alive`, `Synchronise` and
+//! `Blocks`. There is no clock and no I/O. Blocks and certificates do not pass through this module;
+//! the driver checks them and reports the result.
 //!
 //! ```text
 //!  sessions ── Connected, Gone ──┐                          ┌─▶ SayAlive, Synchronise, GetBlocks
@@ -20,41 +21,45 @@
 //! | `GetBlocks` | a request to one peer: send the blocks from this height on |
 //! | `Blocks` | the answer |
 //!
-//! A claim proves nothing. It only leads to a question. This node acts on proofs alone, with one exception: after changes
-//! of validators, a node that is far behind cannot check the last header of a peer. The peer then proves a lower one, and
-//! is asked for blocks up to its claim. Every block is checked before it is committed.
+//! A claim proves nothing. It only leads to a question. This node acts on proofs alone, with one
+//! exception: after changes of validators, a node that is far behind cannot check the last header
+//! of a peer. The peer then proves a lower one, and is asked for blocks up to its claim. Every
+//! block is checked before it is committed.
 //!
 //! # Taking part
 //!
-//! After a start, a node neither proposes nor votes until enough other validators *match*. A validator matches if it
-//! has proven its last block, and this node has that block, too. The policy [`Synchronise`] in the genesis says how many
-//! are enough. So a node does not vote on heights that the others decided long ago.
+//! After a start, a node neither proposes nor votes until enough other validators *match*. A
+//! validator matches if it has proven its last block, and this node has that block, too. The policy
+//! [`Synchronise`] in the genesis says how many are enough. So a node does not vote on heights that
+//! the others decided long ago.
 //!
 //! # After a lost vote log
 //!
-//! A node without its vote log does not know what it signed. It must not vote in a height in which it may have voted
-//! before. It can vote again when the following is true:
+//! A node without its vote log does not know what it signed. It must not vote in a height in which
+//! it may have voted before. It can vote again when the following is true:
 //!
 //! 1. Let h be the last block of this node. Its chain determines the validators up to height h + 2.
-//! 2. A quorum of these validators, without this node, has proven where it stood. What counts is the first proof of
-//!    each since this node started. None of them was higher than h.
-//! 3. Then nobody had decided h + 2 at that time. Otherwise, a quorum would have precommitted h + 2. At least one
-//!    validator that neither lies nor lost blocks would be in both quorums, and it would have had block h + 1.
-//! 4. To vote at h + 3, this node would have needed block h + 2. So it voted at h + 2 at most, and can safely vote
-//!    after [`UNSAFE_HEIGHTS`] more heights.
+//! 2. A quorum of these validators, without this node, has proven where it stood. What counts is
+//!    the first proof of each since this node started. None of them was higher than h.
+//! 3. Then nobody had decided h + 2 at that time. Otherwise, a quorum would have precommitted
+//!    h + 2. At least one validator that neither lies nor lost blocks would be in both quorums, and
+//!    it would have had block h + 1.
+//! 4. To vote at h + 3, this node would have needed block h + 2. So it voted at h + 2 at most, and
+//!    can safely vote after [`UNSAFE_HEIGHTS`] more heights.
 //!
-//! This holds as long as the validators that lie or lost blocks are no more than the network tolerates. Proofs of
-//! former validators do not count, because the others may have continued without them.
+//! This holds as long as the validators that lie or lost blocks are no more than the network
+//! tolerates. Proofs of former validators do not count, because the others may have continued
+//! without them.
 //!
-//! The others must decide two blocks without this node. If they cannot, it never becomes safe by itself: with full
-//! consent, with three validators or fewer, or if too many lost their logs at once. So wipe or restore one node at a
-//! time, and wait until it votes before the next.
+//! The others must decide two blocks without this node. If they cannot, it never becomes safe by
+//! itself: with full consent, with three validators or fewer, or if too many lost their logs at
+//! once. So wipe or restore one node at a time, and wait until it votes before the next.
 //!
 //! # Forks
 //!
-//! Two certified blocks at one height are impossible while fewer than a third of the validators lie. If a peer proves a
-//! block that contradicts this node's chain, [`Output::Fork`] reports it, and this node never takes part again. The
-//! driver keeps both certificates and stops voting.
+//! Two certified blocks at one height are impossible while fewer than a third of the validators
+//! lie. If a peer proves a block that contradicts this node's chain, [`Output::Fork`] reports it,
+//! and this node never takes part again. The driver keeps both certificates and stops voting.
 
 mod fetcher;
 mod participation;
@@ -79,24 +84,26 @@ use minidlt_core::{
 
 /// Interval of `Alive` messages.
 pub const ALIVE_EVERY: Duration = Duration::from_millis(500);
-/// Every node verifies every `Alive`. So an unchanged head is repeated once in this time for each peer, if that is less often.
+/// Every node verifies every `Alive`. So an unchanged head is repeated once in this time for each
+/// peer, if that is less often.
 const REPEAT_PER_PEER: Duration = Duration::from_millis(60);
 /// Interval in which the driver sends [`Input::Tick`].
 pub const TICK_EVERY: Duration = Duration::from_millis(250);
 /// Interval in which each peer is asked where it stands, if there is no other reason to ask.
 pub const SYNCHRONISE_EVERY: Duration = Duration::from_secs(5);
-/// Time after which a peer that did not answer is asked again. The question or the answer may be lost.
+/// Time after which a peer that did not answer is asked again. The question or the answer may be
+/// lost.
 pub const UNANSWERED: Duration = Duration::from_secs(1);
-/// Shortest time between two rebroadcasts because the same peer connected. This is a rate limit: a peer can reconnect
-/// as often as it likes.
+/// Shortest time between two rebroadcasts because the same peer connected. This is a rate limit: a
+/// peer can reconnect as often as it likes.
 pub const REBROADCAST_INTERVAL: Duration = Duration::from_millis(500);
 /// Shortest time between two questions to a peer where it stands, whatever it claims.
 pub const ASK_AGAIN: Duration = Duration::from_millis(500);
-/// A validator is behind if it has not claimed the block that this node had so many ticks ago. One that is nearer is waited
-/// for at its turn, and so gets in step.
+/// A validator is behind if it has not claimed the block that this node had so many ticks ago. One
+/// that is nearer is waited for at its turn, and so gets in step.
 pub const BEHIND_TICKS: usize = 4;
-/// Limit: a node without its vote log may have voted in this many heights after the highest proven one. It abstains in
-/// them.
+/// Limit: a node without its vote log may have voted in this many heights after the highest proven
+/// one. It abstains in them.
 pub const UNSAFE_HEIGHTS: u64 = 2;
 
 /// The height and hash of a block.
@@ -110,7 +117,8 @@ pub struct BlockId {
 /// What this node knows about its own votes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum VoteRecord {
-    /// The vote log is complete. This node may sign from this height on, and knows what it signed there.
+    /// The vote log is complete. This node may sign from this height on, and knows what it signed
+    /// there.
     Kept(Height),
     /// The vote log is lost. This node may have signed votes that it does not know.
     Lost,
@@ -132,15 +140,16 @@ pub struct Settings {
     pub policy: Synchronise,
     pub record: VoteRecord,
     pub head: BlockId,
-    /// The last block before a recovery of the network, or 0. Until this node has it, the validators above are those
-    /// of the block after it.
+    /// The last block before a recovery of the network, or 0. Until this node has it, the
+    /// validators above are those of the block after it.
     pub recovered_at: Height,
 }
 
 /// An input of the [`Synchroniser`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
-    /// The validator sets of the two heights after the next head. Must come before [`Input::Committed`] for this head.
+    /// The validator sets of the two heights after the next head. Must come before
+    /// [`Input::Committed`] for this head.
     ValidatorSet {
         next: ValidatorSet,
         coming: ValidatorSet,
@@ -153,14 +162,16 @@ pub enum Input {
         peer: Identity,
         place: BlockId,
     },
-    /// This peer has proven this block with a valid certificate. Genesis needs none. `whole` is true if it is the
-    /// peer's last block. A peer shows an earlier one if the asker does not know the later validators.
+    /// This peer has proven this block with a valid certificate. Genesis needs none. `whole` is
+    /// true if it is the peer's last block. A peer shows an earlier one if the asker does not know
+    /// the later validators.
     HeadProof {
         peer: Identity,
         place: BlockId,
         whole: bool,
     },
-    /// This peer sent `count` blocks in order, starting at height `from`. They were not checked yet.
+    /// This peer sent `count` blocks in order, starting at height `from`. They were not checked
+    /// yet.
     Answer {
         peer: Identity,
         from: Height,
@@ -169,8 +180,8 @@ pub enum Input {
     },
     /// All blocks up to this one are on disk, whatever their source.
     Committed(BlockId),
-    /// The next accepted block, which this peer had sent, is invalid. `forked` is true if its certificate is valid, but
-    /// it does not follow this node's head.
+    /// The next accepted block, which this peer had sent, is invalid. `forked` is true if its
+    /// certificate is valid, but it does not follow this node's head.
     Refused {
         peer: Identity,
         forked: bool,
@@ -187,7 +198,8 @@ pub enum Output {
     Synchronise { peer: Identity, at: Option<Height> },
     /// Request blocks from this height on, of about this many bytes, from this peer only.
     GetBlocks { peer: Identity, from: Height, bytes: usize },
-    /// Accept the blocks of the last [`Input::Answer`]. Commit them one after another, after those accepted before.
+    /// Accept the blocks of the last [`Input::Answer`]. Commit them one after another, after those
+    /// accepted before.
     Accept,
     /// The last [`Input::Answer`] was not requested. Count it.
     Unsolicited,
@@ -199,18 +211,19 @@ pub enum Output {
     VoteFrom(Height),
     /// This node may propose and vote from this height on.
     StartVoting(Height),
-    /// A validator has connected, and may have missed messages of the current round. `quorum_restored` is true if only
-    /// now a quorum is connected.
+    /// A validator has connected, and may have missed messages of the current round.
+    /// `quorum_restored` is true if only now a quorum is connected.
     Rebroadcast { quorum_restored: bool },
-    /// This peer has proven a block that contradicts this node's certified block at the same height.
+    /// This peer has proven a block that contradicts this node's certified block at the same
+    /// height.
     Fork { peer: Identity, place: BlockId },
 }
 
 /// What a node did wrong that was asked for blocks. Counted in `messages_refused`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
-    /// A node that was asked for blocks sent none in time, and another is asked. If it repeats, look at that node and
-    /// at the network between.
+    /// A node that was asked for blocks sent none in time, and another is asked. If it repeats,
+    /// look at that node and at the network between.
     Stalled,
     /// It answered late, or with much less than it has. Do the same.
     Slow,
@@ -232,8 +245,8 @@ impl Fault {
     }
 }
 
-/// What is known about another node. It is kept while the node is not connected, so that reconnecting does not erase
-/// its faults.
+/// What is known about another node. It is kept while the node is not connected, so that
+/// reconnecting does not erase its faults.
 #[derive(Debug, Clone, Default)]
 struct Peer {
     connected: bool,
@@ -251,13 +264,14 @@ struct Peer {
     answered: bool,
     /// The last question was about a given height, not about its last block.
     asked_at: bool,
-    /// `heard_again` is the time of the last rebroadcast because this peer connected. `to_hear_again` is set if another
-    /// one is due; it is true if a quorum was connected by it.
+    /// `heard_again` is the time of the last rebroadcast because this peer connected.
+    /// `to_hear_again` is set if another one is due; it is true if a quorum was connected by it.
     heard_again: Option<Duration>,
     to_hear_again: Option<bool>,
     /// It did not deliver. Until this time, others are asked first.
     passed_over_until: Duration,
-    /// Number of invalid answers since its last valid one, and the time until which it is not asked.
+    /// Number of invalid answers since its last valid one, and the time until which it is not
+    /// asked.
     invalid_blocks: u32,
     alone_until: Duration,
 }
@@ -301,12 +315,18 @@ impl Synchroniser {
     /// Processes one input. `now` is the time since any fixed moment, and never decreases.
     pub fn step(&mut self, now: Duration, input: Input, chain: &impl Chain) -> Vec<Output> {
         match input {
-            Input::ValidatorSet { next, coming } => (self.settings.validators, self.settings.coming) = (next, coming),
+            Input::ValidatorSet { next, coming } => {
+                (self.settings.validators, self.settings.coming) = (next, coming)
+            }
             Input::Connected(peer) => self.on_connected(now, peer),
             Input::Gone(peer) => self.on_gone(now, &peer),
             Input::Claim { peer, place } => self.on_claim(now, peer, place, chain),
-            Input::HeadProof { peer, place, whole } => self.on_standing(now, peer, (place, whole), chain),
-            Input::Answer { peer, from, count, bytes } => self.on_answer(now, &peer, from, (count, bytes)),
+            Input::HeadProof { peer, place, whole } => {
+                self.on_standing(now, peer, (place, whole), chain)
+            }
+            Input::Answer { peer, from, count, bytes } => {
+                self.on_answer(now, &peer, from, (count, bytes))
+            }
             Input::Committed(place) => self.on_committed(now, place, chain),
             Input::Refused { peer, forked } => self.on_refused(now, &peer, forked),
             Input::Tick => self.on_tick(now),
@@ -337,9 +357,11 @@ impl Synchroniser {
         self.look(now);
     }
 
-    /// Rebroadcasts for peers that connected, if their rate limit allows it. One broadcast serves all of them.
+    /// Rebroadcasts for peers that connected, if their rate limit allows it. One broadcast serves
+    /// all of them.
     fn rebroadcast(&mut self, now: Duration) {
-        let due = |peer: &Peer| peer.heard_again.is_none_or(|heard| now >= heard + REBROADCAST_INTERVAL);
+        let due =
+            |peer: &Peer| peer.heard_again.is_none_or(|heard| now >= heard + REBROADCAST_INTERVAL);
         let mut quorum_restored = None;
         for peer in self.peers.values_mut().filter(|peer| due(peer)) {
             if let Some(by_it) = peer.to_hear_again.take() {
@@ -347,7 +369,8 @@ impl Synchroniser {
                 quorum_restored = Some(quorum_restored == Some(true) || by_it);
             }
         }
-        self.outputs.extend(quorum_restored.map(|quorum_restored| Output::Rebroadcast { quorum_restored }));
+        self.outputs
+            .extend(quorum_restored.map(|quorum_restored| Output::Rebroadcast { quorum_restored }));
     }
 
     /// The number of connected validators, this node included.
@@ -380,7 +403,8 @@ impl Synchroniser {
     }
 
     fn on_tick(&mut self, now: Duration) {
-        let repeat = ALIVE_EVERY.max(REPEAT_PER_PEER * u32::try_from(self.peers.len()).unwrap_or(u32::MAX));
+        let repeat =
+            ALIVE_EVERY.max(REPEAT_PER_PEER * u32::try_from(self.peers.len()).unwrap_or(u32::MAX));
         let interval = |height| if height == self.head.height { repeat } else { ALIVE_EVERY };
         if self.alive_said.is_none_or(|(said, height)| now >= said + interval(height)) {
             self.alive_said = Some((now, self.head.height));
@@ -390,8 +414,12 @@ impl Synchroniser {
         if let Some(peer) = self.fetching.overdue(now) {
             self.blame(now, &peer, Fault::Stalled);
         }
-        let due: Vec<_> =
-            self.peers.iter().filter(|(_, peer)| peer.is_due(now)).map(|(name, _)| name.clone()).collect();
+        let due: Vec<_> = self
+            .peers
+            .iter()
+            .filter(|(_, peer)| peer.is_due(now))
+            .map(|(name, _)| name.clone())
+            .collect();
         due.iter().for_each(|peer| self.ask(now, peer, None));
         // Being one block behind for a moment is no reason to ask.
         if self.heads_at_ticks.back() == Some(&self.head.height) {
@@ -414,7 +442,9 @@ impl Synchroniser {
         if let Some(known) = self.peers.get_mut(peer) {
             match fault {
                 // These can also be caused by a slow network.
-                Fault::Stalled | Fault::Slow | Fault::Empty => known.passed_over_until = now + fetcher::PASS_OVER,
+                Fault::Stalled | Fault::Slow | Fault::Empty => {
+                    known.passed_over_until = now + fetcher::PASS_OVER
+                }
                 Fault::InvalidBlock => {
                     known.alone_until = now + fetcher::leave_alone(known.invalid_blocks);
                     known.invalid_blocks = known.invalid_blocks.saturating_add(1);
@@ -428,7 +458,8 @@ impl Synchroniser {
 }
 
 impl Peer {
-    /// The last block for which it can be asked. Its claim counts only if it has more than it can prove to this node.
+    /// The last block for which it can be asked. Its claim counts only if it has more than it can
+    /// prove to this node.
     fn reach(&self) -> Option<Height> {
         self.standing.max(self.claim.filter(|_| self.has_more)).map(|place| place.height)
     }

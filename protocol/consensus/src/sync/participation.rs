@@ -1,5 +1,5 @@
-//! Evaluates what peers have proven: whether this node may take part, from which height it may vote, and whether there
-//! is a fork.
+//! Evaluates what peers have proven: whether this node may take part, from which height it may
+//! vote, and whether there is a fork.
 
 use std::time::Duration;
 
@@ -17,8 +17,9 @@ pub enum Participation {
     TakesPart { from: Height },
     /// It waits until enough other validators match. Then it may vote from this height on.
     Waits { from: Height, matching: usize, needed: usize },
-    /// Its vote log is lost. It waits until `needed` other validators have proven where they stand, and until it has
-    /// reached their height. If there are fewer `others` than that, voting never becomes safe.
+    /// Its vote log is lost. It waits until `needed` other validators have proven where they stand,
+    /// and until it has reached their height. If there are fewer `others` than that, voting never
+    /// becomes safe.
     Abstains { shown: usize, needed: usize, others: usize },
     /// It has seen a fork.
     Halted,
@@ -30,10 +31,16 @@ impl Synchroniser {
             _ if self.forked => Participation::Halted,
             None => {
                 let others = self.others_of(&self.settings.coming).count();
-                Participation::Abstains { shown: self.shown().count(), needed: self.settings.coming.quorum(), others }
+                Participation::Abstains {
+                    shown: self.shown().count(),
+                    needed: self.settings.coming.quorum(),
+                    others,
+                }
             }
             Some(from) if self.taking_part => Participation::TakesPart { from },
-            Some(from) => Participation::Waits { from, matching: self.matching(), needed: self.needed() },
+            Some(from) => {
+                Participation::Waits { from, matching: self.matching(), needed: self.needed() }
+            }
         }
     }
 
@@ -77,7 +84,9 @@ impl Synchroniser {
             .peers
             .iter()
             .filter(|(_, peer)| !peer.compared)
-            .filter_map(|(name, peer)| Some((name.clone(), peer.standing.filter(reached)?, !peer.has_more)))
+            .filter_map(|(name, peer)| {
+                Some((name.clone(), peer.standing.filter(reached)?, !peer.has_more))
+            })
             .collect();
         for (peer, shown, is_last) in reached {
             self.compare(&peer, shown, is_last, chain);
@@ -88,8 +97,9 @@ impl Synchroniser {
         }
     }
 
-    /// Compares a proven block with this node's chain, if the chain is long enough. A different block proves a fork. Only
-    /// the peer's last block is a match: with an earlier one, this node may still be far behind.
+    /// Compares a proven block with this node's chain, if the chain is long enough. A different
+    /// block proves a fork. Only the peer's last block is a match: with an earlier one, this node
+    /// may still be far behind.
     fn compare(&mut self, peer: &Identity, place: BlockId, is_last: bool, chain: &impl Chain) {
         if place.height > self.head.height {
             return;
@@ -97,8 +107,10 @@ impl Synchroniser {
         let Some(known) = self.peers.get_mut(peer) else { return };
         known.compared |= known.standing == Some(place);
         if chain.holds(&place) {
-            // All nodes have genesis. So it counts as a match only while this node has nothing else.
-            known.matches |= is_last && (place.height > Height::GENESIS || self.head.height == Height::GENESIS);
+            // All nodes have genesis. So it counts as a match only while this node has nothing
+            // else.
+            known.matches |=
+                is_last && (place.height > Height::GENESIS || self.head.height == Height::GENESIS);
         } else if place.height > self.settings.recovered_at {
             // Below, the members have chosen the branch.
             self.forked = true;
@@ -126,8 +138,8 @@ impl Synchroniser {
         }
     }
 
-    /// The lowest height in which this node cannot have voted although its vote log is lost. `None` while it is not
-    /// known.
+    /// The lowest height in which this node cannot have voted although its vote log is lost. `None`
+    /// while it is not known.
     fn safe_height(&self) -> Option<Height> {
         let reached = self.shown().filter(|stood| *stood <= self.head.height).count();
         let safe = || Height::new(self.head.height.get().saturating_add(UNSAFE_HEIGHTS)).next();
@@ -138,20 +150,21 @@ impl Synchroniser {
         self.matching() >= self.needed()
     }
 
-    /// Whether a quorum has shown last blocks that this node has, since it started. Before that, it cannot know how far
-    /// it is behind.
+    /// Whether a quorum has shown last blocks that this node has, since it started. Before that, it
+    /// cannot know how far it is behind.
     pub fn has_met_quorum(&self) -> bool {
         self.matching() >= self.others_of_quorum()
     }
 
-    /// The height that other nodes have reached. It is proven, or claimed by more validators than may lie: a node that is
-    /// far behind cannot check a header of later validators. An organisation may enrol as many other nodes as it likes,
-    /// so their claims do not count.
+    /// The height that other nodes have reached. It is proven, or claimed by more validators than
+    /// may lie: a node that is far behind cannot check a header of later validators. An
+    /// organisation may enrol as many other nodes as it likes, so their claims do not count.
     pub fn height_of_others(&self) -> Height {
         let connected = self.peers.values().filter(|peer| peer.connected);
         let proven = connected.filter_map(|peer| peer.standing).map(|place| place.height).max();
         let voters = self.other_voters().flatten().filter(|peer| peer.connected);
-        let mut claims: Vec<Height> = voters.filter_map(|peer| peer.claim).map(|place| place.height).collect();
+        let mut claims: Vec<Height> =
+            voters.filter_map(|peer| peer.claim).map(|place| place.height).collect();
         claims.sort_unstable();
         let validators = &self.settings.validators;
         let liars = (validators.as_slice().len() - validators.quorum()).max(1);
@@ -164,11 +177,15 @@ impl Synchroniser {
     pub fn absences(&self) -> Absences {
         let absence = |peer: Option<&super::Peer>| match peer.filter(|peer| peer.connected) {
             None => Some(Absence::Disconnected),
-            Some(peer) => (Some(&peer.claim?.height) < self.heads_at_ticks.front()).then_some(Absence::Behind),
+            Some(peer) => {
+                (Some(&peer.claim?.height) < self.heads_at_ticks.front()).then_some(Absence::Behind)
+            }
         };
         let validators = self.settings.validators.as_slice().iter().map(|voter| &voter.identity);
         let others = validators.filter(|name| **name != self.settings.me);
-        others.filter_map(|name| absence(self.peers.get(name)).map(|why| (name.clone(), why))).collect()
+        others
+            .filter_map(|name| absence(self.peers.get(name)).map(|why| (name.clone(), why)))
+            .collect()
     }
 
     /// How many other validators must match.
@@ -190,7 +207,8 @@ impl Synchroniser {
         self.other_voters().filter(|peer| peer.is_some_and(|peer| peer.matches)).count()
     }
 
-    /// The first height that each validator has proven. Only the validators of the latest set in the chain count.
+    /// The first height that each validator has proven. Only the validators of the latest set in
+    /// the chain count.
     fn shown(&self) -> impl Iterator<Item = Height> {
         self.others_of(&self.settings.coming).filter_map(|peer| peer?.stood)
     }
@@ -199,9 +217,14 @@ impl Synchroniser {
         self.others_of(&self.settings.validators)
     }
 
-    /// What is known about each of these validators, except this node. `None` for one that never connected.
-    fn others_of<'a>(&'a self, validators: &'a ValidatorSet) -> impl Iterator<Item = Option<&'a super::Peer>> {
-        let others = validators.as_slice().iter().filter(|voter| voter.identity != self.settings.me);
+    /// What is known about each of these validators, except this node. `None` for one that never
+    /// connected.
+    fn others_of<'a>(
+        &'a self,
+        validators: &'a ValidatorSet,
+    ) -> impl Iterator<Item = Option<&'a super::Peer>> {
+        let others =
+            validators.as_slice().iter().filter(|voter| voter.identity != self.settings.me);
         others.map(|voter| self.peers.get(&voter.identity))
     }
 }

@@ -41,18 +41,42 @@ struct World {
 }
 
 impl World {
-    fn new(nodes: u8, mode: ConsensusMode, policy: Synchronise, record: VoteRecord, head: u64) -> Self {
+    fn new(
+        nodes: u8,
+        mode: ConsensusMode,
+        policy: Synchronise,
+        record: VoteRecord,
+        head: u64,
+    ) -> Self {
         let key = |n: u8| SecretKey::from_bytes(&[n + 1; 32]).unwrap().public_key();
         let validators = (0..nodes).map(|n| Validator { identity: node(n), key: key(n) }).collect();
         let validators = ValidatorSet::new(mode, validators);
         let (coming, recovered_at) = (validators.clone(), Height::GENESIS);
-        let settings = Settings { me: node(0), coming, validators, policy, record, head: at(head), recovered_at };
-        Self { core: Synchroniser::new(settings), chain: HeldBlocks((0..=head).map(at).collect()), now: Duration::ZERO }
+        let settings = Settings {
+            me: node(0),
+            coming,
+            validators,
+            policy,
+            record,
+            head: at(head),
+            recovered_at,
+        };
+        Self {
+            core: Synchroniser::new(settings),
+            chain: HeldBlocks((0..=head).map(at).collect()),
+            now: Duration::ZERO,
+        }
     }
 
     /// Four nodes in mode `bft`, all connected. Node 0 has its vote log.
     fn four(head: u64) -> Self {
-        let mut world = Self::new(4, ConsensusMode::Bft, Synchronise::Quorum, VoteRecord::Kept(Height::new(1)), head);
+        let mut world = Self::new(
+            4,
+            ConsensusMode::Bft,
+            Synchronise::Quorum,
+            VoteRecord::Kept(Height::new(1)),
+            head,
+        );
         (1..4).for_each(|n| drop(world.input(Input::Connected(node(n)))));
         world
     }
@@ -74,7 +98,8 @@ impl World {
         self.input(Input::HeadProof { peer: node(n), place, whole: true })
     }
 
-    /// The peer proves this block, but it has later ones, for which this node does not know the validators.
+    /// The peer proves this block, but it has later ones, for which this node does not know the
+    /// validators.
     fn stands_above(&mut self, n: u8, place: BlockId) -> Vec<Output> {
         self.input(Input::HeadProof { peer: node(n), place, whole: false })
     }
@@ -130,8 +155,8 @@ fn claim_leads_to_a_question_and_proof_to_fetching() {
     assert_eq!(get_blocks(&world.stands(2, at(9))), [], "one responder at a time");
 }
 
-/// After an invalid block, the blocks that follow it are requested again. The answer to the previous request is not a
-/// fault.
+/// After an invalid block, the blocks that follow it are requested again. The answer to the
+/// previous request is not a fault.
 #[test]
 fn answer_to_a_dropped_request_is_ignored_once() {
     let mut world = World::four(0);
@@ -152,7 +177,8 @@ fn peer_one_block_ahead_is_asked_only_if_it_lasts() {
     world.now += ASK_AGAIN;
     assert_eq!(world.claims(1, at(6)), []);
     world.commits(6);
-    let asks = |outputs: &[Output]| outputs.iter().any(|one| matches!(one, Output::Synchronise { .. }));
+    let asks =
+        |outputs: &[Output]| outputs.iter().any(|one| matches!(one, Output::Synchronise { .. }));
     assert!(!asks(&world.claims(1, at(7))));
     assert!(!asks(&world.after(TICK_EVERY, Input::Tick)), "the head had just moved");
     assert!(asks(&world.after(TICK_EVERY, Input::Tick)), "it has stayed behind");
@@ -172,7 +198,11 @@ fn only_the_requested_answer_is_accepted() {
 fn next_blocks_are_requested_while_the_last_are_committed() {
     let mut world = World::four(0);
     world.stands(1, at(9));
-    assert_eq!(get_blocks(&world.answers(1, 1, 3)), [(node(1), 4, 2 * LEAST_BYTES)], "quick answers grow");
+    assert_eq!(
+        get_blocks(&world.answers(1, 1, 3)),
+        [(node(1), 4, 2 * LEAST_BYTES)],
+        "quick answers grow"
+    );
     assert_eq!(get_blocks(&world.answers(1, 4, 3)), [], "two answers wait already");
     assert_eq!(get_blocks(&world.commits(2)), []);
     assert_eq!(get_blocks(&world.commits(3)), [(node(1), 7, MOST_BYTES.min(4 * LEAST_BYTES))]);
@@ -185,15 +215,24 @@ fn peer_that_cannot_prove_its_last_block_is_asked_up_to_its_claim() {
     let mut world = World::four(0);
     world.claims(1, at(900));
     assert_eq!(get_blocks(&world.stands_above(1, at(2))), [(node(1), 1, LEAST_BYTES)]);
-    assert_eq!(get_blocks(&world.answers(1, 1, 400)), [(node(1), 401, 2 * LEAST_BYTES)], "not only up to block 2");
+    assert_eq!(
+        get_blocks(&world.answers(1, 1, 400)),
+        [(node(1), 401, 2 * LEAST_BYTES)],
+        "not only up to block 2"
+    );
     assert_eq!(world.answers(1, 401, 400)[0], Output::Accept);
     assert_eq!(get_blocks(&world.commits(400)), [(node(1), 801, 4 * LEAST_BYTES)]);
-    // It has claimed blocks that it does not have. So the next question is about its last block, and not at once.
+    // It has claimed blocks that it does not have. So the next question is about its last block,
+    // and not at once.
     let outputs = world.answers(1, 801, 0);
     assert_eq!((blamed(&outputs), get_blocks(&outputs)), (vec![(node(1), Fault::Empty)], vec![]));
     world.commits(800);
     world.after(ASK_AGAIN, Input::Tick);
-    assert!(world.after(TICK_EVERY, Input::Tick).contains(&Output::Synchronise { peer: node(1), at: None }));
+    assert!(
+        world
+            .after(TICK_EVERY, Input::Tick)
+            .contains(&Output::Synchronise { peer: node(1), at: None })
+    );
 }
 
 #[test]
@@ -205,11 +244,18 @@ fn slow_or_stalled_responder_is_replaced() {
     world.now += ANSWER_WITHIN / 2;
     world.commits(1);
     let outputs = world.answers(1, 2, 1);
-    assert_eq!((outputs[0].clone(), blamed(&outputs)), (Output::Accept, vec![(node(1), Fault::Slow)]));
+    assert_eq!(
+        (outputs[0].clone(), blamed(&outputs)),
+        (Output::Accept, vec![(node(1), Fault::Slow)])
+    );
     assert_eq!(get_blocks(&outputs), [(node(2), 3, LEAST_BYTES)], "another goes on");
     let outputs = world.after(ANSWER_WITHIN, Input::Tick);
     assert_eq!(blamed(&outputs), [(node(2), Fault::Stalled)]);
-    assert_eq!(get_blocks(&outputs), [(node(1), 3, LEAST_BYTES)], "it goes on where the other stopped");
+    assert_eq!(
+        get_blocks(&outputs),
+        [(node(1), 3, LEAST_BYTES)],
+        "it goes on where the other stopped"
+    );
     assert_eq!(world.answers(2, 3, 1)[0], Output::Accept, "late, but the first to come");
     assert_eq!(world.answers(1, 3, 1), [], "not needed any more");
 }
@@ -240,7 +286,10 @@ fn responder_that_sends_too_little_is_replaced() {
     world.stands(1, at(9));
     world.stands(2, at(9));
     let outputs = world.answers_with(1, 1, 1, LEAST_BYTES / 2 - 1);
-    assert_eq!((outputs[0].clone(), blamed(&outputs)), (Output::Accept, vec![(node(1), Fault::Slow)]));
+    assert_eq!(
+        (outputs[0].clone(), blamed(&outputs)),
+        (Output::Accept, vec![(node(1), Fault::Slow)])
+    );
     let full = world.answers_with(2, 2, 1, LEAST_BYTES / 2);
     assert_eq!(blamed(&full), [], "half is as much as whole blocks may come to");
     world.commits(2);
@@ -298,14 +347,19 @@ fn responder_is_blamed_for_empty_answers_but_not_for_leaving() {
     assert_eq!(get_blocks(&outputs), [(node(2), 1, LEAST_BYTES)], "there is nobody else");
     let outputs = world.input(Input::Connected(node(1)));
     assert_eq!(get_blocks(&outputs), [], "one at a time");
-    assert_eq!(get_blocks(&world.answers(2, 1, 0)), [(node(1), 1, LEAST_BYTES)], "now there is another");
+    assert_eq!(
+        get_blocks(&world.answers(2, 1, 0)),
+        [(node(1), 1, LEAST_BYTES)],
+        "now there is another"
+    );
 }
 
 #[test]
 fn node_takes_part_once_enough_validators_match() {
     let cases = [(Synchronise::Any, 1), (Synchronise::Quorum, 2), (Synchronise::All, 3)];
     for (policy, others) in cases {
-        let mut world = World::new(4, ConsensusMode::Bft, policy, VoteRecord::Kept(Height::new(1)), 5);
+        let mut world =
+            World::new(4, ConsensusMode::Bft, policy, VoteRecord::Kept(Height::new(1)), 5);
         (1..4).for_each(|n| drop(world.input(Input::Connected(node(n)))));
         for n in 1..=others {
             assert!(!world.takes_part(), "{policy:?}, {n}");
@@ -325,7 +379,8 @@ fn node_takes_part_once_enough_validators_match() {
 #[test]
 fn node_takes_part_at_once_if_it_is_the_only_validator() {
     for policy in [Synchronise::Any, Synchronise::Quorum, Synchronise::All] {
-        let mut world = World::new(1, ConsensusMode::Bft, policy, VoteRecord::Kept(Height::new(3)), 2);
+        let mut world =
+            World::new(1, ConsensusMode::Bft, policy, VoteRecord::Kept(Height::new(3)), 2);
         assert!(world.input(Input::Tick).contains(&Output::StartVoting(Height::new(3))));
     }
 }
@@ -352,7 +407,8 @@ fn only_the_last_block_of_a_peer_is_a_match() {
     assert!(!world.takes_part());
     world.after(ASK_AGAIN, Input::Tick);
     let asked = world.after(TICK_EVERY, Input::Tick);
-    let asked = asked.iter().filter(|one| matches!(one, Output::Synchronise { at: None, .. })).count();
+    let asked =
+        asked.iter().filter(|one| matches!(one, Output::Synchronise { at: None, .. })).count();
     assert_eq!(asked, 3, "they are asked again as soon as there is nothing to fetch");
     (1..3).for_each(|n| drop(world.stands(n, at(2))));
     assert!(world.takes_part());
@@ -367,7 +423,8 @@ fn lost_vote_log_node_votes_again_after_two_more_heights() {
     assert!(!world.takes_part());
     let from = |outputs: &[Output]| outputs.iter().any(|one| matches!(one, Output::VoteFrom(_)));
     assert!(!from(&world.stands(3, at(0))));
-    (1..=6).for_each(|height| assert!(!from(&world.commits(height)), "one of them had a block more"));
+    (1..=6)
+        .for_each(|height| assert!(!from(&world.commits(height)), "one of them had a block more"));
     let outputs = world.commits(7);
     assert!(outputs.contains(&Output::VoteFrom(Height::new(10))), "{outputs:?}");
     assert!(world.takes_part());
@@ -375,17 +432,24 @@ fn lost_vote_log_node_votes_again_after_two_more_heights() {
     assert_eq!(world.stands(1, at(7)), [], "said once");
 }
 
-/// Former validators do not count, because others may have decided without them. Neither does a peer that does not show
-/// its last block.
+/// Former validators do not count, because others may have decided without them. Neither does a
+/// peer that does not show its last block.
 #[test]
 fn lost_vote_log_only_the_latest_validators_count() {
     let mut world = World::new(4, ConsensusMode::Bft, Synchronise::Quorum, VoteRecord::Lost, 0);
-    let voter = |n: u8| Validator { identity: node(n), key: SecretKey::from_bytes(&[n + 1; 32]).unwrap().public_key() };
+    let voter = |n: u8| Validator {
+        identity: node(n),
+        key: SecretKey::from_bytes(&[n + 1; 32]).unwrap().public_key(),
+    };
     let others = ValidatorSet::new(ConsensusMode::Bft, [0, 4, 5, 6].map(voter).to_vec());
     (1..7).for_each(|n| drop(world.input(Input::Connected(node(n)))));
-    world.input(Input::ValidatorSet { next: world.core.settings.validators.clone(), coming: others });
+    world.input(Input::ValidatorSet {
+        next: world.core.settings.validators.clone(),
+        coming: others,
+    });
     world.commits(1);
-    let abstains = |world: &World| matches!(world.core.participation(), Participation::Abstains { .. });
+    let abstains =
+        |world: &World| matches!(world.core.participation(), Participation::Abstains { .. });
     (1..4).for_each(|n| drop(world.stands(n, at(1))));
     assert!(abstains(&world), "they vote no more");
     (4..7).for_each(|n| drop(world.stands_above(n, at(1))));
@@ -398,13 +462,18 @@ fn lost_vote_log_only_the_latest_validators_count() {
 
 #[test]
 fn lost_vote_log_node_never_votes_if_others_cannot_decide() {
-    for (nodes, mode) in [(4, ConsensusMode::FullConsent), (3, ConsensusMode::Bft), (1, ConsensusMode::Bft)] {
+    for (nodes, mode) in
+        [(4, ConsensusMode::FullConsent), (3, ConsensusMode::Bft), (1, ConsensusMode::Bft)]
+    {
         let mut world = World::new(nodes, mode, Synchronise::Any, VoteRecord::Lost, 0);
         for n in 1..nodes {
             world.input(Input::Connected(node(n)));
             world.stands(n, at(0));
         }
-        assert!(!world.takes_part() && !world.input(Input::Tick).iter().any(|one| matches!(one, Output::VoteFrom(_))));
+        assert!(
+            !world.takes_part()
+                && !world.input(Input::Tick).iter().any(|one| matches!(one, Output::VoteFrom(_)))
+        );
     }
 }
 
@@ -432,7 +501,10 @@ fn fork_must_be_proven_by_the_peer_that_claims_it() {
     world.stands(2, at(8));
     world.answers(2, 6, 3);
     let outputs = world.refuses(2, true);
-    assert!(outputs.contains(&Output::Synchronise { peer: node(2), at: Some(Height::new(5)) }), "{outputs:?}");
+    assert!(
+        outputs.contains(&Output::Synchronise { peer: node(2), at: Some(Height::new(5)) }),
+        "{outputs:?}"
+    );
 }
 
 #[test]
@@ -448,12 +520,24 @@ fn rebroadcast_follows_when_a_validator_connects() {
     assert_eq!(quorum_restored(&world.input(Input::Connected(node(1)))), Some(false));
     assert_eq!(quorum_restored(&world.input(Input::Connected(node(2)))), Some(true));
     assert_eq!(quorum_restored(&world.input(Input::Connected(node(3)))), Some(false));
-    assert_eq!(quorum_restored(&world.input(Input::Connected("node9@Org".parse().unwrap()))), None, "no voter");
+    assert_eq!(
+        quorum_restored(&world.input(Input::Connected("node9@Org".parse().unwrap()))),
+        None,
+        "no voter"
+    );
     world.input(Input::Gone(node(1)));
     world.input(Input::Gone(node(2)));
-    assert_eq!(quorum_restored(&world.input(Input::Connected(node(2)))), None, "it heard a moment ago");
+    assert_eq!(
+        quorum_restored(&world.input(Input::Connected(node(2)))),
+        None,
+        "it heard a moment ago"
+    );
     assert_eq!(quorum_restored(&world.input(Input::Connected(node(2)))), None);
-    assert_eq!(quorum_restored(&world.after(REBROADCAST_INTERVAL, Input::Tick)), Some(true), "and does again in time");
+    assert_eq!(
+        quorum_restored(&world.after(REBROADCAST_INTERVAL, Input::Tick)),
+        Some(true),
+        "and does again in time"
+    );
     assert_eq!(quorum_restored(&world.after(REBROADCAST_INTERVAL, Input::Tick)), None, "once");
 }
 
@@ -478,9 +562,16 @@ fn genesis_is_no_match_for_a_node_with_blocks() {
 
 #[test]
 fn large_network_hears_a_new_head_as_soon_and_an_old_one_less_often() {
-    let mut world = World::new(32, ConsensusMode::Bft, Synchronise::Quorum, VoteRecord::Kept(Height::new(1)), 0);
+    let mut world = World::new(
+        32,
+        ConsensusMode::Bft,
+        Synchronise::Quorum,
+        VoteRecord::Kept(Height::new(1)),
+        0,
+    );
     (1..32).for_each(|n| drop(world.input(Input::Connected(node(n)))));
-    let sends = |world: &mut World| world.after(TICK_EVERY, Input::Tick).contains(&Output::BroadcastAlive);
+    let sends =
+        |world: &mut World| world.after(TICK_EVERY, Input::Tick).contains(&Output::BroadcastAlive);
     assert_eq!((0..33).filter(|_| sends(&mut world)).count(), 5);
     world.input(Input::Committed(at(1)));
     assert_eq!([sends(&mut world), sends(&mut world)], [false, true]);
@@ -539,7 +630,10 @@ fn validator_is_away_without_a_session_or_while_it_claims_an_old_block() {
         assert_eq!(world.core.absences(), [(node(1), Absence::Disconnected)].into());
         world.after(TICK_EVERY, Input::Tick);
     }
-    assert_eq!(world.core.absences(), [(node(1), Absence::Disconnected), (node(3), Absence::Behind)].into());
+    assert_eq!(
+        world.core.absences(),
+        [(node(1), Absence::Disconnected), (node(3), Absence::Behind)].into()
+    );
     world.claims(3, at(6));
     world.input(Input::Connected(node(1)));
     assert_eq!(world.core.absences(), [].into());

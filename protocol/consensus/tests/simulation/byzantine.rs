@@ -49,11 +49,20 @@ pub fn twist(
         ConsensusMessage::Proposal(signed) if signed.proposer == identity && rng.chance(500) => {
             let height = signed.proposal.height;
             let (nonce, good) = (peer.to as u64 % 2, rng.chance(800));
-            let body = Block { height, proposer: me, previous: head, nonce, good, changes: Vec::new() };
-            let polka_round = (signed.proposal.round > Round::ZERO && rng.chance(300)).then_some(Round::ZERO);
+            let body =
+                Block { height, proposer: me, previous: head, nonce, good, changes: Vec::new() };
+            let polka_round =
+                (signed.proposal.round > Round::ZERO && rng.chance(300)).then_some(Round::ZERO);
             let proposal = Proposal { block: body.hash(), polka_round, ..signed.proposal.clone() };
             let signature = key.sign(&proposal.statement(&NETWORK));
-            (Some(ConsensusMessage::Proposal(SignedProposal { proposer: identity, proposal, signature })), Some(body))
+            (
+                Some(ConsensusMessage::Proposal(SignedProposal {
+                    proposer: identity,
+                    proposal,
+                    signature,
+                })),
+                Some(body),
+            )
         }
         _ => (Some(honest.clone()), None),
     }
@@ -74,7 +83,8 @@ pub fn junk(
         1 => Round::new(*rng.pick(&far)),
         _ => Round::new(round.get().saturating_add(rng.below(12) as u32)),
     };
-    let height = Height::new((height.get() + rng.below(3)).saturating_sub(u64::from(rng.chance(200))));
+    let height =
+        Height::new((height.get() + rng.below(3)).saturating_sub(u64::from(rng.chance(200))));
     let phase = if rng.chance(500) { Phase::Prevote } else { Phase::Precommit };
     let block = if known.is_empty() || rng.chance(300) { None } else { Some(*rng.pick(known)) };
     let vote = Vote { phase, height, round, block };
@@ -87,7 +97,8 @@ pub fn junk(
             ConsensusMessage::Round(RoundCertificate { height, round, reason, votes })
         }
         1 => {
-            let proposal = Proposal { height, round, polka_round: None, block: block.unwrap_or(Hash::ZERO) };
+            let proposal =
+                Proposal { height, round, polka_round: None, block: block.unwrap_or(Hash::ZERO) };
             let signature = key.sign(&proposal.statement(&NETWORK));
             ConsensusMessage::Proposal(SignedProposal { proposer: me.clone(), proposal, signature })
         }

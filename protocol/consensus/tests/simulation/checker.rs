@@ -1,4 +1,5 @@
-//! Checks what must hold in every run. It sees only what honest nodes send and commit, and does not use the core.
+//! Checks what must hold in every run. It sees only what honest nodes send and commit, and does not
+//! use the core.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +42,8 @@ pub enum Violation {
         height: Height,
         node: usize,
     },
-    /// A node sent a vote or proposal for a height in which it is not a validator, or signed it with a wrong key.
+    /// A node sent a vote or proposal for a height in which it is not a validator, or signed it
+    /// with a wrong key.
     NotAValidator {
         height: Height,
         node: usize,
@@ -97,7 +99,18 @@ impl Checker {
     pub fn new(network: Hash, mode: ConsensusMode, first: Members) -> Self {
         let (decided, votes, proposals, signed, validators, changes) = Default::default();
         let violations = Vec::new();
-        Self { network, mode, first, changes, validators, decided, votes, proposals, signed, violations }
+        Self {
+            network,
+            mode,
+            first,
+            changes,
+            validators,
+            decided,
+            votes,
+            proposals,
+            signed,
+            violations,
+        }
     }
 
     /// The validator set of a height, computed from the decided blocks.
@@ -110,7 +123,13 @@ impl Checker {
     }
 
     /// Checks a vote or proposal that an honest node signed for this height.
-    fn speaks(&mut self, node: usize, height: Height, statement: &Statement<'_>, signature: &Signature) {
+    fn speaks(
+        &mut self,
+        node: usize,
+        height: Height,
+        statement: &Statement<'_>,
+        signature: &Signature,
+    ) {
         let me = super::world::identity(node);
         let voter = self.validators(height).and_then(|validators| validators.get(&me).cloned());
         if voter.is_none_or(|voter| voter.key.verify(statement, signature).is_err()) {
@@ -122,11 +141,18 @@ impl Checker {
     pub fn sent(&mut self, node: usize, message: &ConsensusMessage) {
         match message {
             // Nodes may also pass on proposals of others.
-            ConsensusMessage::Proposal(signed) if signed.proposer == super::world::identity(node) => {
+            ConsensusMessage::Proposal(signed)
+                if signed.proposer == super::world::identity(node) =>
+            {
                 let (height, round) = (signed.proposal.height, signed.proposal.round);
                 let said = (signed.proposal.polka_round, signed.proposal.block);
                 if !self.proposals.contains_key(&(node, height, round)) {
-                    self.speaks(node, height, &signed.proposal.statement(&self.network), &signed.signature);
+                    self.speaks(
+                        node,
+                        height,
+                        &signed.proposal.statement(&self.network),
+                        &signed.signature,
+                    );
                 }
                 if *self.proposals.entry((node, height, round)).or_insert(said) != said {
                     self.violations.push(Violation::DoubleProposal { node, height, round });
@@ -138,7 +164,9 @@ impl Checker {
                 if !self.votes.contains_key(&(node, height, round, phase)) {
                     self.speaks(node, height, &vote.statement(&self.network), &signed.signature);
                 }
-                if *self.votes.entry((node, height, round, phase)).or_insert(vote.block) != vote.block {
+                if *self.votes.entry((node, height, round, phase)).or_insert(vote.block)
+                    != vote.block
+                {
                     self.violations.push(Violation::DoubleVote { node, height, round, phase });
                 }
             }
@@ -156,7 +184,8 @@ impl Checker {
             ConsensusMode::Bft => 3 * signers.len() > 2 * all.len(),
             ConsensusMode::FullConsent => signers.len() == all.len(),
         };
-        let vote = Vote { phase: Phase::Precommit, height: *height, round: *round, block: Some(*block) };
+        let vote =
+            Vote { phase: Phase::Precommit, height: *height, round: *round, block: Some(*block) };
         let statement = vote.statement(&self.network);
         let mut signed = |one: &CommitSignature| {
             let known = (one.voter.clone(), statement.digest(), *one.signature.as_bytes());
@@ -164,7 +193,8 @@ impl Checker {
                 return true;
             }
             let voter = all.iter().find(|voter| voter.identity == one.voter);
-            let holds = voter.is_some_and(|voter| voter.key.verify(&statement, &one.signature).is_ok());
+            let holds =
+                voter.is_some_and(|voter| voter.key.verify(&statement, &one.signature).is_ok());
             if holds {
                 self.signed.insert(known);
             }
@@ -173,7 +203,8 @@ impl Checker {
         enough && signers.len() == signatures.len() && signatures.iter().all(&mut signed)
     }
 
-    /// Checks a block that an honest node adds to its chain. `previous` is the last block of that chain.
+    /// Checks a block that an honest node adds to its chain. `previous` is the last block of that
+    /// chain.
     pub fn committed(
         &mut self,
         node: usize,

@@ -1,5 +1,5 @@
-//! Faults: messages that are lost or repeated, partitions, crashes, lies, and nodes that behave differently for a
-//! while.
+//! Faults: messages that are lost or repeated, partitions, crashes, lies, and nodes that behave
+//! differently for a while.
 
 use minidlt_consensus::{
     consensus::{ConsensusMessage, Core},
@@ -15,7 +15,8 @@ use super::{
 impl World {
     pub(super) fn carry(&mut self, from: usize, to: usize, event: impl Fn(usize) -> Event) {
         self.report.sent += 1;
-        let lost = self.faulty() && (self.rng.chance(self.plan.drop_permille) || self.sides[from] != self.sides[to]);
+        let lost = self.faulty()
+            && (self.rng.chance(self.plan.drop_permille) || self.sides[from] != self.sides[to]);
         if lost {
             return;
         }
@@ -81,10 +82,13 @@ impl World {
         for to in (0..self.plan.nodes).filter(|to| *to != node) {
             let status = self.nodes[to].core.as_ref().map(Core::status);
             let status = status.filter(|status| status.round == honest.round());
-            let prevoted = status.and_then(|status| status.prevotes.get(&identity(to)).copied().flatten());
+            let prevoted =
+                status.and_then(|status| status.prevotes.get(&identity(to)).copied().flatten());
             let peer = byzantine::Peer { to, prevoted };
-            let (message, body) = byzantine::twist(&mut self.rng, node, &peer, honest, &known, head);
-            let junk = byzantine::junk(&mut self.rng, &key, &me, honest.height(), honest.round(), &known);
+            let (message, body) =
+                byzantine::twist(&mut self.rng, node, &peer, honest, &known, head);
+            let junk =
+                byzantine::junk(&mut self.rng, &key, &me, honest.height(), honest.round(), &known);
             let junk = self.rng.chance(300).then_some(junk);
             if let Some(block) = body {
                 self.nodes[node].bodies.insert(block.hash(), block.clone());
@@ -92,9 +96,11 @@ impl World {
             }
             for message in message.into_iter().chain(junk) {
                 match self.verified(node, &message) {
-                    Some(message) => {
-                        self.carry(node, to, |to| Event::Message { from: node, to, message: message.clone() })
-                    }
+                    Some(message) => self.carry(node, to, |to| Event::Message {
+                        from: node,
+                        to,
+                        message: message.clone(),
+                    }),
                     None => self.report.rejected_messages += 1,
                 }
             }
@@ -103,7 +109,9 @@ impl World {
 
     pub(super) fn spelled(&self, node: usize, kind: SpellKind) -> bool {
         self.plan.spell.is_some_and(|spell| {
-            spell.node == node && spell.kind == kind && (spell.from..spell.until).contains(&self.now)
+            spell.node == node
+                && spell.kind == kind
+                && (spell.from..spell.until).contains(&self.now)
         })
     }
 

@@ -52,7 +52,14 @@ impl Chain for Disk {
 
 impl Disk {
     pub fn new(record: VoteRecord, electorates: Electorates) -> Self {
-        Self { chain: Vec::new(), electorates, record, log: Vec::new(), bodies: BTreeMap::new(), kept: None }
+        Self {
+            chain: Vec::new(),
+            electorates,
+            record,
+            log: Vec::new(),
+            bodies: BTreeMap::new(),
+            kept: None,
+        }
     }
 
     /// An empty disk for the same network.
@@ -66,7 +73,8 @@ impl Disk {
         let mut lost = self.emptied(VoteRecord::Kept(height));
         std::mem::swap(self, &mut lost);
         // The chain may have been lost before, and not be complete again yet.
-        self.kept = lost.kept.take().or(Some(VoteLog { height, log: lost.log, bodies: lost.bodies }));
+        self.kept =
+            lost.kept.take().or(Some(VoteLog { height, log: lost.log, bodies: lost.bodies }));
         if let Some(kept) = &self.kept {
             self.record = VoteRecord::Kept(kept.height);
         }
@@ -248,7 +256,9 @@ impl Node {
         for entry in self.disk.log.iter().chain(kept) {
             let known = match entry {
                 LogEntry::Vote(signed) if signed.voter == *me => guard.vote(&signed.vote),
-                LogEntry::Proposal(signed) if signed.proposer == *me => guard.proposal(&signed.proposal),
+                LogEntry::Proposal(signed) if signed.proposer == *me => {
+                    guard.proposal(&signed.proposal)
+                }
                 _ => Ok(()),
             };
             // If the log contradicts itself, the checker reports it.
@@ -257,7 +267,8 @@ impl Node {
         self.signer.guard = Some(guard);
     }
 
-    /// One durable write: it stores the block with its certificate, and ends the vote log of the height.
+    /// One durable write: it stores the block with its certificate, and ends the vote log of the
+    /// height.
     pub fn commit(&mut self, block: Block, certificate: Certificate) {
         self.disk.electorates.commit(&block.changes);
         self.disk.chain.push((block, certificate));

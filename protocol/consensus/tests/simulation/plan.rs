@@ -47,7 +47,8 @@ pub struct Plan {
     pub mode: ConsensusMode,
     /// This many nodes are validators at the start.
     pub first_voters: usize,
-    /// How the validator set changes. Each item is in one block, and blocks without changes may come between them.
+    /// How the validator set changes. Each item is in one block, and blocks without changes may
+    /// come between them.
     pub changes: Vec<Vec<Change>>,
     /// The first `byzantine` nodes are Byzantine.
     pub byzantine: usize,
@@ -71,7 +72,8 @@ pub struct Plan {
     pub spell: Option<Spell>,
     /// The height that all honest nodes must reach during the faults.
     pub heights_amid: u64,
-    /// How many blocks must follow after the faults. 0 if there are so many faulty nodes that the others may get stuck.
+    /// How many blocks must follow after the faults. 0 if there are so many faulty nodes that the
+    /// others may get stuck.
     pub heights_after: u64,
 }
 
@@ -110,7 +112,8 @@ impl Plan {
             drop_permille: if seed.is_multiple_of(3) { 250 } else { 60 },
             repeat_permille: 100,
             crash_permille: if seed.is_multiple_of(3) { 30 } else { 8 },
-            policy: [Synchronise::Any, Synchronise::Quorum, Synchronise::All][(seed % 7 % 3) as usize],
+            policy: [Synchronise::Any, Synchronise::Quorum, Synchronise::All]
+                [(seed % 7 % 3) as usize],
             partitions: seed % 2 == 1,
             most_delay: if seed % 5 == 4 { 300 } else { 40 },
             heights_after: 3,

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use minidlt_consensus::consensus::{ConsensusMessage, Core, Fault, Input, Output, Settings, Timeouts, VerifiedMessage};
+use minidlt_consensus::consensus::{
+    ConsensusMessage, Core, Fault, Input, Output, Settings, Timeouts, VerifiedMessage,
+};
 use minidlt_core::{
     codec,
     types::{Hash, Height, Identity, Round},
@@ -34,7 +36,12 @@ impl World {
             most: ms(5_000),
         };
         let height = self.nodes[node].disk.height();
-        Settings { me: identity(node), validators: (**self.validators(node)).clone(), height, timeouts }
+        Settings {
+            me: identity(node),
+            validators: (**self.validators(node)).clone(),
+            height,
+            timeouts,
+        }
     }
 
     /// The validator set of a node's current height.
@@ -44,18 +51,24 @@ impl World {
 
     /// The height whose validator set a node uses.
     fn of(&self, node: usize) -> Height {
-        if self.plan.shell == Shell::KeepsFirstVoters { Height::new(1) } else { self.nodes[node].disk.height() }
+        if self.plan.shell == Shell::KeepsFirstVoters {
+            Height::new(1)
+        } else {
+            self.nodes[node].disk.height()
+        }
     }
 
     /// Starts the next height if this node is a validator, with its key for that height.
     pub(super) fn begin(&mut self, node: usize) {
         let disk = &self.nodes[node].disk;
-        let changed = disk.electorates.members(self.of(node)).and_then(|members| members.get(&node).copied());
+        let changed =
+            disk.electorates.members(self.of(node)).and_then(|members| members.get(&node).copied());
         let Some(changed) = changed.filter(|_| self.nodes[node].votes()) else { return };
         self.nodes[node].signer.key = key_of(node, changed);
         let settings = self.settings(node);
         let this = &mut self.nodes[node];
-        let (core, outputs) = Core::start(settings, this.disk.log.clone(), &mut this.signer).unwrap();
+        let (core, outputs) =
+            Core::start(settings, this.disk.log.clone(), &mut this.signer).unwrap();
         this.core = Some(core);
         self.obey(node, outputs);
         let life = self.nodes[node].life;
@@ -91,7 +104,9 @@ impl World {
     /// A core that is replayed from the vote log must have the same state as the one that wrote it.
     fn compare_with_replay(&mut self, node: usize) {
         let this = &self.nodes[node];
-        let Some(core) = this.core.as_ref().filter(|_| self.plan.shell == Shell::Correct) else { return };
+        let Some(core) = this.core.as_ref().filter(|_| self.plan.shell == Shell::Correct) else {
+            return;
+        };
         let (status, log) = (core.status(), this.whole_log());
         let settings = self.settings(node);
         let mut nobody = KeyHolder { key: key(node), guard: None, refuses: true, refused: 0 };
@@ -114,7 +129,10 @@ impl World {
             if self.nodes[node].life != life {
                 return;
             }
-            if !self.nodes[node].byzantine && self.faulty() && self.rng.chance(self.plan.crash_permille) {
+            if !self.nodes[node].byzantine
+                && self.faulty()
+                && self.rng.chance(self.plan.crash_permille)
+            {
                 return self.crash(node);
             }
             match output {
@@ -134,7 +152,9 @@ impl World {
                     let wait = self.rng.between(1, 30);
                     self.after(wait, Event::Built { node, life, round });
                 }
-                Output::NeedBody { proposer, block, .. } => self.find_body(node, life, proposer, block),
+                Output::NeedBody { proposer, block, .. } => {
+                    self.find_body(node, life, proposer, block)
+                }
                 Output::Decided(certificate) => self.decided(node, certificate),
                 Output::Equivocation(_) => self.report.accusations += 1,
                 Output::Missed(proposer) => self.nodes[node].attendance.missed(proposer),
@@ -170,23 +190,29 @@ impl World {
         }
     }
 
-    /// Checks a message with the validator sets that this node knows. The result is cached, because most of the time
-    /// would be spent on signatures otherwise.
-    pub(super) fn verified(&mut self, node: usize, message: &ConsensusMessage) -> Option<VerifiedMessage> {
+    /// Checks a message with the validator sets that this node knows. The result is cached, because
+    /// most of the time would be spent on signatures otherwise.
+    pub(super) fn verified(
+        &mut self,
+        node: usize,
+        message: &ConsensusMessage,
+    ) -> Option<VerifiedMessage> {
         let bytes = codec::encode(message);
         if self.checked.len() > CHECKED_MESSAGES {
             self.checked.clear();
         }
         let validators = self.nodes[node].disk.electorates.at(message.height())?;
         let check = |bytes: &[u8]| {
-            let message: ConsensusMessage = codec::decode_canonical(bytes, 1 << 20).expect("what is sent can be read");
+            let message: ConsensusMessage =
+                codec::decode_canonical(bytes, 1 << 20).expect("what is sent can be read");
             message.verify(&NETWORK, validators).ok()
         };
         self.checked.entry(bytes).or_insert_with_key(|bytes| check(bytes)).clone()
     }
 
-    /// Checks a certificate in the same way. If this node does not know the validators of its height, it uses the last
-    /// set that it knows. This is enough to request the blocks before, each of which is checked later.
+    /// Checks a certificate in the same way. If this node does not know the validators of its
+    /// height, it uses the last set that it knows. This is enough to request the blocks before,
+    /// each of which is checked later.
     pub(super) fn certifies(&mut self, node: usize, certificate: &Certificate) -> bool {
         let bytes = codec::encode(certificate);
         if self.certified.len() > CHECKED_MESSAGES {
@@ -194,7 +220,9 @@ impl World {
         }
         let known = &self.nodes[node].disk.electorates;
         let height = certificate.height.min(known.last());
-        let (Some(members), Some(validators)) = (known.members(height), known.at(height)) else { return false };
+        let (Some(members), Some(validators)) = (known.members(height), known.at(height)) else {
+            return false;
+        };
         let holds = || certificate.verify(&NETWORK, validators).is_ok();
         *self.certified.entry((bytes, members.clone())).or_insert_with(holds)
     }
@@ -240,7 +268,9 @@ impl World {
         {
             self.decided_in_spell += 1;
             if self.plan.mode == ConsensusMode::FullConsent && node != spell.node {
-                self.checker.violations.push(Violation::DecidedWithout { node: spell.node, at: self.now });
+                self.checker
+                    .violations
+                    .push(Violation::DecidedWithout { node: spell.node, at: self.now });
             }
         }
     }
@@ -297,7 +327,10 @@ impl World {
         if let Some(body) = this.bodies.get(&block) {
             let fits = body.height == this.disk.height() && body.previous == this.disk.head();
             let due = self.plan.changes.get(this.disk.electorates.changed());
-            let valid = fits && body.good && !objects && (body.changes.is_empty() || due == Some(&body.changes));
+            let valid = fits
+                && body.good
+                && !objects
+                && (body.changes.is_empty() || due == Some(&body.changes));
             self.step(node, Input::Body { block, valid });
         }
     }
@@ -314,7 +347,8 @@ impl World {
         let (height, previous) = (this.disk.height(), this.disk.head());
         let due = self.plan.changes.get(this.disk.electorates.changed());
         let changes = due.filter(|_| self.rng.chance(500)).cloned().unwrap_or_default();
-        let block = Block { height, proposer: node, previous, nonce: self.nonce, good: true, changes };
+        let block =
+            Block { height, proposer: node, previous, nonce: self.nonce, good: true, changes };
         let hash = block.hash();
         this.store_body(block);
         self.step(node, Input::Built { round, block: hash });

@@ -1,4 +1,5 @@
-//! The driver of a node's [`Synchroniser`]: sessions, messages, fetched blocks, lost disks, and lies about all of this.
+//! The driver of a node's [`Synchroniser`]: sessions, messages, fetched blocks, lost disks, and
+//! lies about all of this.
 
 use std::time::Duration;
 
@@ -45,8 +46,8 @@ pub enum SyncMessage {
 /// The assumed size of a block.
 const BLOCK_BYTES: usize = 64 << 10;
 
-/// The last height that a node can prove to a peer that knows the validators up to `known`: as long as the validators
-/// stay the same.
+/// The last height that a node can prove to a peer that knows the validators up to `known`: as long
+/// as the validators stay the same.
 fn provable(disk: &Disk, known: Height) -> Height {
     let head = disk.place().height;
     let theirs = disk.electorates.at(known);
@@ -77,7 +78,10 @@ impl World {
     /// The last validator set that the node's chain determines.
     fn coming(&self, node: usize) -> ValidatorSet {
         let known = &self.nodes[node].disk.electorates;
-        known.at(known.last()).map(|validators| (**validators).clone()).expect("genesis tells two heights")
+        known
+            .at(known.last())
+            .map(|validators| (**validators).clone())
+            .expect("genesis tells two heights")
     }
 
     /// Other nodes notice after a while that they can reach this node, or not any more.
@@ -91,8 +95,10 @@ impl World {
     }
 
     pub(super) fn on_session(&mut self, node: usize, peer: usize) {
-        let stands = self.nodes[peer].up && (self.sides[node] == self.sides[peer] || !self.faulty());
-        let input = if stands { Input::Connected(identity(peer)) } else { Input::Gone(identity(peer)) };
+        let stands =
+            self.nodes[peer].up && (self.sides[node] == self.sides[peer] || !self.faulty());
+        let input =
+            if stands { Input::Connected(identity(peer)) } else { Input::Gone(identity(peer)) };
         self.synchronise(node, input);
     }
 
@@ -124,7 +130,9 @@ impl World {
             self.carry_out(node, output);
         }
         let this = &mut self.nodes[node];
-        if let Some(absences) = this.sync.as_ref().map(Synchroniser::absences).filter(|now| *now != this.absences) {
+        if let Some(absences) =
+            this.sync.as_ref().map(Synchroniser::absences).filter(|now| *now != this.absences)
+        {
             this.attendance.follow(absences.clone());
             this.absences = absences;
             self.tell_absent(node);
@@ -144,7 +152,11 @@ impl World {
                 self.say_to(node, &peer, SyncMessage::Synchronise { at, known });
             }
             Output::GetBlocks { peer, from, bytes } => {
-                self.say_to(node, &peer, SyncMessage::GetBlocks { from, count: bytes / BLOCK_BYTES });
+                self.say_to(
+                    node,
+                    &peer,
+                    SyncMessage::GetBlocks { from, count: bytes / BLOCK_BYTES },
+                );
             }
             // The caller adds the accepted blocks.
             Output::Accept | Output::Unsolicited => {}
@@ -166,7 +178,9 @@ impl World {
             }
             Output::Fork { .. } if self.nodes[node].byzantine => {}
             Output::Fork { place, .. } => {
-                self.checker.violations.push(Violation::Fork { height: place.height, blocks: [place.block; 2] });
+                self.checker
+                    .violations
+                    .push(Violation::Fork { height: place.height, blocks: [place.block; 2] });
             }
         }
         self.recovered(node);
@@ -195,7 +209,8 @@ impl World {
             SyncMessage::Synchronise { at, known } => {
                 let disk = &self.nodes[to].disk;
                 let height = at.unwrap_or_else(|| provable(disk, known));
-                let shown = height.previous().and_then(|at| disk.chain.get(at.get() as usize)).cloned();
+                let shown =
+                    height.previous().and_then(|at| disk.chain.get(at.get() as usize)).cloned();
                 let whole = height == disk.place().height;
                 self.say(to, from, SyncMessage::HeadProof(shown, whole));
             }
@@ -216,18 +231,26 @@ impl World {
                 let blocks = chain.iter().skip(skipped).take(count.max(1)).cloned().collect();
                 self.say(to, from, SyncMessage::Blocks { from: height, blocks });
             }
-            SyncMessage::Blocks { from: height, blocks } => self.on_blocks(from, to, height, blocks),
+            SyncMessage::Blocks { from: height, blocks } => {
+                self.on_blocks(from, to, height, blocks)
+            }
         }
     }
 
     fn on_blocks(&mut self, from: usize, to: usize, height: Height, blocks: Vec<CertifiedBlock>) {
         let (now, peer) = (Duration::from_millis(self.now), identity(from));
-        let in_order = |(at, (block, _)): &(u64, CertifiedBlock)| block.height.get() == height.get() + at;
-        let blocks: Vec<_> = (0..).zip(blocks).take_while(in_order).map(|(_, block)| block).collect();
+        let in_order =
+            |(at, (block, _)): &(u64, CertifiedBlock)| block.height.get() == height.get() + at;
+        let blocks: Vec<_> =
+            (0..).zip(blocks).take_while(in_order).map(|(_, block)| block).collect();
         let (count, bytes) = (blocks.len() as u64, blocks.len() * BLOCK_BYTES);
         let this = &mut self.nodes[to];
         let Some(sync) = this.sync.as_mut() else { return };
-        let outputs = sync.step(now, Input::Answer { peer: peer.clone(), from: height, count, bytes }, &this.disk);
+        let outputs = sync.step(
+            now,
+            Input::Answer { peer: peer.clone(), from: height, count, bytes },
+            &this.disk,
+        );
         let idle = this.fetched.is_empty();
         if outputs.contains(&Output::Accept) {
             this.fetched.extend(blocks.into_iter().map(|block| (from, block)));
@@ -310,7 +333,8 @@ impl World {
         }
         let wait = self.rng.between(300, 1_500);
         self.after(wait, Event::Wipe);
-        let node = self.plan.byzantine + self.rng.below((self.plan.nodes - self.plan.byzantine) as u64) as usize;
+        let node = self.plan.byzantine
+            + self.rng.below((self.plan.nodes - self.plan.byzantine) as u64) as usize;
         if self.recovering.is_some() || !self.nodes[node].up {
             return;
         }

@@ -1,5 +1,6 @@
-//! The validator sets of all heights, and the changes in blocks. A change in block h is in force from height h + 2 on.
-//! So a node that decides h also knows the validators of h + 1, and can check messages that arrive early.
+//! The validator sets of all heights, and the changes in blocks. A change in block h is in force
+//! from height h + 2 on. So a node that decides h also knows the validators of h + 1, and can check
+//! messages that arrive early.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -25,8 +26,8 @@ pub enum Change {
 /// The validators, and how often each has changed its key.
 pub type Members = BTreeMap<usize, u32>;
 
-/// Computes the validators of `height`. `changes` are those of the blocks from height 1 on. `None` if they do not reach
-/// far enough.
+/// Computes the validators of `height`. `changes` are those of the blocks from height 1 on. `None`
+/// if they do not reach far enough.
 pub fn members_at(first: &Members, changes: &[Vec<Change>], height: Height) -> Option<Members> {
     let blocks = usize::try_from(height.get().saturating_sub(VALIDATOR_UPDATE_DELAY)).ok()?;
     let mut members = first.clone();
@@ -47,8 +48,10 @@ pub fn members_at(first: &Members, changes: &[Vec<Change>], height: Height) -> O
 }
 
 pub fn validators(mode: ConsensusMode, members: &Members) -> ValidatorSet {
-    let voter =
-        |(node, keys): (&usize, &u32)| Validator { identity: identity(*node), key: key_of(*node, *keys).public_key() };
+    let voter = |(node, keys): (&usize, &u32)| Validator {
+        identity: identity(*node),
+        key: key_of(*node, *keys).public_key(),
+    };
     ValidatorSet::new(mode, members.iter().map(voter).collect())
 }
 
@@ -76,8 +79,10 @@ impl Electorates {
     pub fn commit(&mut self, changes: &[Change]) {
         self.changes.push(changes.to_vec());
         let height = Height::new(self.known.len() as u64 + 1);
-        let members = members_at(&self.known[0].0, &self.changes, height).expect("as many blocks as that");
-        let same = self.known.last().filter(|(last, _)| *last == members).map(|(_, set)| set.clone());
+        let members =
+            members_at(&self.known[0].0, &self.changes, height).expect("as many blocks as that");
+        let same =
+            self.known.last().filter(|(last, _)| *last == members).map(|(_, set)| set.clone());
         let set = same.unwrap_or_else(|| Arc::new(validators(self.mode, &members)));
         self.known.push((members, set));
     }

@@ -50,7 +50,14 @@ pub struct Block {
 
 impl Block {
     pub fn hash(&self) -> Hash {
-        let said = (self.height, self.proposer as u64, self.previous, self.nonce, self.good, &self.changes);
+        let said = (
+            self.height,
+            self.proposer as u64,
+            self.previous,
+            self.nonce,
+            self.good,
+            &self.changes,
+        );
         digest(Domain::Block, &NETWORK, &[&codec::encode(&said)])
     }
 }
@@ -124,7 +131,8 @@ pub struct Report {
     pub abstentions: u64,
     pub accusations: u64,
     pub caught_up: u64,
-    /// `blamed` counts faults of responders. `wiped` counts nodes that lost their disk and vote again.
+    /// `blamed` counts faults of responders. `wiped` counts nodes that lost their disk and vote
+    /// again.
     pub blamed: u64,
     pub wiped: u64,
     /// How often a node lost its chain but not its vote log.
@@ -174,7 +182,9 @@ impl World {
     fn new(plan: Plan) -> Self {
         let first: Members = (0..plan.first_voters).map(|node| (node, 0)).collect();
         let electorates = Electorates::new(plan.mode, first.clone());
-        let nodes = (0..plan.nodes).map(|i| Node::new(key(i), i < plan.byzantine, electorates.clone())).collect();
+        let nodes = (0..plan.nodes)
+            .map(|i| Node::new(key(i), i < plan.byzantine, electorates.clone()))
+            .collect();
         Self {
             rng: Rng::new(plan.seed),
             now: 0,
@@ -246,7 +256,8 @@ impl World {
     fn finish(mut self) -> Report {
         self.report.heights = self.checker.heights();
         self.report.abstentions = self.nodes.iter().map(|node| node.signer.refused).sum();
-        self.report.changed = self.nodes.iter().map(|node| node.disk.electorates.changed()).max().unwrap_or(0);
+        self.report.changed =
+            self.nodes.iter().map(|node| node.disk.electorates.changed()).max().unwrap_or(0);
         self.report.ended_at = self.now;
         self.report.violations = self.checker.violations;
         self.report

@@ -1,5 +1,5 @@
-//! A position in scanned JSON. Unlike [`Json`](super::Json), it reads the start of a value without finding its end,
-//! and it does not decode what it skips.
+//! A position in scanned JSON. Unlike [`Json`](super::Json), it reads the start of a value without
+//! finding its end, and it does not decode what it skips.
 
 use super::{Item, major, reader::Reader};
 
@@ -25,15 +25,17 @@ impl<'a> Cursor<'a> {
         Reader::new(self.0).item().unwrap_or(Item::Null)
     }
 
-    /// Moves into a list or an object, or past any other value. Returns how many keys and values are directly inside it,
-    /// and the bytes of a text.
+    /// Moves into a list or an object, or past any other value. Returns how many keys and values
+    /// are directly inside it, and the bytes of a text.
     #[inline]
     pub fn step(&mut self) -> (usize, &'a [u8]) {
         let first = self.0.split_off_first().copied().unwrap_or_default();
         let mut take = |length: usize| self.0.split_off(..length).unwrap_or_default();
         let argument = match first & 0x1f {
             small @ 0..24 => usize::from(small),
-            width => take(1 << (width - 24)).iter().fold(0, |sum, byte| sum << 8 | usize::from(*byte)),
+            width => {
+                take(1 << (width - 24)).iter().fold(0, |sum, byte| sum << 8 | usize::from(*byte))
+            }
         };
         match first >> 5 {
             major::TEXT => (0, take(argument)),

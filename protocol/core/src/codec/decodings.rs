@@ -9,7 +9,8 @@ thread_local! {
     static BYTES: Cell<u64> = const { Cell::new(0) };
 }
 
-/// How many objects this thread has decoded into JSON values. Single fields and reading in place do not count.
+/// How many objects this thread has decoded into JSON values. Single fields and reading in place do
+/// not count.
 pub fn contents() -> u64 {
     CONTENTS.get()
 }

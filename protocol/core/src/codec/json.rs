@@ -1,5 +1,5 @@
-//! JSON in CBOR, used where it lies. Decoded, a map with one member takes 100 times its bytes and more, and the author
-//! of a record decides how many it has.
+//! JSON in CBOR, used where it lies. Decoded, a map with one member takes 100 times its bytes and
+//! more, and the author of a record decides how many it has.
 
 use serde::{
     Serialize, Serializer,
@@ -60,11 +60,13 @@ impl<'a> Json<'a> {
         })
     }
 
-    /// The values of a field. That is the member with this name; if there is none, a name with dots is a path through
-    /// objects, and through each item of the lists on its way.
+    /// The values of a field. That is the member with this name; if there is none, a name with dots
+    /// is a path through objects, and through each item of the lists on its way.
     pub fn at(self, field: &str) -> Vec<Self> {
         match self.member(field) {
-            None if field.contains('.') && self.cursor().is_map() => self.along(&field.split('.').collect::<Vec<_>>()),
+            None if field.contains('.') && self.cursor().is_map() => {
+                self.along(&field.split('.').collect::<Vec<_>>())
+            }
             found => found.into_iter().collect(),
         }
     }
@@ -82,7 +84,9 @@ impl<'a> Json<'a> {
     /// How many objects with members it has, itself included.
     pub fn objects(self) -> usize {
         let mut reader = Reader::new(self.0);
-        std::iter::from_fn(|| reader.item().ok()).filter(|item| matches!(item, Item::Map(1..))).count()
+        std::iter::from_fn(|| reader.item().ok())
+            .filter(|item| matches!(item, Item::Map(1..)))
+            .count()
     }
 
     /// `None` unless it is text.
@@ -100,8 +104,13 @@ impl<'a> Json<'a> {
     }
 }
 
-/// Reads one value, and collects what a path leads to in it. Each byte is read once, however long the path is.
-fn follow<'a>(reader: &mut Reader<'a>, path: &[&str], found: &mut Vec<Json<'a>>) -> Result<(), ReadError> {
+/// Reads one value, and collects what a path leads to in it. Each byte is read once, however long
+/// the path is.
+fn follow<'a>(
+    reader: &mut Reader<'a>,
+    path: &[&str],
+    found: &mut Vec<Json<'a>>,
+) -> Result<(), ReadError> {
     let start = reader.clone();
     match (reader.item()?, path) {
         (Item::Array(length), _) => (0..length).try_for_each(|_| follow(reader, path, found))?,
@@ -112,7 +121,9 @@ fn follow<'a>(reader: &mut Reader<'a>, path: &[&str], found: &mut Vec<Json<'a>>)
         (Item::Map(length), [step, rest @ ..]) => {
             for _ in 0..length {
                 match reader.item()? {
-                    Item::Text(name) if name == *step && rest.is_empty() => found.push(Json(reader.skip())),
+                    Item::Text(name) if name == *step && rest.is_empty() => {
+                        found.push(Json(reader.skip()))
+                    }
                     Item::Text(name) if name == *step => follow(reader, rest, found)?,
                     _ => _ = reader.skip(),
                 }
@@ -130,7 +141,10 @@ fn member<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, Json<'a>), ReadError>
     }
 }
 
-fn members<'a>(reader: &mut Reader<'a>, length: usize) -> Result<Vec<(&'a str, Json<'a>)>, ReadError> {
+fn members<'a>(
+    reader: &mut Reader<'a>,
+    length: usize,
+) -> Result<Vec<(&'a str, Json<'a>)>, ReadError> {
     let mut members = Vec::with_capacity(length);
     for _ in 0..length {
         members.push(member(reader)?);
@@ -178,16 +192,17 @@ mod tests {
     use super::{super::tests::json as any_json, *};
     use crate::codec::{encode, to_json};
 
-    /// A value whose members are encoded in the opposite order. Nobody must keep to the order in which we write them.
+    /// A value whose members are encoded in the opposite order. Nobody must keep to the order in
+    /// which we write them.
     struct ReverseOrder<'a>(&'a Value);
 
     impl Serialize for ReverseOrder<'_> {
         fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
             match self.0 {
                 Value::Array(items) => serializer.collect_seq(items.iter().map(ReverseOrder)),
-                Value::Object(members) => {
-                    serializer.collect_map(members.iter().rev().map(|(name, value)| (name, ReverseOrder(value))))
-                }
+                Value::Object(members) => serializer.collect_map(
+                    members.iter().rev().map(|(name, value)| (name, ReverseOrder(value))),
+                ),
                 other => other.serialize(serializer),
             }
         }
@@ -195,12 +210,24 @@ mod tests {
 
     #[test]
     fn field_is_a_name_or_a_path_through_lists() {
-        let bytes =
-            encode(&json!({"a.b": 1, "a": {"b": 2, "c": [3, [4]]}, "lines": [{"lot": "x"}, 5, [{"lot": ["y"]}]]}));
+        let bytes = encode(&json!({
+            "a.b": 1,
+            "a": {"b": 2, "c": [3, [4]]},
+            "lines": [{"lot": "x"}, 5, [{"lot": ["y"]}]],
+        }));
         let at = |field| json!(Json::of(&bytes, bytes.len()).unwrap().at(field));
-        assert_eq!([at("a.b"), at("a.c"), at("lines.lot")], [json!([1]), json!([[3, [4]]]), json!(["x", ["y"]])]);
-        assert_eq!([at("b"), at("a.d"), at("lines.0"), at("")].map(|none| none == json!([])), [true; 4]);
-        assert_eq!(json!(Json::of(&bytes, bytes.len()).unwrap().at("a.c")[0].flattened()), json!([3, 4]));
+        assert_eq!(
+            [at("a.b"), at("a.c"), at("lines.lot")],
+            [json!([1]), json!([[3, [4]]]), json!(["x", ["y"]])]
+        );
+        assert_eq!(
+            [at("b"), at("a.d"), at("lines.0"), at("")].map(|none| none == json!([])),
+            [true; 4]
+        );
+        assert_eq!(
+            json!(Json::of(&bytes, bytes.len()).unwrap().at("a.c")[0].flattened()),
+            json!([3, 4])
+        );
     }
 
     proptest! {

@@ -1,17 +1,21 @@
 //! Deserialises values from bytes that [`super::scan`] has accepted.
 //!
-//! The result must be the same as that of `serde_cbor::from_slice`, also the text of an error. That function decided
-//! what is on existing ledgers, and its error texts are in the results of failed transactions.
+//! The result must be the same as that of `serde_cbor::from_slice`, also the text of an error. That
+//! function decided what is on existing ledgers, and its error texts are in the results of failed
+//! transactions.
 //!
-//! `serde_cbor` compiles its whole parser again for each type, with cases that cannot occur after the scan. This was a
-//! third of this crate's code. Here, [`Reader::item`] parses in one place, and only a thin layer is compiled for each
-//! type.
+//! `serde_cbor` compiles its whole parser again for each type, with cases that cannot occur after
+//! the scan. This was a third of this crate's code. Here, [`Reader::item`] parses in one place, and
+//! only a thin layer is compiled for each type.
 
 use std::fmt;
 
 use serde::{
     Deserialize,
-    de::{self, DeserializeSeed, Deserializer, EnumAccess, Error as _, MapAccess, SeqAccess, VariantAccess, Visitor},
+    de::{
+        self, DeserializeSeed, Deserializer, EnumAccess, Error as _, MapAccess, SeqAccess,
+        VariantAccess, Visitor,
+    },
 };
 
 use super::major;
@@ -33,7 +37,9 @@ enum Cause {
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &*self.0 {
-            Cause::UnknownField { field, expected } => de::value::Error::unknown_field(field, expected).fmt(f),
+            Cause::UnknownField { field, expected } => {
+                de::value::Error::unknown_field(field, expected).fmt(f)
+            }
             Cause::Other(text) => f.write_str(text),
         }
     }
@@ -52,7 +58,9 @@ impl de::Error for ReadError {
 
     fn invalid_type(found: de::Unexpected<'_>, expected: &dyn de::Expected) -> Self {
         match found {
-            de::Unexpected::Unit => Self::custom(format!("invalid type: null, expected {expected}")),
+            de::Unexpected::Unit => {
+                Self::custom(format!("invalid type: null, expected {expected}"))
+            }
             found => Self::custom(format!("invalid type: {found}, expected {expected}")),
         }
     }
@@ -113,9 +121,13 @@ impl<'de> Reader<'de> {
         Ok(match kind {
             major::UNSIGNED => Item::Unsigned(argument),
             // A negative number is -1 - argument, which is `!argument` in two's complement.
-            major::NEGATIVE => Item::Negative(!i64::try_from(argument).map_err(|_| self.unscanned())?),
+            major::NEGATIVE => {
+                Item::Negative(!i64::try_from(argument).map_err(|_| self.unscanned())?)
+            }
             major::BYTES => Item::Bytes(self.take(argument)?),
-            major::TEXT => Item::Text(std::str::from_utf8(self.take(argument)?).map_err(|_| self.unscanned())?),
+            major::TEXT => {
+                Item::Text(std::str::from_utf8(self.take(argument)?).map_err(|_| self.unscanned())?)
+            }
             major::ARRAY => Item::Array(self.length(argument)?),
             major::MAP => Item::Map(self.length(argument)?),
             _ => return Err(self.unscanned()),
@@ -140,13 +152,18 @@ impl<'de> Reader<'de> {
 
     fn take(&mut self, length: u64) -> Result<&'de [u8], ReadError> {
         let end = self.at.checked_add(self.length(length)?);
-        let taken = end.and_then(|end| self.bytes.get(self.at..end)).ok_or_else(|| self.unscanned())?;
+        let taken =
+            end.and_then(|end| self.bytes.get(self.at..end)).ok_or_else(|| self.unscanned())?;
         self.at += taken.len();
         Ok(taken)
     }
 
     fn take_array<const N: usize>(&mut self) -> Result<[u8; N], ReadError> {
-        let taken = self.bytes.get(self.at..).and_then(<[u8]>::first_chunk).ok_or_else(|| self.unscanned())?;
+        let taken = self
+            .bytes
+            .get(self.at..)
+            .and_then(<[u8]>::first_chunk)
+            .ok_or_else(|| self.unscanned())?;
         self.at += N;
         Ok(*taken)
     }
@@ -170,7 +187,11 @@ impl<'de> Reader<'de> {
         if left == 0 { Ok(()) } else { Err(self.refused("trailing data")) }
     }
 
-    fn array<V: Visitor<'de>>(&mut self, mut left: usize, visitor: V) -> Result<V::Value, ReadError> {
+    fn array<V: Visitor<'de>>(
+        &mut self,
+        mut left: usize,
+        visitor: V,
+    ) -> Result<V::Value, ReadError> {
         let value = visitor.visit_seq(Parts { reader: self, left: &mut left })?;
         self.left_nothing(left)?;
         Ok(value)
@@ -182,14 +203,21 @@ impl<'de> Reader<'de> {
         Ok(value)
     }
 
-    fn variant<V: Visitor<'de>>(&mut self, form: Form, mut left: usize, visitor: V) -> Result<V::Value, ReadError> {
-        let value = visitor.visit_enum(Variant { parts: Parts { reader: self, left: &mut left }, form })?;
+    fn variant<V: Visitor<'de>>(
+        &mut self,
+        form: Form,
+        mut left: usize,
+        visitor: V,
+    ) -> Result<V::Value, ReadError> {
+        let value =
+            visitor.visit_enum(Variant { parts: Parts { reader: self, left: &mut left }, form })?;
         self.left_nothing(left)?;
         Ok(value)
     }
 }
 
-/// Converts a finite half-precision number (RFC 8949, section 3.3): 1 bit of sign, 5 of exponent, 10 of fraction.
+/// Converts a finite half-precision number (RFC 8949, section 3.3): 1 bit of sign, 5 of exponent,
+/// 10 of fraction.
 fn from_half(bits: u16) -> f32 {
     /// 2^-24: the value of the lowest bit of the fraction if the exponent is 0.
     const LEAST: f32 = f32::from_bits((127 - 24) << 23);
@@ -204,11 +232,12 @@ fn from_half(bits: u16) -> f32 {
 impl<'de> Deserializer<'de> for &mut Reader<'de> {
     type Error = ReadError;
 
-    /// CBOR describes itself. So the visitor gets the item that is there, whatever type it asked for.
+    /// CBOR describes itself. So the visitor gets the item that is there, whatever type it asked
+    /// for.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match self.item()? {
-            // The smallest integer type that holds the value, as in `serde_cbor`. Types of serde that buffer a value,
-            // such as untagged enums, depend on it.
+            // The smallest integer type that holds the value, as in `serde_cbor`. Types of serde
+            // that buffer a value, such as untagged enums, depend on it.
             Item::Unsigned(value @ 0..=0xff) => visitor.visit_u8(value as u8),
             Item::Unsigned(value @ 0x100..=0xffff) => visitor.visit_u16(value as u16),
             Item::Unsigned(value @ 0x1_0000..=0xffff_ffff) => visitor.visit_u32(value as u32),
@@ -236,7 +265,11 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         visitor.visit_some(self)
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _name: &str, visitor: V) -> Result<V::Value, ReadError> {
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _name: &str,
+        visitor: V,
+    ) -> Result<V::Value, ReadError> {
         visitor.visit_newtype_struct(self)
     }
 
@@ -274,7 +307,10 @@ struct Parts<'r, 'de> {
 impl<'de> SeqAccess<'de> for Parts<'_, 'de> {
     type Error = ReadError;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, ReadError> {
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<Option<T::Value>, ReadError> {
         let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
         *self.left = left;
         seed.deserialize(&mut *self.reader).map(Some)
@@ -288,7 +324,10 @@ impl<'de> SeqAccess<'de> for Parts<'_, 'de> {
 impl<'de> MapAccess<'de> for Parts<'_, 'de> {
     type Error = ReadError;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, ReadError> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, ReadError> {
         self.next_element_seed(seed)
     }
 
@@ -308,7 +347,8 @@ enum Form {
     Alone,
     /// A map from its name to its content. `encode` writes this form.
     Map,
-    /// An array of its name and its content. Early versions of `serde_cbor` wrote this form, and it is still accepted.
+    /// An array of its name and its content. Early versions of `serde_cbor` wrote this form, and it
+    /// is still accepted.
     Array,
 }
 
@@ -321,9 +361,10 @@ impl<'de> Variant<'_, 'de> {
     /// Deserialises the one value that is the content of the variant.
     fn content<T: DeserializeSeed<'de>>(mut self, seed: T) -> Result<T::Value, ReadError> {
         match self.form {
-            Form::Array => {
-                self.parts.next_element_seed(seed)?.ok_or_else(|| self.parts.reader.refused("array too short"))
-            }
+            Form::Array => self
+                .parts
+                .next_element_seed(seed)?
+                .ok_or_else(|| self.parts.reader.refused("array too short")),
             Form::Alone | Form::Map => seed.deserialize(self.parts.reader),
         }
     }
@@ -337,12 +378,16 @@ impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
     type Error = ReadError;
     type Variant = Self;
 
-    fn variant_seed<V: DeserializeSeed<'de>>(mut self, seed: V) -> Result<(V::Value, Self), ReadError> {
+    fn variant_seed<V: DeserializeSeed<'de>>(
+        mut self,
+        seed: V,
+    ) -> Result<(V::Value, Self), ReadError> {
         let name = match self.form {
             Form::Alone => seed.deserialize(&mut *self.parts.reader)?,
-            Form::Map | Form::Array => {
-                self.parts.next_element_seed(seed)?.ok_or_else(|| self.parts.reader.refused("array too short"))?
-            }
+            Form::Map | Form::Array => self
+                .parts
+                .next_element_seed(seed)?
+                .ok_or_else(|| self.parts.reader.refused("array too short"))?,
         };
         Ok((name, self))
     }
@@ -355,7 +400,10 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
         match self.form {
             Form::Alone => Ok(()),
             Form::Map => MapAccess::next_value(&mut self.parts),
-            Form::Array => self.parts.next_element()?.ok_or_else(|| self.parts.reader.refused("array too long")),
+            Form::Array => self
+                .parts
+                .next_element()?
+                .ok_or_else(|| self.parts.reader.refused("array too long")),
         }
     }
 
@@ -366,7 +414,11 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
         }
     }
 
-    fn tuple_variant<V: Visitor<'de>>(self, _length: usize, visitor: V) -> Result<V::Value, ReadError> {
+    fn tuple_variant<V: Visitor<'de>>(
+        self,
+        _length: usize,
+        visitor: V,
+    ) -> Result<V::Value, ReadError> {
         match self.form {
             Form::Alone => self.without_content("tuple variant"),
             Form::Map => self.content(Whatever(visitor)),

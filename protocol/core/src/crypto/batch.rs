@@ -1,4 +1,5 @@
-//! Checks many signatures together. For Ed25519 this takes a third of the time of as many checks, or less.
+//! Checks many signatures together. For Ed25519 this takes a third of the time of as many checks,
+//! or less.
 
 use std::{collections::VecDeque, convert::Infallible};
 
@@ -24,8 +25,8 @@ impl Claim<'_> {
     }
 }
 
-/// Checks each of these signatures, with the same results as [`PublicKey::verify`]. Bad signatures of Ed25519 cost
-/// several times as much as good ones, so all should come from one sender.
+/// Checks each of these signatures, with the same results as [`PublicKey::verify`]. Bad signatures
+/// of Ed25519 cost several times as much as good ones, so all should come from one sender.
 pub fn verify_each(claims: &[Claim<'_>]) -> Vec<Result<(), CryptoError>> {
     let (together, alone): (Vec<usize>, Vec<usize>) =
         (0..claims.len()).partition(|at| claims[*at].key.kind() == KeyKind::Ed25519);
@@ -36,14 +37,20 @@ pub fn verify_each(claims: &[Claim<'_>]) -> Vec<Result<(), CryptoError>> {
     if together.len() <= FEW {
         together.into_iter().for_each(check);
     } else {
-        let items: Vec<(usize, Item)> = together.into_iter().map(|at| (at, item(&claims[at]))).collect();
+        let items: Vec<(usize, Item)> =
+            together.into_iter().map(|at| (at, item(&claims[at]))).collect();
         find_bad(&items, &mut Coefficients::of(claims), &mut check);
     }
     results
 }
 
-/// Halves a batch until the parts with bad signatures are small, and calls `check` for each signature in them.
-fn find_bad(items: &[(usize, Item)], coefficients: &mut Coefficients, check: &mut impl FnMut(usize)) {
+/// Halves a batch until the parts with bad signatures are small, and calls `check` for each
+/// signature in them.
+fn find_bad(
+    items: &[(usize, Item)],
+    coefficients: &mut Coefficients,
+    check: &mut impl FnMut(usize),
+) {
     if items.len() <= FEW {
         return items.iter().for_each(|(at, _)| check(*at));
     }
@@ -63,8 +70,9 @@ fn item(claim: &Claim<'_>) -> Item {
     Item::from((VerificationKeyBytes::from(key), signature, &claim.statement.message()))
 }
 
-/// The factors with which the equations of a batch are added up. They depend on all that is checked. So nobody can
-/// choose signatures whose errors cancel each other, and each node comes to the same result.
+/// The factors with which the equations of a batch are added up. They depend on all that is
+/// checked. So nobody can choose signatures whose errors cancel each other, and each node comes to
+/// the same result.
 struct Coefficients {
     seed: Sha256,
     drawn: u64,
@@ -149,7 +157,12 @@ mod tests {
     fn unusual() -> impl Strategy<Value = Unusual> {
         let nonce = prop_oneof![Just(0_u64), any::<u64>()];
         (nonce, 0..8_usize, 0..8_usize, any::<[bool; 3]>()).prop_map(
-            |(nonce, part_of_r, part_of_key, [r_is_below_prime, zero_has_no_sign, s_is_reduced])| Unusual {
+            |(
+                nonce,
+                part_of_r,
+                part_of_key,
+                [r_is_below_prime, zero_has_no_sign, s_is_reduced],
+            )| Unusual {
                 nonce,
                 part_of_r,
                 part_of_key,

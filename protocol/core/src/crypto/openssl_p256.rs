@@ -1,5 +1,6 @@
-//! Checks signatures of P-256 with OpenSSL, which takes a fifth of the time of the crate `p256`. Browsers have only the
-//! crate. All must judge alike, so the crate reads key and signature, and OpenSSL does only the arithmetic.
+//! Checks signatures of P-256 with OpenSSL, which takes a fifth of the time of the crate `p256`.
+//! Browsers have only the crate. All must judge alike, so the crate reads key and signature, and
+//! OpenSSL does only the arithmetic.
 
 use std::{
     collections::BTreeMap,
@@ -16,7 +17,8 @@ use openssl::{
 };
 use p256::ecdsa::Signature;
 
-/// So many keys are kept in OpenSSL's form, because making one takes a fifth of a check. Then all are forgotten.
+/// So many keys are kept in OpenSSL's form, because making one takes a fifth of a check. Then all
+/// are forgotten.
 const KEPT_KEYS: usize = 4_096;
 
 static KEYS: Mutex<BTreeMap<Vec<u8>, EcKey<Public>>> = Mutex::new(BTreeMap::new());
@@ -25,7 +27,8 @@ static KEYS: Mutex<BTreeMap<Vec<u8>, EcKey<Public>>> = Mutex::new(BTreeMap::new(
 pub fn verify(point: &[u8], digest: &[u8], signature: &Signature) -> Option<bool> {
     let (r, s) = signature.split_bytes();
     let verify = || {
-        let signature = EcdsaSig::from_private_components(BigNum::from_slice(&r)?, BigNum::from_slice(&s)?)?;
+        let signature =
+            EcdsaSig::from_private_components(BigNum::from_slice(&r)?, BigNum::from_slice(&s)?)?;
         signature.verify(digest, &*key(point)?)
     };
     let verdict = verify();
@@ -40,7 +43,10 @@ fn key(point: &[u8]) -> Result<EcKey<Public>, ErrorStack> {
         return Ok(key.clone());
     }
     let curve = EcGroup::from_curve_name(Nid::X9_62_PRIME256V1)?;
-    let key = EcKey::from_public_key(&curve, &*EcPoint::from_bytes(&curve, point, &mut *BigNumContext::new()?)?)?;
+    let key = EcKey::from_public_key(
+        &curve,
+        &*EcPoint::from_bytes(&curve, point, &mut *BigNumContext::new()?)?,
+    )?;
     let mut keys = keys();
     if keys.len() == KEPT_KEYS {
         keys.clear();
@@ -64,10 +70,14 @@ mod tests {
 
     use super::*;
 
-    /// The verdict of both. OpenSSL gives none if the sum is the point at infinity, and then the signature is bad.
+    /// The verdict of both. OpenSSL gives none if the sum is the point at infinity, and then the
+    /// signature is bad.
     fn verdict(key: &VerifyingKey, digest: &[u8], signature: &Signature) -> bool {
         let pure = key.verify_prehash(digest, signature).is_ok();
-        assert_eq!(verify(key.to_sec1_point(false).as_bytes(), digest, signature).unwrap_or(false), pure);
+        assert_eq!(
+            verify(key.to_sec1_point(false).as_bytes(), digest, signature).unwrap_or(false),
+            pure
+        );
         pure
     }
 
@@ -78,8 +88,16 @@ mod tests {
             let key = VerifyingKey::from_sec1_bytes(&group.key.key).unwrap();
             for test in group.tests {
                 let read = Signature::from_slice(&test.sig);
-                let holds = read.as_ref().is_ok_and(|signature| verdict(&key, &Sha256::digest(&*test.msg), signature));
-                assert_eq!(holds, test.result == TestResult::Valid, "{}: {}", test.tc_id, test.comment);
+                let holds = read
+                    .as_ref()
+                    .is_ok_and(|signature| verdict(&key, &Sha256::digest(&*test.msg), signature));
+                assert_eq!(
+                    holds,
+                    test.result == TestResult::Valid,
+                    "{}: {}",
+                    test.tc_id,
+                    test.comment
+                );
                 judged[usize::from(holds)] += usize::from(read.is_ok());
             }
         }

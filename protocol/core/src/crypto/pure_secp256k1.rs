@@ -1,8 +1,9 @@
-//! What this crate uses of the crate `secp256k1`, done by the crate `k256`, for WebAssembly. libsecp256k1 would bring a
-//! megabyte of tables into the clients' modules, and their bytes would depend on the compiler for C. Nodes never run this.
+//! What this crate uses of the crate `secp256k1`, done by the crate `k256`, for WebAssembly.
+//! libsecp256k1 would bring a megabyte of tables into the clients' modules, and their bytes would
+//! depend on the compiler for C. Nodes never run this.
 //!
-//! It refuses two inputs that libsecp256k1 reads: a point in the hybrid form, and DER with a number that is negative,
-//! zero or not below the order, which is no signature by any key.
+//! It refuses two inputs that libsecp256k1 reads: a point in the hybrid form, and DER with a number
+//! that is negative, zero or not below the order, which is no signature by any key.
 
 use k256::{
     FieldBytes, Scalar,
@@ -34,7 +35,9 @@ impl PublicKey {
     }
 
     fn of(key: &VerifyingKey) -> Self {
-        Self(key.to_sec1_point(true).as_bytes().try_into().expect("a compressed point has 33 bytes"))
+        Self(
+            key.to_sec1_point(true).as_bytes().try_into().expect("a compressed point has 33 bytes"),
+        )
     }
 
     pub fn serialize(&self) -> [u8; 33] {
@@ -66,8 +69,12 @@ pub mod ecdsa {
 
     impl Signature {
         pub fn from_compact(bytes: &[u8; 64]) -> Result<Self, Error> {
-            let scalar = |half: &[u8]| Scalar::from_repr(FieldBytes::try_from(half).ok()?).into_option();
-            scalar(&bytes[..32]).zip(scalar(&bytes[32..])).map(|(r, s)| Self(r, s)).ok_or_else(Error::new)
+            let scalar =
+                |half: &[u8]| Scalar::from_repr(FieldBytes::try_from(half).ok()?).into_option();
+            scalar(&bytes[..32])
+                .zip(scalar(&bytes[32..]))
+                .map(|(r, s)| Self(r, s))
+                .ok_or_else(Error::new)
         }
 
         pub fn from_der(bytes: &[u8]) -> Result<Self, Error> {
@@ -110,7 +117,8 @@ mod tests {
 
     use super::*;
 
-    /// Any number, or one next to zero, half the order, the order or the prime (SEC 2, section 2.4.1).
+    /// Any number, or one next to zero, half the order, the order or the prime (SEC 2, section
+    /// 2.4.1).
     fn number() -> impl Strategy<Value = [u8; 32]> {
         let edges = prop::sample::select(vec![
             "0000000000000000000000000000000000000000000000000000000000000001",
@@ -126,11 +134,14 @@ mod tests {
         prop_oneof![any::<[u8; 32]>(), near]
     }
 
-    /// What a library says of a signature: whether it holds, the same with a low S, and whether that holds.
+    /// What a library says of a signature: whether it holds, the same with a low S, and whether
+    /// that holds.
     macro_rules! verdict {
         ($library:ident, $signature:expr, $digest:expr, $key:expr) => {{
             let key = $library::PublicKey::from_slice($key).unwrap();
-            let holds = |one: &_| $library::ecdsa::verify(one, $library::Message::from_digest($digest), &key).is_ok();
+            let holds = |one: &_| {
+                $library::ecdsa::verify(one, $library::Message::from_digest($digest), &key).is_ok()
+            };
             $library::ecdsa::Signature::from_compact($signature).ok().map(|read| {
                 let mut low = read;
                 low.normalize_s();

@@ -9,8 +9,8 @@ use super::{
     secp256k1::{self, Message},
 };
 
-/// A private key. It must never get into a log, an error or a response. Therefore it implements neither `Debug`,
-/// `Display`, `Serialize` nor `Clone`.
+/// A private key. It must never get into a log, an error or a response. Therefore it implements
+/// neither `Debug`, `Display`, `Serialize` nor `Clone`.
 pub struct SecretKey {
     secret: Secret,
     /// Stored, because deriving it takes as long as signing.
@@ -56,7 +56,8 @@ impl SecretKey {
     pub fn of_kind(kind: KeyKind, bytes: &[u8; 32]) -> Result<Self, CryptoError> {
         match kind {
             KeyKind::Secp256k1 => {
-                let secret = secp256k1::SecretKey::from_secret_bytes(*bytes).map_err(|_| CryptoError::SecretKey)?;
+                let secret = secp256k1::SecretKey::from_secret_bytes(*bytes)
+                    .map_err(|_| CryptoError::SecretKey)?;
                 Ok(Self { public: secret.public_key().into(), secret: Secret::Secp256k1(secret) })
             }
             KeyKind::Ed25519 => {
@@ -65,8 +66,12 @@ impl SecretKey {
                 Ok(Self { public, secret: Secret::Ed25519(secret) })
             }
             KeyKind::P256 => {
-                let secret = p256::ecdsa::SigningKey::from_slice(bytes).map_err(|_| CryptoError::SecretKey)?;
-                let public = PublicKey::of_kind(kind, secret.verifying_key().to_sec1_point(true).as_bytes())?;
+                let secret = p256::ecdsa::SigningKey::from_slice(bytes)
+                    .map_err(|_| CryptoError::SecretKey)?;
+                let public = PublicKey::of_kind(
+                    kind,
+                    secret.verifying_key().to_sec1_point(true).as_bytes(),
+                )?;
                 Ok(Self { public, secret: Secret::P256(secret) })
             }
         }
@@ -95,18 +100,23 @@ impl SecretKey {
             if kind == KeyKind::Ed25519 { one.message() } else { one.digest().as_bytes().to_vec() }
         };
         let mut answers = token.sign(statements.iter().map(input).collect())?.into_iter();
-        // The key may have been replaced in the token. A bad signature in the vote log would be repeated for ever.
+        // The key may have been replaced in the token. A bad signature in the vote log would be
+        // repeated for ever.
         let checked = |statement| {
             let signature = Signature::normalise(kind, &answers.next()?).ok()?;
             self.public.verify(statement, &signature).is_ok().then_some(signature)
         };
         let all: Option<_> = statements.iter().map(checked).collect();
         all.ok_or_else(|| {
-            NotSigned(format!("the token signs with another key than {}; check its objects", self.public))
+            NotSigned(format!(
+                "the token signs with another key than {}; check its objects",
+                self.public
+            ))
         })
     }
 
-    /// Signs deterministically (RFC 6979 and RFC 8032), for ECDSA with a low S. If the key may be in a token, use
+    /// Signs deterministically (RFC 6979 and RFC 8032), for ECDSA with a low S. If the key may be
+    /// in a token, use
     /// [`Self::try_sign`]: here, a failure gives a signature that is valid for no key.
     pub fn sign(&self, statement: &Statement<'_>) -> Signature {
         Signature::from_bytes(match &self.secret {
@@ -114,10 +124,13 @@ impl SecretKey {
                 let message = Message::from_digest(*statement.digest().as_bytes());
                 secp256k1::ecdsa::sign(message, secret).serialize_compact()
             }
-            Secret::Token(_) => self.try_sign(statement).map_or([0; 64], |signature| *signature.as_bytes()),
+            Secret::Token(_) => {
+                self.try_sign(statement).map_or([0; 64], |signature| *signature.as_bytes())
+            }
             Secret::Ed25519(secret) => secret.sign(&statement.message()).to_bytes(),
             Secret::P256(secret) => {
-                let signed: Result<p256::ecdsa::Signature, _> = secret.sign_prehash(statement.digest().as_bytes());
+                let signed: Result<p256::ecdsa::Signature, _> =
+                    secret.sign_prehash(statement.digest().as_bytes());
                 signed.expect("a digest is long enough").normalize_s().to_bytes().into()
             }
         })

@@ -7,7 +7,8 @@ use super::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES};
 pub const MAX_MODULE_BYTES: usize = 512 << 10;
 /// Most contracts of a network.
 pub const MAX_CONTRACTS: usize = 256;
-/// Most bytes of modules of all contracts that are more than proposed. So a node can keep these modules compiled.
+/// Most bytes of modules of all contracts that are more than proposed. So a node can keep these
+/// modules compiled.
 pub const MAX_MODULES_BYTES: u64 = 8 << 20;
 /// Most contracts of one organisation, so that it cannot use up those of the network.
 pub const MAX_CONTRACTS_PER_ORGANISATION: usize = 64;
@@ -101,13 +102,13 @@ pub const BYTES_PER_FUEL: u64 = 4;
 /// Fuel to read the state, and [`FUEL_PER_RANGE_KEY`] for each key that `range` visits.
 pub const FUEL_PER_GET: u64 = 2_000;
 pub const FUEL_PER_RANGE_KEY: u64 = 1_000;
-/// Fuel to find a record's transaction, and [`FUEL_PER_RECORD_BYTE`] for each byte of it, which is parsed and written
-/// as text. This can take half a microsecond a byte if the records consist of small objects. So the largest
-/// transactions cannot be read.
+/// Fuel to find a record's transaction, and [`FUEL_PER_RECORD_BYTE`] for each byte of it, which is
+/// parsed and written as text. This can take half a microsecond a byte if the records consist of
+/// small objects. So the largest transactions cannot be read.
 pub const FUEL_PER_RECORD: u64 = 100_000;
 pub const FUEL_PER_RECORD_BYTE: u64 = 100;
-/// Fuel to find a record by its key. Each byte of its content costs [`FUEL_PER_RECORD_BYTE`], and each record that it
-/// names [`FUEL_PER_LINK`].
+/// Fuel to find a record by its key. Each byte of its content costs [`FUEL_PER_RECORD_BYTE`], and
+/// each record that it names [`FUEL_PER_LINK`].
 pub const FUEL_PER_KEYED_RECORD: u64 = 20_000;
 pub const FUEL_PER_LINK: u64 = 1_000;
 /// Fuel to read a balance.
@@ -117,9 +118,15 @@ pub const FUEL_PER_WRITE: u64 = 20_000;
 pub const FUEL_PER_KEPT_BYTE: u64 = 100;
 
 const _: () = {
-    assert!(MAX_MODULE_BYTES + MAX_TRANSACTION_BYTES <= MAX_BULK_TRANSACTION_BYTES, "a deploy fits a transaction");
+    assert!(
+        MAX_MODULE_BYTES + MAX_TRANSACTION_BYTES <= MAX_BULK_TRANSACTION_BYTES,
+        "a deploy fits a transaction"
+    );
     assert!(MAX_MODULE_BYTES as u64 <= MAX_MODULE_BYTES_PER_BLOCK, "any module fits a block");
     assert!(MAX_WORK <= MAX_WORK_PER_BLOCK, "any module can be compiled for a block");
-    assert!(MAX_FUEL <= MAX_FUEL_PER_BLOCK && MIGRATION_FUEL <= MAX_FUEL_PER_BLOCK, "any transaction fits a block");
+    assert!(
+        MAX_FUEL <= MAX_FUEL_PER_BLOCK && MIGRATION_FUEL <= MAX_FUEL_PER_BLOCK,
+        "any transaction fits a block"
+    );
     assert!(MAX_ARGUMENTS_BYTES < MAX_TRANSACTION_BYTES);
 };

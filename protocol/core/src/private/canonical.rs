@@ -1,5 +1,5 @@
-//! The bytes of a value in a leaf: those of [`Content::of`](crate::content::Content::of). Most values have that form
-//! already, and checking it is much cheaper than encoding them again.
+//! The bytes of a value in a leaf: those of [`Content::of`](crate::content::Content::of). Most
+//! values have that form already, and checking it is much cheaper than encoding them again.
 
 use std::borrow::Cow;
 
@@ -9,10 +9,15 @@ use crate::codec::{self, Cursor, Json};
 const FLOATS: [u8; 3] = [0xf9, 0xfa, 0xfb];
 
 pub fn canonical_bytes(value: Json<'_>) -> Cow<'_, [u8]> {
-    if is_canonical(&mut value.cursor()) { value.as_bytes().into() } else { codec::encode(&value).into() }
+    if is_canonical(&mut value.cursor()) {
+        value.as_bytes().into()
+    } else {
+        codec::encode(&value).into()
+    }
 }
 
-/// Moves past a value. A scan has limited its depth, and allowed integers and lengths only in their shortest form.
+/// Moves past a value. A scan has limited its depth, and allowed integers and lengths only in their
+/// shortest form.
 fn is_canonical(cursor: &mut Cursor<'_>) -> bool {
     if cursor.rest().first().is_some_and(|first| FLOATS.contains(first)) {
         return false;

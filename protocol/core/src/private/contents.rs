@@ -10,7 +10,8 @@ use serde::{
 use super::PrivateContent;
 use crate::limits::MAX_BATCH_RECORDS;
 
-/// The contents of a transaction's private records, in their order. One is encoded by itself, several as a list.
+/// The contents of a transaction's private records, in their order. One is encoded by itself,
+/// several as a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PrivateContents(pub Vec<PrivateContent>);
 

@@ -1,13 +1,13 @@
-//! Contracts in blocks: failed calls, calls that depend on each other, the limits of a block, and the same chain with
-//! another engine.
+//! Contracts in blocks: failed calls, calls that depend on each other, the limits of a block, and
+//! the same chain with another engine.
 
 use std::sync::Arc;
 
 use minidlt_protocol::{
     block::{BlockError, SharedTransaction},
     contract::{
-        At, ContractQuery, Effort, Engine, Event, Invoke, MAX_FUEL, MAX_FUEL_PER_BLOCK, MAX_WORK, MAX_WORK_PER_BLOCK,
-        Mode, QueryError, SharedReader, Stop, accept, ask,
+        At, ContractQuery, Effort, Engine, Event, Invoke, MAX_FUEL, MAX_FUEL_PER_BLOCK, MAX_WORK,
+        MAX_WORK_PER_BLOCK, Mode, QueryError, SharedReader, Stop, accept, ask,
     },
     genesis::{self, make_restart_genesis},
     mempool::{BlockBudget, Bounds, Mempool},
@@ -43,13 +43,21 @@ fn count(world: &mut World, of: serde_json::Value) -> SignedTransaction {
 #[test]
 fn failed_call_undoes_its_own_transaction_only() {
     let mut world = with_counter(Arc::default());
-    let calls: Vec<_> = [json!(7), json!(13), json!(7)].into_iter().map(|of| count(&mut world, of)).collect();
+    let calls: Vec<_> =
+        [json!(7), json!(13), json!(7)].into_iter().map(|of| count(&mut world, of)).collect();
     let outcomes = world.commit(&calls);
     let event = |data: &str| vec![Event { name: name("count"), data: data.into() }];
-    assert_eq!((returned(&outcomes[0]).result.as_str(), &returned(&outcomes[0]).events), ("1", &event("1")));
+    assert_eq!(
+        (returned(&outcomes[0]).result.as_str(), &returned(&outcomes[0]).events),
+        ("1", &event("1"))
+    );
     let why = reason(&outcomes[1]);
     assert!(why.starts_with("contract 'counter': unlucky (fuel used: "), "{why}");
-    assert_eq!(returned(&outcomes[2]).events, event("2"), "a later one sees what an earlier one wrote");
+    assert_eq!(
+        returned(&outcomes[2]).events,
+        event("2"),
+        "a later one sees what an earlier one wrote"
+    );
     assert_eq!(world.state("counter"), [("7".into(), "2".into())].into());
     assert_eq!(world.value("state/counter/7").as_deref(), Some("2"));
     // Reads and failed calls do not create a new version of the state.
@@ -106,15 +114,20 @@ fn call_reads_its_caller_and_committed_records() {
         returned(&outcomes[1]).result,
         r#"{"author":"broker@Org02","contents":[{"a":[null],"b":1.5}],"created":1700000001000,"height":1,"position":1,"type":null}"#
     );
-    assert!(reason(&outcomes[3]).starts_with("contract 'reader': "), "of its own block there is none yet");
+    assert!(
+        reason(&outcomes[3]).starts_with("contract 'reader': "),
+        "of its own block there is none yet"
+    );
 
-    // A recovery genesis executes this block again, but does not contain the earlier records. Its signers learn which
-    // results differ.
+    // A recovery genesis executes this block again, but does not contain the earlier records. Its
+    // signers learn which results differ.
     let snapshot = world.network.snapshot(&world.blocks);
-    let successor = make_restart_genesis(&world.network.genesis, snapshot, [node(3)].into(), NOW).unwrap();
+    let successor =
+        make_restart_genesis(&world.network.genesis, snapshot, [node(3)].into(), NOW).unwrap();
     let anew = genesis::outcomes(&successor.predecessor.unwrap()).unwrap();
     assert_eq!(anew[2].0.to_string(), later_id);
-    let same: Vec<bool> = anew.iter().zip(&outcomes).map(|((_, anew), before)| anew == before).collect();
+    let same: Vec<bool> =
+        anew.iter().zip(&outcomes).map(|((_, anew), before)| anew == before).collect();
     assert_eq!(same, [true, false, true, true]);
     assert!(reason(&anew[1].1).starts_with("contract 'reader': "));
 }
@@ -135,7 +148,8 @@ fn chain_has_the_same_results_with_another_engine() {
         world.commit(&[deploy]);
         let mut outcomes = Vec::new();
         for block in 0..5 {
-            let mut calls: Vec<_> = (0..4).map(|n| count(&mut world, json!(10 + (block + n) % 5))).collect();
+            let mut calls: Vec<_> =
+                (0..4).map(|n| count(&mut world, json!(10 + (block + n) % 5))).collect();
             for function in ["deep", "long", "nan"] {
                 let mut call = world.invoke(TRADER, "bomb", function, json!(null));
                 world.network.endorse(&mut call, ADMIN.0, ADMIN.1);
@@ -169,29 +183,50 @@ fn chain_has_the_same_results_with_another_engine() {
 fn fuel_of_a_block_is_limited() {
     let mut world = with_counter(Arc::default());
     let costly = |world: &mut World| {
-        let invoke =
-            Invoke { contract: name("counter"), function: name("count"), arguments: None, fuel: MAX_FUEL, needs: None };
+        let invoke = Invoke {
+            contract: name("counter"),
+            function: name("count"),
+            arguments: None,
+            fuel: MAX_FUEL,
+            needs: None,
+        };
         world.sign(TRADER, Operation::Invoke(invoke.into()))
     };
     let all: Vec<_> = (0..12).map(|_| costly(&mut world)).collect();
     let all: Vec<_> = all.iter().map(|one| world.admit(one).expect("it is good")).collect();
     let mut pool = Mempool::new(Bounds::default());
-    all.iter().for_each(|one| pool.insert(one.clone(), world.ledger.head.created).expect("there is room"));
+    all.iter().for_each(|one| {
+        pool.insert(one.clone(), world.ledger.head.created).expect("there is room")
+    });
     assert_eq!(
-        pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry).len() as u64,
+        pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry).len()
+            as u64,
         MAX_FUEL_PER_BLOCK / MAX_FUEL
     );
-    let within =
-        |fuel| pool.pick(BlockBudget { fuel, edits: 0 }, world.ledger.head.created, &world.ledger.registry).len();
+    let within = |fuel| {
+        pool.pick(BlockBudget { fuel, edits: 0 }, world.ledger.head.created, &world.ledger.registry)
+            .len()
+    };
     assert_eq!([1, 2 * MAX_FUEL].map(within), [1, 2], "no budget keeps a call out for ever");
     let header = world.network.certified(&world.ledger.head, &all, &[0, 1, 2, 3]).block.header;
     let checked = header.check_transactions(all.iter().map(|one| &***one), &world.ledger.registry);
     assert_eq!(checked, Err(BlockError::TooMuchFuel { fuel: 12 * MAX_FUEL }));
-    let over =
-        Invoke { contract: name("counter"), function: name("count"), arguments: None, fuel: MAX_FUEL + 1, needs: None };
+    let over = Invoke {
+        contract: name("counter"),
+        function: name("count"),
+        arguments: None,
+        fuel: MAX_FUEL + 1,
+        needs: None,
+    };
     let over = world.sign(TRADER, Operation::Invoke(over.into()));
     assert!(matches!(world.admit(&over), Err(Refusal::Malformed(_))));
-    let none = Invoke { contract: name("counter"), function: name("count"), arguments: None, fuel: 0, needs: None };
+    let none = Invoke {
+        contract: name("counter"),
+        function: name("count"),
+        arguments: None,
+        fuel: 0,
+        needs: None,
+    };
     let none = world.sign(TRADER, Operation::Invoke(none.into()));
     assert!(matches!(world.admit(&none), Err(Refusal::Malformed(_))));
     let large = "x".repeat(49 << 10);
@@ -203,11 +238,17 @@ fn fuel_of_a_block_is_limited() {
 fn module_bytes_of_a_block_are_limited() {
     let mut world = World::new();
     let large = contract(&format!(r#"(data "{}") (func (export "f"))"#, "x".repeat(500 << 10)));
-    let all: Vec<_> = ["a", "b", "c"].map(|called| world.deploy(called, &large, admin_of("Org01"))).into();
+    let all: Vec<_> =
+        ["a", "b", "c"].map(|called| world.deploy(called, &large, admin_of("Org01"))).into();
     let all: Vec<_> = all.iter().map(|one| world.admit(one).expect("it is good")).collect();
     let mut pool = Mempool::new(Bounds::default());
-    all.iter().for_each(|one| pool.insert(one.clone(), world.ledger.head.created).expect("there is room"));
-    assert_eq!(pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry).len(), 2);
+    all.iter().for_each(|one| {
+        pool.insert(one.clone(), world.ledger.head.created).expect("there is room")
+    });
+    assert_eq!(
+        pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry).len(),
+        2
+    );
     let header = world.network.certified(&world.ledger.head, &all, &[0, 1, 2, 3]).block.header;
     let checked = header.check_transactions(all.iter().map(|one| &***one), &world.ledger.registry);
     assert!(matches!(checked, Err(BlockError::TooManyModules { .. })));
@@ -236,8 +277,11 @@ fn compile_work_of_a_block_is_limited_and_includes_approvals() {
     ];
     let all: Vec<_> = all.iter().map(|one| world.admit(one).expect("it is good")).collect();
     let mut pool = Mempool::new(Bounds::default());
-    all.iter().for_each(|one| pool.insert(one.clone(), world.ledger.head.created).expect("there is room"));
-    let picked = pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry);
+    all.iter().for_each(|one| {
+        pool.insert(one.clone(), world.ledger.head.created).expect("there is room")
+    });
+    let picked =
+        pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry);
     assert_eq!(picked.len() as u64, MAX_WORK_PER_BLOCK / work);
     let checked = |some: &[SharedTransaction]| {
         let header = world.network.certified(&world.ledger.head, some, &[0, 1, 2, 3]).block.header;
@@ -254,7 +298,10 @@ fn node_cannot_call_a_contract() {
     assert!(matches!(world.admit(&call), Err(Refusal::NodeAuthor(_))));
     let call = count(&mut world, json!(1));
     let parsed = Transaction::parse((&call).into(), &world.network.id).unwrap();
-    assert_eq!((parsed.records(), parsed.fuel(), parsed.module_bytes()), (0, crate::support::FUEL, 0));
+    assert_eq!(
+        (parsed.records(), parsed.fuel(), parsed.module_bytes()),
+        (0, crate::support::FUEL, 0)
+    );
 }
 
 #[test]
@@ -294,7 +341,11 @@ fn query_and_simulated_call_change_nothing() {
         )
     };
     let query = Mode::Query { now: Timestamp::from_millis(0) };
-    assert_eq!(asked("reader", "height", query).unwrap().outcome.unwrap().result, "0", "as of block 2");
+    assert_eq!(
+        asked("reader", "height", query).unwrap().outcome.unwrap().result,
+        "0",
+        "as of block 2"
+    );
     let is_late = |mode| asked("reader", "is_late", mode).unwrap().outcome.unwrap().result;
     let late = Mode::Query { now: Timestamp::from_millis(9_000_000_000_000) };
     assert_eq!(
@@ -303,7 +354,11 @@ fn query_and_simulated_call_change_nothing() {
         "by the time of the question, though no block was made since"
     );
     let rehearsal = Mode::Simulation { created: head.created };
-    assert_eq!(asked("reader", "height", rehearsal).unwrap().outcome.unwrap().result, "1", "as if in block 3");
+    assert_eq!(
+        asked("reader", "height", rehearsal).unwrap().outcome.unwrap().result,
+        "1",
+        "as if in block 3"
+    );
     assert_eq!(asked("counter", "count", query).unwrap().outcome, Err(Stop::Query));
     let answer = asked("counter", "count", rehearsal).unwrap();
     assert_eq!(answer.writes, [("7".to_owned(), Some(b"2".to_vec()))].into());
@@ -321,10 +376,16 @@ fn query_and_simulated_call_change_nothing() {
         fuel: 1_000_000,
         needs: None,
     };
-    let question = ContractQuery { invoke: &invoke.try_into().unwrap(), signers: &signers, mode: rehearsal };
-    let answer = ask(&world.ledger.engine, &reader, &world.ledger.registry, before, &question).unwrap();
+    let question =
+        ContractQuery { invoke: &invoke.try_into().unwrap(), signers: &signers, mode: rehearsal };
+    let answer =
+        ask(&world.ledger.engine, &reader, &world.ledger.registry, before, &question).unwrap();
     assert!(answer.outcome.unwrap().fuel > 0);
-    assert_eq!(answer.writes, [("7".to_owned(), Some(b"1".to_vec()))].into(), "the value of that version");
+    assert_eq!(
+        answer.writes,
+        [("7".to_owned(), Some(b"1".to_vec()))].into(),
+        "the value of that version"
+    );
     // The call uses exactly the fuel that the simulation reported.
     let fuel = asked("counter", "count", rehearsal).unwrap().fuel;
     let call = count(&mut world, json!(7));
@@ -340,7 +401,14 @@ fn unreadable_state_is_an_error_and_not_a_failed_call() {
     let reader = Arc::new(crate::common::Unreadable);
     let (registry, head) = (&world.ledger.registry, &world.ledger.head);
     let (one, header) = ([&**call], crate::common::header_after(head, head.created));
-    let executed = state::execute(&reader, registry, head, &header, one.iter().map(|one| &**one), &world.ledger.engine);
+    let executed = state::execute(
+        &reader,
+        registry,
+        head,
+        &header,
+        one.iter().map(|one| &**one),
+        &world.ledger.engine,
+    );
     assert!(executed.is_err());
 }
 
@@ -348,7 +416,9 @@ fn unreadable_state_is_an_error_and_not_a_failed_call() {
 fn module_that_does_not_compile_fails_its_calls() {
     let mut world = with_counter(Arc::default());
     // Damages the stored module, as if an earlier version of the software had accepted it.
-    let key = minidlt_protocol::contract::module_key(&world.ledger.registry.contracts[&name("counter")].module.hash);
+    let key = minidlt_protocol::contract::module_key(
+        &world.ledger.registry.contracts[&name("counter")].module.hash,
+    );
     let version = world.ledger.head.state_version + 1;
     let writes = [(key, Some(b"no module".to_vec()))].into();
     let update = state::update(&world.ledger.state, version, &writes).unwrap();
@@ -357,6 +427,9 @@ fn module_that_does_not_compile_fails_its_calls() {
     world.ledger.engine = Arc::default();
     let calls = [count(&mut world, json!(7)), count(&mut world, json!(8))];
     for outcome in world.commit(&calls) {
-        assert_eq!(reason(&outcome), "contract 'counter': its module cannot be compiled (fuel used: 0)");
+        assert_eq!(
+            reason(&outcome),
+            "contract 'counter': its module cannot be compiled (fuel used: 0)"
+        );
     }
 }

@@ -1,8 +1,12 @@
-//! Tests that nobody can avoid the consent that a contract needs: outsiders with proposals, owners whose contract is to
-//! be stopped, organisations that are to be removed, and nodes that remove endorsements from a transaction.
+//! Tests that nobody can avoid the consent that a contract needs: outsiders with proposals, owners
+//! whose contract is to be stopped, organisations that are to be removed, and nodes that remove
+//! endorsements from a transaction.
 
 use minidlt_protocol::{
-    contract::{ContractChange, ContractStatus as MemberStatus, Deploy, Invoke, ModuleBytes, PendingProposal, Update},
+    contract::{
+        ContractChange, ContractStatus as MemberStatus, Deploy, Invoke, ModuleBytes,
+        PendingProposal, Update,
+    },
     governance::{Change, ChangeUser, RemoveOrganisation},
     registry::{self, EntryKey, NodeRole, Policy, Role},
     state::ExecutionResult,
@@ -29,7 +33,8 @@ fn standing(world: &World, called: &str) -> MemberStatus {
 
 /// Deploys a contract whose policy needs the admins of these organisations.
 fn deployed(world: &mut World, called: &str, organisations: &[usize]) {
-    let all = organisations.iter().map(|n| admin_of(ADMINS[*n].0.split_once('@').unwrap().1)).collect();
+    let all =
+        organisations.iter().map(|n| admin_of(ADMINS[*n].0.split_once('@').unwrap().1)).collect();
     let deploy = Deploy {
         name: name(called),
         version: name("1"),
@@ -39,13 +44,16 @@ fn deployed(world: &mut World, called: &str, organisations: &[usize]) {
         in_force: true,
     };
     let mut deploy = world.change(ADMINS[organisations[0]], ContractChange::Deploy(deploy));
-    organisations[1..].iter().for_each(|n| world.network.endorse(&mut deploy, ADMINS[*n].0, ADMINS[*n].1));
+    organisations[1..]
+        .iter()
+        .for_each(|n| world.network.endorse(&mut deploy, ADMINS[*n].0, ADMINS[*n].1));
     assert_eq!(world.commit(&[deploy]), [ExecutionResult::Ok]);
 }
 
 fn remove(world: &mut World, organisation: &str) -> SignedTransaction {
     let remove = RemoveOrganisation { organisation: name(organisation), revision: 0 };
-    let mut remove = world.sign(ADMIN, Operation::Change(Change::RemoveOrganisation(remove).into()));
+    let mut remove =
+        world.sign(ADMIN, Operation::Change(Change::RemoveOrganisation(remove).into()));
     endorsed_by_most(world, &mut remove);
     remove
 }
@@ -73,9 +81,17 @@ fn contract_is_disabled_if_an_organisation_it_needs_is_removed() {
         [MemberStatus::Disabled, MemberStatus::Disabled, MemberStatus::Active]
     );
     assert_eq!(world.ledger.registry.contracts[&name("shared")].revision, 1);
-    assert_eq!(world.state("shared"), [("\"k\"".into(), "1".into())].into(), "what it keeps can still be read");
+    assert_eq!(
+        world.state("shared"),
+        [("\"k\"".into(), "1".into())].into(),
+        "what it keeps can still be read"
+    );
     let changed = |called: &str| world.changed.contains(&(EntryKey::Contract(name(called)), 1));
-    assert_eq!(["theirs", "shared", "ours"].map(changed), [true, true, false], "its history has it, with the removal");
+    assert_eq!(
+        ["theirs", "shared", "ours"].map(changed),
+        [true, true, false],
+        "its history has it, with the removal"
+    );
     let read = minidlt_protocol::state::registry(
         &world.ledger.state,
         world.ledger.head.state_version,
@@ -94,7 +110,8 @@ fn contract_is_disabled_if_a_member_it_needs_is_suspended() {
     let suspend = |revision, standing| {
         let user = identity(BROKER.0);
         let standing = Some(standing);
-        let change = ChangeUser { user, revision, public_key: None, roles: None, gateways: None, standing };
+        let change =
+            ChangeUser { user, revision, public_key: None, roles: None, gateways: None, standing };
         Operation::Change(Change::ChangeUser(change).into())
     };
     let suspended = world.sign(ADMINS[1], suspend(0, registry::MemberStatus::Suspended));
@@ -115,7 +132,8 @@ fn contract_is_disabled_if_a_member_it_needs_is_suspended() {
 fn proposal_does_not_hinder_changes_of_the_version_in_force() {
     let mut world = World::new();
     deployed(&mut world, "counter", &[0]);
-    let (update, disable) = (world.update(ADMIN, "counter", 0, &other()), world.disable(ADMIN, "counter"));
+    let (update, disable) =
+        (world.update(ADMIN, "counter", 0, &other()), world.disable(ADMIN, "counter"));
     let call = world.invoke(TRADER, "counter", "count", json!("k"));
     let (call, before) = (world.parsed(&call), world.ledger.registry.clone());
     for n in 0..3 {
@@ -123,12 +141,18 @@ fn proposal_does_not_hinder_changes_of_the_version_in_force() {
         let proposal = world.update(ADMINS[1], "counter", 0, &module);
         assert_eq!(world.commit(&[proposal]), [ExecutionResult::Ok]);
     }
-    assert!(!call.is_affected(&before, &world.ledger.registry), "nor has waiting calls looked at again");
+    assert!(
+        !call.is_affected(&before, &world.ledger.registry),
+        "nor has waiting calls looked at again"
+    );
     assert!(world.admit(&update).is_ok() && world.admit(&disable).is_ok());
     assert_eq!(world.commit(&[update, disable]), [ExecutionResult::Ok, ExecutionResult::Ok]);
     assert!(call.is_affected(&before, &world.ledger.registry));
     let entry = &world.ledger.registry.contracts[&name("counter")];
-    assert_eq!((entry.standing, entry.revision, &entry.proposed), (MemberStatus::Disabled, 2, &None));
+    assert_eq!(
+        (entry.standing, entry.revision, &entry.proposed),
+        (MemberStatus::Disabled, 2, &None)
+    );
     assert_eq!(entry.module.hash, ModuleBytes::from(other()).hash());
     let enable = world.enable("counter", 1);
     assert_eq!(
@@ -145,11 +169,18 @@ fn approval_is_valid_only_for_the_proposal_that_it_names() {
     world.commit(&[proposal]);
     let looked_at = world.approve(ADMIN, "counter");
     // Another organisation replaces the proposal before the approval, in the same block.
-    let swapped = world.update(ADMINS[2], "counter", 0, &contract(r#"(data "bad") (func (export "count"))"#));
+    let swapped =
+        world.update(ADMINS[2], "counter", 0, &contract(r#"(data "bad") (func (export "count"))"#));
     let outcomes = world.commit(&[swapped, looked_at.clone()]);
-    assert!(reason(&outcomes[1]).contains("proposes nothing for contract 'counter', or not any more"), "{outcomes:?}");
+    assert!(
+        reason(&outcomes[1]).contains("proposes nothing for contract 'counter', or not any more"),
+        "{outcomes:?}"
+    );
     assert_eq!(world.admit(&looked_at).unwrap_err().kind(), "not-proposed");
-    assert_eq!(world.ledger.registry.contracts[&name("counter")].module.hash, ModuleBytes::from(counter()).hash());
+    assert_eq!(
+        world.ledger.registry.contracts[&name("counter")].module.hash,
+        ModuleBytes::from(counter()).hash()
+    );
     // An approval of a proposal is not valid after an update has come into force either.
     let approve = world.approve(ADMIN, "counter");
     let update = world.update(ADMIN, "counter", 0, &other());
@@ -166,8 +197,9 @@ fn stopped_contract_needs_owner_and_members_to_be_enabled() {
     assert!(refusal.is_lack_of_endorsements());
     assert_eq!(
         refusal.to_string(),
-        "the policy of contract 'bad' or policy 'organisations' is not met; missing: admin of Org04, admin of 3 of the 4 \
-         organisations (1 signed). Have it endorsed and submit it with the endorsements"
+        "the policy of contract 'bad' or policy 'organisations' is not met; missing: admin of \
+         Org04, admin of 3 of the 4 organisations (1 signed). Have it endorsed and submit it with \
+         the endorsements"
     );
     let mut disable = world.disable(ADMIN, "bad");
     endorsed_by_most(&world, &mut disable);
@@ -184,9 +216,15 @@ fn stopped_contract_needs_owner_and_members_to_be_enabled() {
     let (author, change) = enable(ADMINS[3]);
     let owner = world.change(author, change);
     let refusal = world.admit(&owner).unwrap_err().to_string();
-    assert!(refusal.starts_with("the policy of contract 'bad' and policy 'organisations' is not met; "), "{refusal}");
+    assert!(
+        refusal.starts_with("the policy of contract 'bad' and policy 'organisations' is not met; "),
+        "{refusal}"
+    );
     let explained = world.explain(&owner);
-    assert_eq!((explained.len(), &*explained[0].0), (1, "contract 'bad' and policy 'organisations'"));
+    assert_eq!(
+        (explained.len(), &*explained[0].0),
+        (1, "contract 'bad' and policy 'organisations'")
+    );
     let parts: Vec<bool> = explained[0].1.parts.iter().map(|part| part.met).collect();
     assert_eq!(parts, [true, false]);
     // The other members cannot enable it without the owner, and cannot change it either.
@@ -195,7 +233,10 @@ fn stopped_contract_needs_owner_and_members_to_be_enabled() {
     [&mut others, &mut update].into_iter().for_each(|one| endorsed_by_most(&world, one));
     assert!(world.admit(&others).unwrap_err().is_lack_of_endorsements());
     world.commit(&[update]);
-    assert!(world.ledger.registry.contracts[&name("bad")].proposed.is_some(), "it is proposed, as anybody's");
+    assert!(
+        world.ledger.registry.contracts[&name("bad")].proposed.is_some(),
+        "it is proposed, as anybody's"
+    );
     let mut approve = world.approve(ADMIN, "bad");
     endorsed_by_most(&world, &mut approve);
     assert!(world.admit(&approve).unwrap_err().is_lack_of_endorsements());
@@ -253,8 +294,8 @@ fn withdrawn_proposal_frees_the_name() {
     let foreign = withdraw(&mut world, ADMINS[1], &pending);
     assert_eq!(
         world.admit(&foreign).unwrap_err().to_string(),
-        "the policy of the network's organisations is not met; missing: admin of 3 of the 4 organisations (1 signed). Have it \
-         endorsed and submit it with the endorsements"
+        "the policy of the network's organisations is not met; missing: admin of 3 of the 4 \
+         organisations (1 signed). Have it endorsed and submit it with the endorsements"
     );
     // This approval was signed before the proposal is withdrawn, and is submitted later.
     let mut approve = world.approve(ADMIN, "counter");
@@ -274,7 +315,11 @@ fn withdrawn_proposal_frees_the_name() {
     };
     let again = world.change(ADMINS[2], ContractChange::Deploy(again));
     assert_eq!(world.commit(&[again]), [ExecutionResult::Ok], "whoever wants it");
-    assert_eq!(world.admit(&approve).unwrap_err().kind(), "not-proposed", "it is not good for another's");
+    assert_eq!(
+        world.admit(&approve).unwrap_err().kind(),
+        "not-proposed",
+        "it is not good for another's"
+    );
 
     // If the contract is in force, only the update is withdrawn.
     deployed(&mut world, "kept", &[0]);
@@ -288,7 +333,10 @@ fn withdrawn_proposal_frees_the_name() {
     assert_eq!(world.commit(&[remove]), [ExecutionResult::Ok]);
     assert_eq!(world.commit(&[foreign]), [ExecutionResult::Ok]);
     let kept = &world.ledger.registry.contracts[&name("kept")];
-    assert_eq!((kept.standing, kept.revision, &kept.proposed, kept.proposal), (MemberStatus::Active, 0, &None, None));
+    assert_eq!(
+        (kept.standing, kept.revision, &kept.proposed, kept.proposal),
+        (MemberStatus::Active, 0, &None, None)
+    );
 }
 
 #[test]
@@ -300,7 +348,9 @@ fn members_can_withdraw_a_proposal_that_occupies_a_name() {
     let mut withdraw = world.change(ADMINS[1], withdraw);
     let explained = world.explain(&withdraw);
     assert_eq!((explained.len(), explained[0].1.met), (1, false));
-    [ADMINS[2], ADMINS[3]].iter().for_each(|(who, seed)| world.network.endorse(&mut withdraw, who, *seed));
+    [ADMINS[2], ADMINS[3]]
+        .iter()
+        .for_each(|(who, seed)| world.network.endorse(&mut withdraw, who, *seed));
     assert!(world.admit(&withdraw).is_ok());
     assert_eq!(world.commit(&[withdraw]), [ExecutionResult::Ok]);
     deployed(&mut world, "settlement", &[1, 2]);
@@ -336,14 +386,22 @@ fn call_with_needs_is_refused_without_these_endorsements() {
     assert!(refusal.is_lack_of_endorsements());
     assert_eq!(
         refusal.to_string(),
-        "the policy of this call is not met; missing: peer of Org02. Have it endorsed and submit it with the endorsements"
+        "the policy of this call is not met; missing: peer of Org02. Have it endorsed and submit \
+         it with the endorsements"
     );
     let parsed = world.parsed(&stripped);
     assert!(parsed.check_rules(&world.ledger.registry).unwrap_err().is_lack_of_endorsements());
-    assert!(parsed.lacks_a_peer_of(&name("Org02"), &world.ledger.registry), "so that a gateway has it asked");
-    assert!(parsed.alone_asks_for_a_peer_of(&name("Org02"), &world.ledger.registry), "and it knows by whom");
+    assert!(
+        parsed.lacks_a_peer_of(&name("Org02"), &world.ledger.registry),
+        "so that a gateway has it asked"
+    );
+    assert!(
+        parsed.alone_asks_for_a_peer_of(&name("Org02"), &world.ledger.registry),
+        "and it knows by whom"
+    );
     let explained = world.explain(&stripped);
-    let met: Vec<_> = explained.iter().map(|(of, explained)| (of.as_str(), explained.met)).collect();
+    let met: Vec<_> =
+        explained.iter().map(|(of, explained)| (of.as_str(), explained.met)).collect();
     assert_eq!(met, [("contract 'counter'", true), ("this call", false)]);
     let mut whole = stripped;
     world.network.endorse(&mut whole, &node(1).to_string(), 2);
@@ -356,7 +414,10 @@ fn call_with_needs_is_refused_without_these_endorsements() {
 #[test]
 fn call_with_needs_tells_which_peers_the_call_alone_asks_for() {
     let mut world = World::new();
-    let peer = |organisation: &str| Policy::Leaf { organisation: name(organisation), role: NodeRole::Peer.into() };
+    let peer = |organisation: &str| Policy::Leaf {
+        organisation: name(organisation),
+        role: NodeRole::Peer.into(),
+    };
     let any = Policy::Any { any: vec![admin_of("Org01"), peer("Org02")] };
     let deploy = world.deploy("counter", &counter(), any);
     world.commit(&[deploy]);

@@ -1,4 +1,5 @@
-//! Each function of the host interface: what it does and refuses, and that no pointer or length does any harm.
+//! Each function of the host interface: what it does and refuses, and that no pointer or length
+//! does any harm.
 
 use std::sync::Arc;
 
@@ -72,7 +73,10 @@ fn get_put_and_delete_work_on_the_contracts_keys() {
     for engine in engines() {
         let ended = run_on(&engine, &module, "f", &state_short, FUEL);
         assert_eq!(result(&ended), "one");
-        let own = [(b"state/sample/a".to_vec(), None), (b"state/sample/b".to_vec(), Some(b"one".to_vec()))];
+        let own = [
+            (b"state/sample/a".to_vec(), None),
+            (b"state/sample/b".to_vec(), Some(b"one".to_vec())),
+        ];
         assert_eq!(ended.overlay.own, own.into(), "what was never there is not removed");
         assert!(run_on(&engine, &module, "f", &state, FUEL).outcome.is_err(), "it has six bytes");
     }
@@ -105,7 +109,9 @@ fn page(
     for _ in 0..number(0) {
         let key = number(at) as usize;
         let value = number(at + 4 + key) as usize;
-        let text = |from: usize, len: usize| String::from_utf8_lossy(&bytes[from..from + len]).into_owned();
+        let text = |from: usize, len: usize| {
+            String::from_utf8_lossy(&bytes[from..from + len]).into_owned()
+        };
         entries.push(format!("{}={}", text(at + 4, key), text(at + 8 + key, value)));
         at += 8 + key + value;
     }
@@ -117,13 +123,23 @@ fn page(
 fn range_is_ordered_and_includes_writes_of_the_call() {
     let state = state_of(&[("a", "1"), ("b", "2"), ("ba", "3"), ("c", "4"), ("~", "5")]);
     let all = ["a=1", "b=2", "ba=3", "c=4", "~=5"];
-    let of = |entries: &[&str], next: u32| Ok((entries.iter().map(ToString::to_string).collect::<Vec<_>>(), next));
+    let of = |entries: &[&str], next: u32| {
+        Ok((entries.iter().map(ToString::to_string).collect::<Vec<_>>(), next))
+    };
     assert_eq!(page(&state, "", "", "", 1_000, 4_096), of(&all, 0));
     assert_eq!(page(&state, "", "b", "c", 1_000, 4_096), of(&["b=2", "ba=3"], 0));
     assert_eq!(page(&state, "", "c", "b", 1_000, 4_096), of(&[], 0));
-    assert_eq!(page(&state, "", "a", "", 2, 4_096), of(&["a=1", "b=2"], 11), "the next takes eleven bytes");
+    assert_eq!(
+        page(&state, "", "a", "", 2, 4_096),
+        of(&["a=1", "b=2"], 11),
+        "the next takes eleven bytes"
+    );
     assert_eq!(page(&state, "", "a", "", 5, 4_096), of(&all, 0));
-    assert_eq!(page(&state, "", "", "", 1_000, 8 + 10), of(&["a=1"], 10), "whole entries, as many as fit");
+    assert_eq!(
+        page(&state, "", "", "", 1_000, 8 + 10),
+        of(&["a=1"], 10),
+        "whole entries, as many as fit"
+    );
     assert_eq!(page(&state, "", "", "", 1_000, 8), of(&[], 10));
     assert_eq!(page(&state, "", "", "", 0, 4_096), of(&[], 10));
     assert_eq!(page(&state, "", "", "", 1_000, 7), Err(Stop::Failed("a".into())));
@@ -131,14 +147,20 @@ fn range_is_ordered_and_includes_writes_of_the_call() {
                   (call $put (i32.const 514) (i32.const 1) (i32.const 600) (i32.const 3))
                   (call $put (i32.const 515) (i32.const 1) (i32.const 600) (i32.const 3))
                   (call $delete (i32.const 515) (i32.const 1))";
-    assert_eq!(page(&state, before, "", "", 1_000, 4_096), of(&["b=2", "ba=3", "c=4", "m=own", "~=5"], 0));
+    assert_eq!(
+        page(&state, before, "", "", 1_000, 4_096),
+        of(&["b=2", "ba=3", "c=4", "m=own", "~=5"], 0)
+    );
     assert_eq!(page(&state, before, "", "", 1, 4_096), of(&["b=2"], 11));
 }
 
 #[test]
 fn range_reads_many_rows_and_charges_each_key() {
-    let many: Vec<(String, String)> = (0..300).map(|n| (format!("{n:03}"), format!("{n}"))).collect();
-    let state = state_of(&many.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect::<Vec<_>>());
+    let many: Vec<(String, String)> =
+        (0..300).map(|n| (format!("{n:03}"), format!("{n}"))).collect();
+    let state = state_of(
+        &many.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect::<Vec<_>>(),
+    );
     let (entries, next) = page(&state, "", "", "", 1_000, 32_000).unwrap();
     assert_eq!((entries.len(), next, entries[299].as_str()), (300, 0, "299=299"));
     let module = contract(
@@ -158,12 +180,14 @@ fn reads_cost_fuel_even_if_the_value_does_not_fit() {
     let (small, large) = ("v".to_owned(), "v".repeat(60_000));
     let fuel = |value: &str, call: &str| {
         let state = state_of(&[("a", value), ("b", value)]);
-        let module = function(&format!("(i32.store8 (i32.const 0) (i32.const 97)) (drop (call {call}))"));
+        let module =
+            function(&format!("(i32.store8 (i32.const 0) (i32.const 97)) (drop (call {call}))"));
         run_on(&engines()[0], &module, "f", &state, FUEL).fuel
     };
     for call in [
         "$get (i32.const 0) (i32.const 1) (i32.const 0) (i32.const 0)",
-        "$range (i32.const 0) (i32.const 1) (i32.const 0) (i32.const 0) (i32.const 0) (i32.const 0) (i32.const 8)",
+        "$range (i32.const 0) (i32.const 1) (i32.const 0) (i32.const 0) (i32.const 0) (i32.const \
+         0) (i32.const 8)",
     ] {
         assert_eq!(fuel(&large, call) - fuel(&small, call), 15_000, "{call}");
     }
@@ -173,7 +197,8 @@ fn reads_cost_fuel_even_if_the_value_does_not_fit() {
 fn invalid_arguments_stop_the_call_with_a_named_reason() {
     let put = |key: u32, key_len: u32, ptr: u32, len: u32| {
         stopped(&format!(
-            "(i32.store8 (i32.const 64) (i32.const 97)) (call $put (i32.const {key}) (i32.const {key_len}) (i32.const {ptr}) (i32.const {len}))"
+            "(i32.store8 (i32.const 64) (i32.const 97)) (call $put (i32.const {key}) (i32.const \
+             {key_len}) (i32.const {ptr}) (i32.const {len}))"
         ))
     };
     assert_eq!(put(64, 1, 0, 0), Stop::EmptyValue);
@@ -186,12 +211,14 @@ fn invalid_arguments_stop_the_call_with_a_named_reason() {
     assert_eq!(put(64, 1, 1, 65_536), Stop::OutOfBounds);
     let grow = "(drop (memory.grow (i32.const 1)))";
     let large = format!(
-        "{grow} (i32.store8 (i32.const 0) (i32.const 97)) (call $put (i32.const 0) (i32.const 1) (i32.const 0) (i32.const 65537))"
+        "{grow} (i32.store8 (i32.const 0) (i32.const 97)) (call $put (i32.const 0) (i32.const 1) \
+         (i32.const 0) (i32.const 65537))"
     );
     assert_eq!(stopped(&large), Stop::TooLong { what: "a value", limit: 65_536 });
     let emit = |name: &str, len: u32, data: u32| {
         stopped(&format!(
-            "(i64.store (i32.const 64) (i64.const {name})) (call $emit (i32.const 64) (i32.const {len}) (i32.const 64) (i32.const {data}))"
+            "(i64.store (i32.const 64) (i64.const {name})) (call $emit (i32.const 64) (i32.const \
+             {len}) (i32.const 64) (i32.const {data}))"
         ))
     };
     assert_eq!(emit("0x20", 1, 1), Stop::EventName, "a space");
@@ -213,8 +240,14 @@ fn invalid_arguments_stop_the_call_with_a_named_reason() {
         stopped("(call $output (i32.const 0) (i32.const 32769))"),
         Stop::TooLong { what: "a result", limit: 32_768 }
     );
-    assert_eq!(stopped("(call $fail (i32.const 64) (i32.const 3))"), Stop::Failed("\\u{0}\\u{0}\\u{0}".into()));
-    assert_eq!(stopped("(drop (call $record (i32.const 65505) (i32.const 0) (i32.const 0)))"), Stop::OutOfBounds);
+    assert_eq!(
+        stopped("(call $fail (i32.const 64) (i32.const 3))"),
+        Stop::Failed("\\u{0}\\u{0}\\u{0}".into())
+    );
+    assert_eq!(
+        stopped("(drop (call $record (i32.const 65505) (i32.const 0) (i32.const 0)))"),
+        Stop::OutOfBounds
+    );
     assert_eq!(stopped("(call $transaction (i32.const 65505))"), Stop::OutOfBounds);
 }
 
@@ -222,7 +255,8 @@ fn invalid_arguments_stop_the_call_with_a_named_reason() {
 fn limits_of_a_transaction_hold() {
     let looped = |n: u32, body: &str| {
         format!(
-            "(local.set $n (i32.const {n})) (loop {body} (br_if 0 (local.tee $n (i32.sub (local.get $n) (i32.const 1)))))"
+            "(local.set $n (i32.const {n})) (loop {body} (br_if 0 (local.tee $n (i32.sub \
+             (local.get $n) (i32.const 1)))))"
         )
     };
     let name = "(i32.store8 (i32.const 64) (i32.const 97))";
@@ -235,7 +269,9 @@ fn limits_of_a_transaction_hold() {
     let key = "(i32.store8 (i32.const 64) (i32.add (i32.const 97) (i32.rem_u (local.get $n) (i32.const 20))))
                (i32.store8 (i32.const 65) (i32.add (i32.const 97) (i32.rem_u (i32.div_u (local.get $n) (i32.const 20)) (i32.const 20))))
                (i32.store8 (i32.const 66) (i32.add (i32.const 97) (i32.div_u (local.get $n) (i32.const 400))))";
-    let put = |len: u32| format!("{key} (call $put (i32.const 64) (i32.const 3) (i32.const 64) (i32.const {len}))");
+    let put = |len: u32| {
+        format!("{key} (call $put (i32.const 64) (i32.const 3) (i32.const 64) (i32.const {len}))")
+    };
     let with = |n, len| run_with(&function(&looped(n, &put(len))), "f", 100_000_000);
     assert_eq!(with(1_000, 1).overlay.own.len(), 1_000);
     assert_eq!(with(1_001, 1).outcome, Err(Stop::TooMany { what: "keys written", limit: 1_000 }));
@@ -245,7 +281,8 @@ fn limits_of_a_transaction_hold() {
     assert!(with(15, 65_000).outcome.is_ok());
     let looks = looped(
         17,
-        "(i32.store8 (i32.const 64) (local.get $n)) (drop (call $record (i32.const 64) (i32.const 0) (i32.const 0)))",
+        "(i32.store8 (i32.const 64) (local.get $n)) (drop (call $record (i32.const 64) (i32.const \
+         0) (i32.const 0)))",
     );
     assert_eq!(stopped(&looks), Stop::TooMany { what: "looks at records", limit: 16 });
     let same = looped(17, "(drop (call $record (i32.const 64) (i32.const 0) (i32.const 0)))");
@@ -277,13 +314,17 @@ fn fuel_ends_endless_loops_and_limits_memory() {
             (if (i32.ne (memory.grow (i32.const 1)) (i32.const -1)) (then unreachable))))"#,
     );
     assert!(run_with(&bounded, "f", FUEL).outcome.is_ok());
-    let pages = crate::support::wat(r#"(module (memory (export "memory") 20) (func (export "f")))"#);
-    assert_eq!(run_with(&pages, "f", 79_999).outcome, Err(Stop::Memory { pages: 20, needed: 80_000 }));
+    let pages =
+        crate::support::wat(r#"(module (memory (export "memory") 20) (func (export "f")))"#);
+    assert_eq!(
+        run_with(&pages, "f", 79_999).outcome,
+        Err(Stop::Memory { pages: 20, needed: 80_000 })
+    );
     assert!(run_with(&pages, "f", 80_000).outcome.is_ok());
 }
 
-/// Memory and tables are reused for later calls, and must be as new. The test uses more than what stays in place, so it
-/// covers both cases.
+/// Memory and tables are reused for later calls, and must be as new. The test uses more than what
+/// stays in place, so it covers both cases.
 #[test]
 fn instance_is_fresh_for_each_call() {
     let module = contract(
@@ -323,7 +364,8 @@ fn instance_of_largest_accepted_module_can_run() {
 
 #[test]
 fn fuel_of_a_call_includes_the_data_of_the_module() {
-    let module = contract(&format!(r#"(data (i32.const 0) "{}") (func (export "f"))"#, "x".repeat(40_000)));
+    let module =
+        contract(&format!(r#"(data (i32.const 0) "{}") (func (export "f"))"#, "x".repeat(40_000)));
     let used = run(&module, "f").fuel;
     let bytes = module.len() as u64;
     assert!((40_000..40_500).contains(&(used - 2_000 - bytes / 16)), "{used}");
@@ -336,18 +378,27 @@ fn fuel_of_a_call_includes_the_data_of_the_module() {
 fn traps_have_the_same_text_and_fuel_on_all_engines() {
     for (body, words) in [
         ("(drop (i32.div_s (i32.const 1) (local.get $n)))", "integer division by zero"),
-        ("(drop (i32.div_s (i32.const 0x80000000) (i32.sub (local.get $n) (i32.const 1))))", "integer overflow"),
-        ("(drop (i32.trunc_f64_s (f64.div (f64.const 0) (f64.const 0))))", "conversion of what is no integer"),
+        (
+            "(drop (i32.div_s (i32.const 0x80000000) (i32.sub (local.get $n) (i32.const 1))))",
+            "integer overflow",
+        ),
+        (
+            "(drop (i32.trunc_f64_s (f64.div (f64.const 0) (f64.const 0))))",
+            "conversion of what is no integer",
+        ),
         ("(drop (i32.trunc_f64_s (f64.const 1e30)))", "integer overflow"),
         ("(drop (i32.load (i32.const 65533)))", "access outside of its memory"),
         ("(drop (i32.load offset=4294967295 (i32.const -1)))", "access outside of its memory"),
         ("(i64.store (i32.const -1) (i64.const 1))", "access outside of its memory"),
-        ("(memory.fill (i32.const 65535) (i32.const 0) (i32.const 2))", "access outside of its memory"),
+        (
+            "(memory.fill (i32.const 65535) (i32.const 0) (i32.const 2))",
+            "access outside of its memory",
+        ),
         ("unreachable", "unreachable code, as a panic reaches"),
     ] {
         // Instructions before and after the trap, which the optimiser may move.
-        let work =
-            "(local.set $m (i64.add (i64.load (i32.const 0)) (i64.const 5))) (i64.store (i32.const 8) (local.get $m))";
+        let work = "(local.set $m (i64.add (i64.load (i32.const 0)) (i64.const 5))) (i64.store \
+                    (i32.const 8) (local.get $m))";
         assert_eq!(stopped(&format!("{work} {body} {work}")), Stop::Trap(words), "{body}");
     }
     let indirect = |at: u32| {
@@ -365,7 +416,8 @@ fn traps_have_the_same_text_and_fuel_on_all_engines() {
 
 #[test]
 fn nan_has_only_one_form() {
-    // NaNs from a division, from a NaN with a payload, from conversions and from a minimum all have the same bits.
+    // NaNs from a division, from a NaN with a payload, from conversions and from a minimum all have
+    // the same bits.
     let nan = "(f64.div (f64.const 0) (f64.load (i32.const 512)))";
     let payload = "(f64.reinterpret_i64 (i64.const 0xfff4dead00000001))";
     for made in [
@@ -378,14 +430,16 @@ fn nan_has_only_one_form() {
         "(f64.sub (f64.const inf) (f64.const inf))".to_owned(),
         "(f64.nearest (f64.sqrt (f64.const -1)))".to_owned(),
     ] {
-        let test =
-            format!("(if (i64.ne (i64.reinterpret_f64 {made}) (i64.const 0x7ff8000000000000)) (then unreachable))");
+        let test = format!(
+            "(if (i64.ne (i64.reinterpret_f64 {made}) (i64.const 0x7ff8000000000000)) (then \
+             unreachable))"
+        );
         assert!(run(&function(&test), "f").outcome.is_ok(), "{made}");
     }
 }
 
-/// Calls a host function with these numbers. The memory is filled with one value, and the module then checks that
-/// nothing was written elsewhere.
+/// Calls a host function with these numbers. The memory is filled with one value, and the module
+/// then checks that nothing was written elsewhere.
 fn hostile(which: usize, numbers: [u32; 7]) -> Vec<u8> {
     let [a, b, c, d, e, f, g] = numbers.map(|number| format!("(i32.const {})", number as i32));
     // The call, and the range of memory that it may change.
@@ -437,7 +491,10 @@ proptest! {
         prop_assert_eq!(&one.outcome, &other.outcome);
         prop_assert_eq!(one.fuel, other.fuel);
         // The module itself traps if the host wrote outside of the range.
-        let harmless = !matches!(one.outcome, Err(Stop::Trap(_) | Stop::Unreadable(_) | Stop::TooDeep { .. }));
+        let harmless = !matches!(
+            one.outcome,
+            Err(Stop::Trap(_) | Stop::Unreadable(_) | Stop::TooDeep { .. })
+        );
         prop_assert!(harmless, "{:?}", one.outcome);
     }
 }
@@ -448,7 +505,8 @@ fn record_returns_none_for_an_unknown_transaction() {
     let id = Hash::from_bytes([9; 32]);
     assert_eq!(MemoryState::default().1.get(&id), None);
     let module = function(
-        "(if (i32.ne (call $record (i32.const 0) (i32.const 64) (i32.const 100)) (i32.const -1)) (then unreachable))",
+        "(if (i32.ne (call $record (i32.const 0) (i32.const 64) (i32.const 100)) (i32.const -1)) \
+         (then unreachable))",
     );
     assert!(run(&module, "f").outcome.is_ok());
 }

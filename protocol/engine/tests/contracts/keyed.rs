@@ -1,7 +1,10 @@
 //! Contracts read records by their keys, from version 3 of the rules on.
 
 use minidlt_protocol::{
-    contract::{At, ContractQuery, FUEL_PER_KEYED_RECORD, FUEL_PER_RECORD_BYTE, Invoke, Mode, SharedReader, ask},
+    contract::{
+        At, ContractQuery, FUEL_PER_KEYED_RECORD, FUEL_PER_RECORD_BYTE, Invoke, Mode, SharedReader,
+        ask,
+    },
     genesis::{Genesis, TypeDefinition},
     keyed::Edit,
     registry::{KeyRules, Policy, Role},
@@ -28,15 +31,22 @@ const READS: [(&str, [&str; 3]); 10] = [
     ("no_key", ["lot", "", "Org01"]),
     ("no_owner", ["lot", "L-1", "@"]),
     ("no_text", ["lot", r"\ff", "Org01"]),
-    ("too_long", ["lot", "L-1", "0123456789012345678901234567890123456789012345678901234567890123456789"]),
+    (
+        "too_long",
+        ["lot", "L-1", "0123456789012345678901234567890123456789012345678901234567890123456789"],
+    ),
 ];
 
-/// Each function first asks for the length, and then for the text, which it returns. It returns nothing for -1.
+/// Each function first asks for the length, and then for the text, which it returns. It returns
+/// nothing for -1.
 pub fn module(import: &str, reads: &[(&str, [&str; 3])]) -> Vec<u8> {
     let function = |(at, (function, texts)): (usize, (&str, [&str; 3]))| {
         let places = [0, 1, 2].map(|part| (at * 300 + part * 100, texts[part]));
-        let data = places.map(|(place, text)| format!(r#"(data (i32.const {place}) "{text}")"#)).concat();
-        let name = places.map(|(place, text)| format!("(i32.const {place}) (i32.const {})", text.len())).concat();
+        let data =
+            places.map(|(place, text)| format!(r#"(data (i32.const {place}) "{text}")"#)).concat();
+        let name = places
+            .map(|(place, text)| format!("(i32.const {place}) (i32.const {})", text.len()))
+            .concat();
         format!(
             r#"{data} (func (export "{function}") (local $n i32)
             (local.set $n (call $read {name} (i32.const 0) (i32.const 0)))
@@ -74,10 +84,18 @@ fn world() -> World {
             tally: false,
         }
     };
-    let shipment = KeyRules { common: true, references: [("lot".into(), name("lot"))].into(), ..KeyRules::default() };
-    let record_types = [(name("lot"), of(KeyRules::default())), (name("shipment"), of(shipment))].into();
-    let mut world =
-        World::of(Network::of(Genesis { rules: RulesVersion::THIRD, record_types, ..genesis(ConsensusMode::Bft) }));
+    let shipment = KeyRules {
+        common: true,
+        references: [("lot".into(), name("lot"))].into(),
+        ..KeyRules::default()
+    };
+    let record_types =
+        [(name("lot"), of(KeyRules::default())), (name("shipment"), of(shipment))].into();
+    let mut world = World::of(Network::of(Genesis {
+        rules: RulesVersion::THIRD,
+        record_types,
+        ..genesis(ConsensusMode::Bft)
+    }));
     let deploy = deploy(&mut world);
     assert_eq!(world.commit(&[deploy]), [ExecutionResult::Ok]);
     world
@@ -85,7 +103,8 @@ fn world() -> World {
 
 /// Makes the lot `L-1` go from one weight to another. The weight is its revision.
 fn lot(world: &mut World, before: Option<u64>, kg: Option<u64>) -> SignedTransaction {
-    let [old, content] = [before, kg].map(|kg| kg.map(|kg| Content::from_json(&json!({"id": "L-1", "kg": kg}))));
+    let [old, content] =
+        [before, kg].map(|kg| kg.map(|kg| Content::from_json(&json!({"id": "L-1", "kg": kg}))));
     let edit = Edit {
         record_type: name("lot"),
         owner: None,
@@ -104,7 +123,8 @@ pub fn read(world: &mut World, function: &str) -> SignedTransaction {
 
 /// The revision, the weight and whether it is cancelled. Null if there is no record.
 fn summary(text: &str) -> Value {
-    let of = |record: Value| json!([record["revision"], record["content"]["kg"], record["cancelled"]]);
+    let of =
+        |record: Value| json!([record["revision"], record["content"]["kg"], record["cancelled"]]);
     serde_json::from_str(text).map_or(Value::Null, of)
 }
 
@@ -123,12 +143,20 @@ fn call_sees_earlier_transactions_of_its_block_and_a_query_the_record_as_it_was(
     assert_eq!(json!(seen), json!(stages.windows(2).collect::<Vec<_>>()));
 
     let reader: SharedReader = world.ledger.state.clone();
-    let invoke = Invoke { contract: name("reader"), function: name("lot"), arguments: None, fuel: FUEL, needs: None };
+    let invoke = Invoke {
+        contract: name("reader"),
+        function: name("lot"),
+        arguments: None,
+        fuel: FUEL,
+        needs: None,
+    };
     let mode = Mode::Query { now: Timestamp::from_millis(9_000_000_000_000) };
-    let question = ContractQuery { invoke: &invoke.try_into().unwrap(), signers: &[identity(TRADER.0)], mode };
+    let question =
+        ContractQuery { invoke: &invoke.try_into().unwrap(), signers: &[identity(TRADER.0)], mode };
     for (head, stage) in heads.iter().zip(stages) {
         let at = At { height: head.height, created: head.created, version: head.state_version };
-        let answer = ask(&world.ledger.engine, &reader, &world.ledger.registry, at, &question).unwrap();
+        let answer =
+            ask(&world.ledger.engine, &reader, &world.ledger.registry, at, &question).unwrap();
         assert_eq!(summary(&answer.outcome.unwrap().result), stage, "after block {}", head.height);
     }
 }
@@ -136,8 +164,10 @@ fn call_sees_earlier_transactions_of_its_block_and_a_query_the_record_as_it_was(
 #[test]
 fn record_is_found_by_its_whole_name_and_is_paid_for_once() {
     let mut world = world();
-    let content = Content::from_json(&json!({"id": "S-1", "lot": "L-1", "by": {"z": 1.5, "aa": null}}));
-    let shipment = world.sign(BROKER, Operation::Revise(vec![Edit::create(name("shipment"), content.clone())]));
+    let content =
+        Content::from_json(&json!({"id": "S-1", "lot": "L-1", "by": {"z": 1.5, "aa": null}}));
+    let shipment = world
+        .sign(BROKER, Operation::Revise(vec![Edit::create(name("shipment"), content.clone())]));
     let block = [lot(&mut world, None, Some(1)), shipment.clone()];
     world.commit(&block);
     let block = READS.map(|(function, _)| read(&mut world, function));
@@ -163,7 +193,10 @@ fn record_is_found_by_its_whole_name_and_is_paid_for_once() {
     let (missing, found) = (returned(of("with_owner")).fuel, returned(of("shipment")).fuel);
     let bytes = (content.as_bytes().len() + expected.len()) as u64;
     assert!((FUEL_PER_KEYED_RECORD..2 * FUEL_PER_KEYED_RECORD).contains(&missing), "{missing}");
-    assert!((1_000..2_000).contains(&(found - missing - bytes * FUEL_PER_RECORD_BYTE)), "{missing} {found}");
+    assert!(
+        (1_000..2_000).contains(&(found - missing - bytes * FUEL_PER_RECORD_BYTE)),
+        "{missing} {found}"
+    );
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! The life of a contract: deploy, approve, update, disable and enable. Tests who may do it, what is on the ledger, and
-//! what can be called.
+//! The life of a contract: deploy, approve, update, disable and enable. Tests who may do it, what
+//! is on the ledger, and what can be called.
 
 use minidlt_protocol::{
     contract::{ContractChange, ContractStatus, Deploy, ModuleBytes},
@@ -50,7 +50,10 @@ fn deployed_contract_is_active_if_signers_meet_its_policy() {
     assert!(world.admit(&deploy).is_ok());
     assert_eq!(world.commit(&[deploy]), [ExecutionResult::Ok]);
     let entry = &world.ledger.registry.contracts[&name("counter")];
-    assert_eq!((entry.standing, entry.revision, &entry.author), (ContractStatus::Active, 0, &identity(ADMIN.0)));
+    assert_eq!(
+        (entry.standing, entry.revision, &entry.author),
+        (ContractStatus::Active, 0, &identity(ADMIN.0))
+    );
     assert_eq!(entry.module.hash, ModuleBytes::from(counter()).hash());
     let module = state::value(
         &world.ledger.state,
@@ -69,7 +72,9 @@ fn deployed_contract_is_active_if_signers_meet_its_policy() {
     assert!(world.admit(&call).is_ok());
     let outcomes = world.commit(&[call]);
     assert_eq!(returned(&outcomes[0]).result, "1");
-    let read = state::registry(&world.ledger.state, world.ledger.head.state_version, ConsensusMode::Bft).unwrap();
+    let read =
+        state::registry(&world.ledger.state, world.ledger.head.state_version, ConsensusMode::Bft)
+            .unwrap();
     assert_eq!(read, *world.ledger.registry, "a node that starts reads the same");
 }
 
@@ -82,7 +87,10 @@ fn proposed_contract_cannot_be_called_before_approval() {
     assert_eq!(standing(&world, "counter"), ContractStatus::Proposed);
     let call = world.invoke(TRADER, "counter", "count", json!("k"));
     let refusal = world.admit(&call).unwrap_err();
-    assert_eq!(refusal.to_string(), "contract 'counter' is proposed: it cannot be called until it is approved");
+    assert_eq!(
+        refusal.to_string(),
+        "contract 'counter' is proposed: it cannot be called until it is approved"
+    );
     let alone = world.approve(ADMIN, "counter");
     assert!(world.admit(&alone).unwrap_err().is_lack_of_endorsements());
     let disable = world.disable(ADMIN, "counter");
@@ -104,7 +112,8 @@ fn contract_name_is_given_once_but_a_proposal_can_be_replaced() {
     assert_eq!(outcomes[..3], [ExecutionResult::Ok, ExecutionResult::Ok, ExecutionResult::Ok]);
     assert_eq!(
         reason(&outcomes[3]),
-        "contract 'other' is there already; a name is given once, an update makes another version of it"
+        "contract 'other' is there already; a name is given once, an update makes another version \
+         of it"
     );
     let entry = &world.ledger.registry.contracts[&name("counter")];
     assert_eq!((entry.revision, entry.module.hash), (0, ModuleBytes::from(second("")).hash()));
@@ -117,7 +126,11 @@ fn contract_name_is_given_once_but_a_proposal_can_be_replaced() {
         in_force: false,
     };
     let elsewhere = world.change(ADMINS[1], ContractChange::Deploy(elsewhere));
-    assert_eq!(world.admit(&elsewhere).unwrap_err().kind(), "already-there", "by another organisation");
+    assert_eq!(
+        world.admit(&elsewhere).unwrap_err().kind(),
+        "already-there",
+        "by another organisation"
+    );
 }
 
 #[test]
@@ -164,11 +177,17 @@ fn migration_and_update_succeed_or_fail_together() {
     assert_eq!(world.admit(&without).unwrap_err().kind(), "no-migration");
     let broken = world.migrate(ADMIN, "counter", 0, &second("unreachable"));
     let outcomes = world.commit(&[broken]);
-    assert!(reason(&outcomes[0]).starts_with("contract 'counter': it trapped: unreachable code"), "{outcomes:?}");
+    assert!(
+        reason(&outcomes[0]).starts_with("contract 'counter': it trapped: unreachable code"),
+        "{outcomes:?}"
+    );
     assert_eq!(world.state("counter"), [("1".into(), "1".into())].into());
     assert_eq!(world.ledger.registry.contracts[&name("counter")].revision, 0);
     let hash = ModuleBytes::from(second("unreachable")).hash();
-    assert!(world.value(&format!("module/{hash}")).is_none(), "what was brought for nothing does not stay");
+    assert!(
+        world.value(&format!("module/{hash}")).is_none(),
+        "what was brought for nothing does not stay"
+    );
     // The migration of a proposed update runs only when it is approved.
     let proposed = world.migrate(ADMINS[1], "counter", 0, &second(""));
     assert_eq!(world.commit(&[proposed]), [ExecutionResult::Ok]);
@@ -189,11 +208,14 @@ fn disabled_contract_cannot_be_called_until_it_is_enabled() {
     let mut call = world.invoke(TRADER, "counter", "count", json!("k"));
     world.network.endorse(&mut call, ADMIN.0, ADMIN.1);
     let disable = world.disable(ADMIN, "counter");
-    // The call comes after `disable` in the same block. Its policy was met in the state before the block, but the
-    // contract is disabled now.
+    // The call comes after `disable` in the same block. Its policy was met in the state before the
+    // block, but the contract is disabled now.
     let outcomes = world.commit(&[disable, call.clone()]);
     assert_eq!(outcomes[0], ExecutionResult::Ok);
-    assert_eq!(reason(&outcomes[1]), "contract 'counter' is disabled: it cannot be called until it is enabled");
+    assert_eq!(
+        reason(&outcomes[1]),
+        "contract 'counter' is disabled: it cannot be called until it is enabled"
+    );
     assert_eq!(world.admit(&call).unwrap_err().kind(), "contract-not-active");
     let again = world.disable(ADMIN, "counter");
     assert_eq!(world.admit(&again).unwrap_err().kind(), "no-change");
@@ -226,7 +248,10 @@ fn roles_are_needed_to_deploy_and_to_call() {
     world.commit(&[made]);
     let call = world.invoke(TRADER, "counter", "count", json!("k"));
     let refusal = world.admit(&call).unwrap_err();
-    assert_eq!(refusal.to_string(), "trader@Org01 may not invoke contract 'counter'; missing: role contractinvoker");
+    assert_eq!(
+        refusal.to_string(),
+        "trader@Org01 may not invoke contract 'counter'; missing: role contractinvoker"
+    );
     assert!(!refusal.is_lack_of_endorsements(), "no endorsement makes up for that");
     let change = ChangeUser {
         user: identity(TRADER.0),
@@ -240,7 +265,10 @@ fn roles_are_needed_to_deploy_and_to_call() {
     world.commit(&[change]);
     assert!(world.admit(&call).is_ok());
     let function = world.invoke(TRADER, "counter", "other", json!("k"));
-    assert_eq!(world.admit(&function).unwrap_err().to_string(), "contract 'counter' has no function 'other'");
+    assert_eq!(
+        world.admit(&function).unwrap_err().to_string(),
+        "contract 'counter' has no function 'other'"
+    );
     let unknown = world.invoke(TRADER, "nothing", "count", json!("k"));
     assert_eq!(world.admit(&unknown).unwrap_err().kind(), "unknown-contract");
     // The author is suspended earlier in the same block.
@@ -274,7 +302,8 @@ fn contracts_of_one_organisation_are_limited() {
     let mut world = World::new();
     let module = contract(r#"(func (export "f"))"#);
     for block in 0..8 {
-        let deploys: Vec<_> = (0..8).map(|n| world.deploy(&format!("c{block}-{n}"), &module, both())).collect();
+        let deploys: Vec<_> =
+            (0..8).map(|n| world.deploy(&format!("c{block}-{n}"), &module, both())).collect();
         assert!(world.commit(&deploys).iter().all(|outcome| *outcome == ExecutionResult::Ok));
     }
     let one_more = world.deploy("more", &module, both());

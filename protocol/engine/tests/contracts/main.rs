@@ -1,5 +1,5 @@
-//! Tests of contracts: which modules are accepted, what each function of the host interface does with any input, what
-//! stops a call, and that results do not depend on the settings of the engine.
+//! Tests of contracts: which modules are accepted, what each function of the host interface does
+//! with any input, what stops a call, and that results do not depend on the settings of the engine.
 
 #[path = "../../../tests/common/mod.rs"]
 mod common;

@@ -46,16 +46,24 @@ fn features_that_rust_uses_by_default_are_accepted() {
         (func (export "_private"))
         (func (export "migrate"))
         (export "__heap_base" (global $sp)))"#));
-    let functions: Vec<String> = accepted.unwrap().functions.iter().map(ToString::to_string).collect();
+    let functions: Vec<String> =
+        accepted.unwrap().functions.iter().map(ToString::to_string).collect();
     assert_eq!(functions, ["f", "migrate"], "of no parameters and results, and with a name");
 }
 
 #[test]
 fn imports_other_than_the_host_interface_are_refused() {
-    let import = |module: &str, name: &str| ModuleRefused::Import { module: module.into(), name: name.into() };
+    let import = |module: &str, name: &str| ModuleRefused::Import {
+        module: module.into(),
+        name: name.into(),
+    };
     for (text, module, name) in [
         (r#"(import "env" "abort" (func (param i32 i32 i32 i32)))"#, "env", "abort"),
-        (r#"(import "wasi_snapshot_preview1" "fd_write" (func))"#, "wasi_snapshot_preview1", "fd_write"),
+        (
+            r#"(import "wasi_snapshot_preview1" "fd_write" (func))"#,
+            "wasi_snapshot_preview1",
+            "fd_write",
+        ),
         (r#"(import "minidlt_v2" "height" (func (result i64)))"#, "minidlt_v2", "height"),
         (r#"(import "minidlt_v1" "random" (func (result i64)))"#, "minidlt_v1", "random"),
         (r#"(import "minidlt_v1" "height" (func (result i32)))"#, "minidlt_v1", "height"),
@@ -65,21 +73,27 @@ fn imports_other_than_the_host_interface_are_refused() {
     ] {
         assert_eq!(refused(&with(text)), import(module, name));
     }
-    let memory =
-        r#"(module (import "minidlt_v1" "memory" (memory 1)) (export "memory" (memory 0)) (func (export "f")))"#;
+    let memory = r#"(module (import "minidlt_v1" "memory" (memory 1)) (export "memory" (memory 0)) (func (export "f")))"#;
     assert_eq!(refused(memory), import("minidlt_v1", "memory"));
     let many = r#"(import "minidlt_v1" "height" (func (result i64)))"#.repeat(65);
-    assert_eq!(refused(&with(&many)), ModuleRefused::TooMany { what: "imports", count: 65, limit: 64 });
+    assert_eq!(
+        refused(&with(&many)),
+        ModuleRefused::TooMany { what: "imports", count: 65, limit: 64 }
+    );
 }
 
 #[test]
 fn module_needs_memory_and_a_callable_function_but_no_start() {
     assert_eq!(refused(r#"(module (func (export "f")))"#), ModuleRefused::NoMemory);
-    assert_eq!(refused(r#"(module (memory (export "mem") 1) (func (export "f")))"#), ModuleRefused::NoMemory);
+    assert_eq!(
+        refused(r#"(module (memory (export "mem") 1) (func (export "f")))"#),
+        ModuleRefused::NoMemory
+    );
     let nothing = r#"(module (memory (export "memory") 1) (func (export "f") (param i32)))"#;
     assert_eq!(refused(nothing), ModuleRefused::NothingToCall);
     assert_eq!(refused(&with("(func $s) (start $s)")), ModuleRefused::Start);
-    let reserved = with(r#"(global $g (mut i32) (i32.const 0)) (export "minidlt_depth" (global $g))"#);
+    let reserved =
+        with(r#"(global $g (mut i32) (i32.const 0)) (export "minidlt_depth" (global $g))"#);
     assert_eq!(refused(&reserved), ModuleRefused::Reserved("minidlt_depth".into()));
 }
 
@@ -96,9 +110,15 @@ fn features_that_contracts_may_not_use_are_refused() {
         "(func (drop (i64.add128 (i64.const 1) (i64.const 1) (i64.const 1) (i64.const 1))) drop)",
     ] {
         let found = refused(&with(text));
-        assert!(matches!(found, ModuleRefused::Invalid(_) | ModuleRefused::Feature(_)), "{text}: {found}");
+        assert!(
+            matches!(found, ModuleRefused::Invalid(_) | ModuleRefused::Feature(_)),
+            "{text}: {found}"
+        );
     }
-    assert_eq!(refused(&with("(memory 1)")), ModuleRefused::TooMany { what: "memories", count: 2, limit: 1 });
+    assert_eq!(
+        refused(&with("(memory 1)")),
+        ModuleRefused::TooMany { what: "memories", count: 2, limit: 1 }
+    );
     let shared = r#"(module (memory (export "memory") 1 2 shared) (func (export "f")))"#;
     assert!(matches!(refused(shared), ModuleRefused::Invalid(_)));
     let long = r#"(module (memory (export "memory") i64 1) (func (export "f")))"#;
@@ -147,7 +167,8 @@ fn limits_of_a_module_hold() {
     assert_eq!(too_many(&many("(func)", 10_000)), ("functions", 10_001, 10_000));
     assert_eq!(too_many(&many("(global i32 (i32.const 0))", 1_001)), ("globals", 1_001, 1_000));
     assert_eq!(too_many(&many("(data \"\")", 2_001)), ("data and element segments", 2_001, 2_000));
-    let types: String = (0..2_001).map(|n| format!("(type (func (param {})))", "i32 ".repeat(n % 30))).collect();
+    let types: String =
+        (0..2_001).map(|n| format!("(type (func (param {})))", "i32 ".repeat(n % 30))).collect();
     assert_eq!(too_many(&with(&types)).0, "types");
     assert_eq!(too_many(&with("(table 10001 funcref)")), ("elements of a table", 10_001, 10_000));
     assert_eq!(too_many(&with("(table 1 funcref) (table 1 funcref)")), ("tables", 2, 1));
@@ -163,7 +184,10 @@ fn limits_of_a_module_hold() {
     assert_eq!(too_many(&with(&body)).0, "bytes of one function's code");
     let operands = format!("(func {} {})", "i32.const 1 ".repeat(10_001), "drop ".repeat(10_001));
     assert_eq!(too_many(&with(&operands)), ("operands of a function at once", 10_001, 10_000));
-    let targets = format!("(func (block (br_table {} (i32.const 0))))", "0 ".repeat(MAX_BRANCHES as usize + 2));
+    let targets = format!(
+        "(func (block (br_table {} (i32.const 0))))",
+        "0 ".repeat(MAX_BRANCHES as usize + 2)
+    );
     assert_eq!(too_many(&with(&targets)), ("targets of one br_table", 10_001, 10_000));
     let frame = format!("(func (drop (i32.const 0) {}))", "i32.eqz ".repeat(40_000));
     assert_eq!(too_many(&with(&frame)).0, "bytes of one function's frame");
@@ -180,8 +204,11 @@ fn segments_must_lie_within_initial_memory_and_table() {
     assert!(accept(&wat(&table("(elem (i32.const 8) $g $g)"))).is_ok());
     assert_eq!(refused(&table("(elem (i32.const 9) $g $g)")), ModuleRefused::Segment("table"));
     assert_eq!(refused(&table("(elem (i32.const -1) $g $g)")), ModuleRefused::Segment("table"));
-    // Passive and declared segments, and those with expressions, would become code that runs at every call.
-    for of in ["(elem func $g)", "(elem declare func $g)", "(elem (i32.const 0) funcref (ref.func $g))"] {
+    // Passive and declared segments, and those with expressions, would become code that runs at
+    // every call.
+    for of in
+        ["(elem func $g)", "(elem declare func $g)", "(elem (i32.const 0) funcref (ref.func $g))"]
+    {
         assert!(matches!(refused(&table(of)), ModuleRefused::Feature(_)), "{of}");
     }
     let again = format!("(elem (i32.const 0) {})", "$g ".repeat(10)).repeat(1_001);
@@ -190,7 +217,10 @@ fn segments_must_lie_within_initial_memory_and_table() {
         ModuleRefused::TooMany { what: "elements of all segments", count: 10_010, limit: 10_000 }
     );
     assert!(accept(&wat(&with(r#"(data (i32.const 65534) "ab")"#))).is_ok());
-    assert_eq!(refused(&with(r#"(data (i32.const 65535) "ab")"#)), ModuleRefused::Segment("memory"));
+    assert_eq!(
+        refused(&with(r#"(data (i32.const 65535) "ab")"#)),
+        ModuleRefused::Segment("memory")
+    );
 }
 
 #[test]
@@ -209,14 +239,18 @@ fn code_that_takes_too_long_to_compile_is_refused() {
     let dispatch = format!("{open} i32.const 0 br_table {targets} end {set} {close} {read}");
     assert!(is_dear(&with(&format!("(func {locals} {dispatch})"))));
     let of = "i64 ".repeat(16);
-    let types = format!("(type $r (func (param {of}) (result {of}))) (func $g (result {of}) unreachable)");
+    let types =
+        format!("(type $r (func (param {of}) (result {of}))) (func $g (result {of}) unreachable)");
     let blocks = "block (type $r) end ".repeat(15_000);
     assert!(is_dear(&with(&format!("{types} (func call $g {blocks} {})", "drop ".repeat(16)))));
 }
 
 #[test]
 fn oversized_module_is_refused_before_it_is_parsed() {
-    assert_eq!(accept(&vec![0; MAX_MODULE_BYTES + 1]), Err(ModuleRefused::Oversized { size: MAX_MODULE_BYTES + 1 }));
+    assert_eq!(
+        accept(&vec![0; MAX_MODULE_BYTES + 1]),
+        Err(ModuleRefused::Oversized { size: MAX_MODULE_BYTES + 1 })
+    );
     let mut world = World::new();
     // 64 MiB is more than any transaction may have.
     let signed = world.deploy("large", &vec![0; 64 << 20], admin_of("Org01"));
@@ -236,8 +270,11 @@ fn bad_module_is_refused_on_arrival_and_in_blocks() {
     assert_eq!(refusal.kind(), "bad-module");
     assert_eq!(
         refusal.to_string(),
-        "the module: it imports env.abort; contracts import functions of minidlt_v1 alone, with its parameters"
+        "the module: it imports env.abort; contracts import functions of minidlt_v1 alone, with \
+         its parameters"
     );
-    let parsed = minidlt_protocol::transaction::Transaction::parse((&signed).into(), &world.network.id).unwrap();
+    let parsed =
+        minidlt_protocol::transaction::Transaction::parse((&signed).into(), &world.network.id)
+            .unwrap();
     assert_eq!(parsed.check_rules(&world.ledger.registry).unwrap_err(), refusal);
 }

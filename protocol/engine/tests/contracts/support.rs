@@ -8,13 +8,15 @@ use std::{collections::BTreeMap, sync::Arc};
 use minidlt_protocol::{
     block::SharedTransaction,
     contract::{
-        Call, CallResult, Context, ContractChange, Deploy, Disable, Effort, Enable, Engine, Invoke, ModuleBytes,
-        Overlay, PendingProposal, Update,
+        Call, CallResult, Context, ContractChange, Deploy, Disable, Effort, Enable, Engine, Invoke,
+        ModuleBytes, Overlay, PendingProposal, Update,
     },
     keyed::Moment,
     registry::{EntryKey, Explanation, Policy, Role},
     state::{self, ExecutionResult},
-    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    transaction::{
+        Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+    },
     types::{Hash, Height},
 };
 
@@ -66,12 +68,20 @@ pub fn context(input: &str) -> Context {
 }
 
 /// Runs a function on this state.
-pub fn run_on(engine: &Engine, module: &[u8], function: &str, state: &Arc<MemoryState>, fuel: u64) -> CallResult {
+pub fn run_on(
+    engine: &Engine,
+    module: &[u8],
+    function: &str,
+    state: &Arc<MemoryState>,
+    fuel: u64,
+) -> CallResult {
     let hash = ModuleBytes::from(module.to_vec()).hash();
     let compiled = engine.get(&hash, || Ok(Some(module.to_vec()))).expect("it compiles");
     let overlay = Overlay::new(state.clone(), 0);
     let (contract, function) = (name("sample"), name(function));
-    engine.run(&compiled, Call { contract, function, context: context("[1,2]"), fuel, overlay }).expect("it runs")
+    engine
+        .run(&compiled, Call { contract, function, context: context("[1,2]"), fuel, overlay })
+        .expect("it runs")
 }
 
 /// Runs a function on an empty state, with both engines. Their results must be the same.
@@ -83,14 +93,20 @@ pub fn run_with(module: &[u8], function: &str, fuel: u64) -> CallResult {
     let state = Arc::new(MemoryState::default());
     let [one, other] = engines().map(|engine| run_on(&engine, module, function, &state, fuel));
     assert_eq!(one.outcome, other.outcome, "{function}");
-    assert_eq!((one.fuel, &one.overlay.own), (other.fuel, &other.overlay.own), "{function}: {:?}", one.outcome);
+    assert_eq!(
+        (one.fuel, &one.overlay.own),
+        (other.fuel, &other.overlay.own),
+        "{function}: {:?}",
+        one.outcome
+    );
     one
 }
 
 /// A state that holds these keys of the contract `sample`.
 pub fn state_of(entries: &[(&str, &str)]) -> Arc<MemoryState> {
-    let writes =
-        entries.iter().map(|(key, value)| (format!("state/sample/{key}").into(), Some(value.as_bytes().to_vec())));
+    let writes = entries.iter().map(|(key, value)| {
+        (format!("state/sample/{key}").into(), Some(value.as_bytes().to_vec()))
+    });
     let mut state = MemoryState::default();
     state.apply(state::update(&state::Empty, 0, &writes.collect()).expect("it can be written"));
     Arc::new(state)
@@ -148,7 +164,10 @@ impl World {
             version: name("1"),
             module: module.to_vec().into(),
             policy,
-            invokers: Some(Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() }),
+            invokers: Some(Policy::Leaf {
+                organisation: name("Org01"),
+                role: Role::Submitter.into(),
+            }),
             in_force: false,
         };
         self.change(ADMIN, ContractChange::Deploy(deploy))
@@ -158,7 +177,9 @@ impl World {
     pub fn pending(&self, called: &str) -> PendingProposal {
         let name = name(called);
         PendingProposal {
-            proposal: self.ledger.registry.contracts[&name].proposal.expect("something is proposed"),
+            proposal: self.ledger.registry.contracts[&name]
+                .proposal
+                .expect("something is proposed"),
             name,
         }
     }
@@ -168,12 +189,24 @@ impl World {
         self.change(author, ContractChange::Approve(pending))
     }
 
-    pub fn update(&mut self, author: (&str, u8), called: &str, revision: u64, module: &[u8]) -> SignedTransaction {
+    pub fn update(
+        &mut self,
+        author: (&str, u8),
+        called: &str,
+        revision: u64,
+        module: &[u8],
+    ) -> SignedTransaction {
         self.updated(author, called, revision, module, false)
     }
 
     /// An update that runs the function `migrate`.
-    pub fn migrate(&mut self, author: (&str, u8), called: &str, revision: u64, module: &[u8]) -> SignedTransaction {
+    pub fn migrate(
+        &mut self,
+        author: (&str, u8),
+        called: &str,
+        revision: u64,
+        module: &[u8],
+    ) -> SignedTransaction {
         self.updated(author, called, revision, module, true)
     }
 
@@ -243,7 +276,8 @@ impl World {
 
     /// Commits a block with these transactions, and returns their execution results.
     pub fn commit(&mut self, signed: &[SignedTransaction]) -> Vec<ExecutionResult> {
-        let verified = |one| Arc::new(self.parsed(one).verify(&self.ledger.registry).expect("verifies"));
+        let verified =
+            |one| Arc::new(self.parsed(one).verify(&self.ledger.registry).expect("verifies"));
         let all: Vec<SharedTransaction> = signed.iter().map(verified).collect();
         let block = self.network.certified(&self.ledger.head, &all, &[0, 1, 2, 3]);
         self.blocks.push(block.clone());
@@ -255,13 +289,18 @@ impl World {
     pub fn value(&self, key: &str) -> Option<String> {
         let (state, version) = (&self.ledger.state, self.ledger.head.state_version);
         let value = state::value(state, version, key.as_bytes()).expect("it can be read");
-        assert_eq!(value, state::value(state, version, key.as_bytes()).expect("it can be read"), "both tables");
+        assert_eq!(
+            value,
+            state::value(state, version, key.as_bytes()).expect("it can be read"),
+            "both tables"
+        );
         value.map(|value| String::from_utf8_lossy(&value).into_owned())
     }
 
     /// All keys of a contract, with their values.
     pub fn state(&self, called: &str) -> BTreeMap<String, String> {
-        let all = state::entries(&self.ledger.state, self.ledger.head.state_version).expect("it can be read");
+        let all = state::entries(&self.ledger.state, self.ledger.head.state_version)
+            .expect("it can be read");
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
         let prefix = format!("state/{called}/");
         let own = |(key, value)| Some((text(key).strip_prefix(&prefix)?.to_owned(), text(value)));

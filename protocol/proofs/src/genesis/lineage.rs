@@ -1,7 +1,7 @@
 //! The networks that one chain has been: the one that founded it, and one more for each recovery.
 //!
-//! Heights and links go on across a recovery. The network's id does not, and the hash of a header, the id of a
-//! transaction and every signature cover the id of their own time.
+//! Heights and links go on across a recovery. The network's id does not, and the hash of a header,
+//! the id of a transaction and every signature cover the id of their own time.
 
 use std::{iter, sync::Arc};
 
@@ -70,12 +70,16 @@ impl Lineage {
 
     /// The id under which a block was made. At height 0, this is the block's hash.
     pub fn network_at(&self, height: Height) -> Hash {
-        self.recoveries.iter().find(|next| height <= next.height).map_or(self.network, |next| next.before)
+        self.recoveries
+            .iter()
+            .find(|next| height <= next.height)
+            .map_or(self.network, |next| next.before)
     }
 
     /// Whether the chain has had this id.
     pub fn has_been(&self, network: &Hash) -> bool {
-        self.network == *network || self.recoveries.iter().any(|recovery| recovery.before == *network)
+        self.network == *network
+            || self.recoveries.iter().any(|recovery| recovery.before == *network)
     }
 
     /// The oldest first.
@@ -100,24 +104,33 @@ impl Lineage {
 
     /// The genesis of the next block, if the network was recovered after this one.
     pub fn successor_after(&self, height: Height) -> Option<&Genesis> {
-        self.recoveries.iter().any(|recovery| recovery.height == height).then(|| self.genesis.at(height.next()))
+        self.recoveries
+            .iter()
+            .any(|recovery| recovery.height == height)
+            .then(|| self.genesis.at(height.next()))
     }
 
-    /// Whether the chain went on from another block at this height than this one. That takes a fork.
+    /// Whether the chain went on from another block at this height than this one. That takes a
+    /// fork.
     pub fn is_abandoned(&self, height: Height, block: &Hash) -> bool {
         let predecessor = self.successor_after(height).and_then(Genesis::continued);
         predecessor.is_some_and(|predecessor| predecessor.last.hash != *block)
     }
 
-    /// The validators of all heights up to `last`. `changes` are those of today's network, as in a proof.
+    /// The validators of all heights up to `last`. `changes` are those of today's network, as in a
+    /// proof.
     pub fn validators(
         &self,
         changes: &[ValidatorSetChange],
         last: Height,
     ) -> Result<ValidatorHistory, ValidatorHistoryError> {
         let mut history = self.genesis.follow(changes, last)?;
-        for (_, Predecessor { genesis, voter_changes, last, .. }) in self.genesis.successions().into_iter().rev() {
-            history = genesis.follow(voter_changes, last.header.height)?.then(last.header.height.next(), history);
+        for (_, Predecessor { genesis, voter_changes, last, .. }) in
+            self.genesis.successions().into_iter().rev()
+        {
+            history = genesis
+                .follow(voter_changes, last.header.height)?
+                .then(last.header.height.next(), history);
         }
         Ok(history)
     }
@@ -132,7 +145,8 @@ impl Genesis {
     /// Each recovery genesis of this chain, with the network before it, the oldest first.
     pub fn successions(&self) -> Vec<(&Self, &Predecessor)> {
         let all = iter::successors(Some(self), |genesis| Some(&*genesis.continued()?.genesis));
-        let mut all: Vec<_> = all.filter_map(|genesis| Some((genesis, genesis.continued()?))).collect();
+        let mut all: Vec<_> =
+            all.filter_map(|genesis| Some((genesis, genesis.continued()?))).collect();
         all.reverse();
         all
     }
@@ -140,7 +154,9 @@ impl Genesis {
     /// The genesis under which the block at this height was made.
     pub fn at(&self, height: Height) -> &Self {
         match self.continued() {
-            Some(predecessor) if height <= predecessor.last.header.height => predecessor.genesis.at(height),
+            Some(predecessor) if height <= predecessor.last.header.height => {
+                predecessor.genesis.at(height)
+            }
             _ => self,
         }
     }

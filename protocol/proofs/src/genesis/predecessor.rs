@@ -9,27 +9,30 @@
 //!                                                ◀─ signatures that the members' policies require
 //! ```
 //!
-//! The file holds no state, so it has the same size for every ledger. Contracts and purges read old blocks, so each node
-//! needs the chain anyway, and the chain leads to the state.
+//! The file holds no state, so it has the same size for every ledger. Contracts and purges read old
+//! blocks, so each node needs the chain anyway, and the chain leads to the state.
 //!
-//! **Trust.** The members vouch with their signatures that there was no block after H, and that the suspended nodes
-//! are gone. Policy `organisations` must be met and, if validators are suspended, policy `orderers`. That the file lists
-//! the true members is checked by whoever has the chain: each signer, each node, and `minidlt verify`. A verifier that
-//! has only this file trusts whoever gave it the file, as with any genesis.
+//! **Trust.** The members vouch with their signatures that there was no block after H, and that the
+//! suspended nodes are gone. Policy `organisations` must be met and, if validators are suspended,
+//! policy `orderers`. That the file lists the true members is checked by whoever has the chain:
+//! each signer, each node, and `minidlt verify`. A verifier that has only this file trusts whoever
+//! gave it the file, as with any genesis.
 //!
-//! **Releases 0.1.0 and 0.2.0** put the whole state into the file, and began a new chain at height 0. Such a *restart*
-//! is still read.
+//! **Releases 0.1.0 and 0.2.0** put the whole state into the file, and began a new chain at
+//! height 0. Such a *restart* is still read.
 //!
-//! **Two recovery genesis files for one network** are a fork made by the members. If each has enough signatures, both
-//! are valid, and nothing here can tell which one counts. Members must sign only one.
+//! **Two recovery genesis files for one network** are a fork made by the members. If each has
+//! enough signatures, both are valid, and nothing here can tell which one counts. Members must sign
+//! only one.
 //!
 //! **Ids.** The id of the new network does not cover the signatures, so copies of the file with
-//! different signatures are the same network. Votes and transactions for the old network are invalid in the new one,
-//! because they contain the network's id. Proofs about the old network up to H stay valid, because the old genesis is
-//! in the file, together with those before it.
+//! different signatures are the same network. Votes and transactions for the old network are
+//! invalid in the new one, because they contain the network's id. Proofs about the old network up
+//! to H stay valid, because the old genesis is in the file, together with those before it.
 //!
-//! **After a fork**, receipts of the abandoned branch stay valid, too, for blocks below H: the headers below H are not
-//! in the file, so a verifier cannot tell the branches apart. At H itself, any other block is refused.
+//! **After a fork**, receipts of the abandoned branch stay valid, too, for blocks below H: the
+//! headers below H are not in the file, so a verifier cannot tell the branches apart. At H itself,
+//! any other block is refused.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,8 +63,8 @@ use minidlt_state::StateError;
 /// The key of the state under which a network keeps its [`Origin`].
 pub const PREDECESSOR_KEY: &str = "predecessor";
 const NETWORK_KEY: &str = "network";
-/// Entries about heights of the old network. They move under `predecessor/`, so that they are not mistaken for entries
-/// about heights of the new one.
+/// Entries about heights of the old network. They move under `predecessor/`, so that they are not
+/// mistaken for entries about heights of the new one.
 const OF_BLOCKS: [&str; 2] = ["evidence/", "predecessor/"];
 
 /// What a recovery genesis contains about the network before it.
@@ -83,7 +86,8 @@ pub struct Predecessor {
     /// The whole state before the last block. `state_root` in the last header covers it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub state: BTreeMap<String, Base64>,
-    /// The changes of that state by the last block and by the suspension of `without`. `None` for removed entries.
+    /// The changes of that state by the last block and by the suspension of `without`. `None` for
+    /// removed entries.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub changes: BTreeMap<String, Option<Base64>>,
     /// The validators that are gone. They are suspended.
@@ -130,21 +134,33 @@ pub enum RecoveryGenesisError {
     Setting { what: &'static str },
     #[error("created {}, before the last block ({})", rfc3339(*created), rfc3339(*last))]
     GoesBack { created: Timestamp, last: Timestamp },
-    #[error("last.header.height: 0; a network without blocks has nothing to carry on: begin it anew")]
+    #[error(
+        "last.header.height: 0; a network without blocks has nothing to carry on: begin it anew"
+    )]
     NoBlock,
-    #[error("it needs 'roots', and then none of 'state', 'changes' and 'transactions'; make it anew")]
+    #[error(
+        "it needs 'roots', and then none of 'state', 'changes' and 'transactions'; make it anew"
+    )]
     Form,
     #[error("last: the network before goes on from another block, at height {height}")]
     Earlier { height: Height },
-    #[error("it goes on from another block {height} than this ledger's ({found}): restore a copy of its chain")]
+    #[error(
+        "it goes on from another block {height} than this ledger's ({found}): restore a copy of \
+         its chain"
+    )]
     OtherBlock { height: Height, found: Hash },
-    #[error("roots: block {height} led to others in this ledger; check the ledger with 'minidlt verify'")]
+    #[error(
+        "roots: block {height} led to others in this ledger; check the ledger with 'minidlt verify'"
+    )]
     Roots { height: Height },
     #[error(transparent)]
     ValidatorHistory(#[from] ValidatorHistoryError),
     #[error(transparent)]
     Last(#[from] HeaderError),
-    #[error("state: its root is {computed}, the last header has {certified}: it is not all of the state, or another")]
+    #[error(
+        "state: its root is {computed}, the last header has {certified}: it is not all of the \
+         state, or another"
+    )]
     StateRoot { computed: Hash, certified: Hash },
     #[error("state: {0}")]
     State(#[from] StateError),
@@ -189,14 +205,24 @@ impl Predecessor {
         without: BTreeSet<Identity>,
     ) -> Self {
         let (roots, transactions, state, changes, signatures) = Default::default();
-        Self { genesis: genesis.into(), voter_changes, last, roots, transactions, state, changes, without, signatures }
+        Self {
+            genesis: genesis.into(),
+            voter_changes,
+            last,
+            roots,
+            transactions,
+            state,
+            changes,
+            without,
+            signatures,
+        }
     }
 
     /// The state with which a restart begins, except for its validators and settings.
     ///
     /// Evidence moves to `predecessor/evidence/`, and with the next recovery genesis to
-    /// `predecessor/predecessor/evidence/`. Heights begin again at 0, so old evidence must not be mistaken for evidence
-    /// about the new network.
+    /// `predecessor/predecessor/evidence/`. Heights begin again at 0, so old evidence must not be
+    /// mistaken for evidence about the new network.
     pub fn initial_state(&self) -> BTreeMap<Vec<u8>, Vec<u8>> {
         let mut initial_state = self.state.clone();
         for (key, value) in &self.changes {
@@ -214,7 +240,10 @@ impl Predecessor {
             true => [PREDECESSOR_KEY, "/", &key].concat(),
             false => key,
         };
-        initial_state.into_iter().map(|(key, Base64(value))| (under(key).into_bytes(), value)).collect()
+        initial_state
+            .into_iter()
+            .map(|(key, Base64(value))| (under(key).into_bytes(), value))
+            .collect()
     }
 
     pub fn registry(&self) -> Result<Registry, CodecError> {
@@ -225,7 +254,8 @@ impl Predecessor {
     pub(super) fn nodes(&self) -> Vec<Node> {
         let is_node = |key: &[u8]| matches!(EntryKey::of_bytes(key), Some(EntryKey::Node(_)));
         let entries = self.initial_state().into_iter().filter(|(key, _)| is_node(key));
-        let nodes = entries.map(|(_, value)| codec::decode_canonical(&value, MAX_BULK_TRANSACTION_BYTES));
+        let nodes =
+            entries.map(|(_, value)| codec::decode_canonical(&value, MAX_BULK_TRANSACTION_BYTES));
         nodes.collect::<Result<_, _>>().unwrap_or_default()
     }
 
@@ -267,7 +297,11 @@ impl Genesis {
     /// What the members sign. `None` if this is not a recovery genesis.
     pub fn consent_statement(&self) -> Option<Statement<'static>> {
         let network = self.predecessor.as_ref()?.genesis.id();
-        Some(Statement::new(Domain::RecoveryGenesis, &network, [codec::encode(&self.without_signatures())]))
+        Some(Statement::new(
+            Domain::RecoveryGenesis,
+            &network,
+            [codec::encode(&self.without_signatures())],
+        ))
     }
 
     pub(super) fn without_signatures(&self) -> Self {
@@ -278,7 +312,8 @@ impl Genesis {
         all_else
     }
 
-    /// The genesis with this id: this one, or one before it together with the last block that was carried on.
+    /// The genesis with this id: this one, or one before it together with the last block that was
+    /// carried on.
     pub fn of_network(&self, network: &Hash) -> Option<(&Self, Option<&CertifiedHeader>)> {
         if self.id() == *network {
             return Some((self, None));
@@ -290,17 +325,29 @@ impl Genesis {
         }
     }
 
-    /// The genesis for checking a proof about `network`. Refuses the proof if its newest header is not part of the
-    /// chain that was carried on.
-    pub(crate) fn of_proof(&self, network: &Hash, newest: &CertifiedHeader) -> Result<&Self, HeaderError> {
-        let mismatch =
-            || HeaderError::Mismatch { what: NETWORK, found: network.to_string(), expected: self.id().to_string() };
+    /// The genesis for checking a proof about `network`. Refuses the proof if its newest header is
+    /// not part of the chain that was carried on.
+    pub(crate) fn of_proof(
+        &self,
+        network: &Hash,
+        newest: &CertifiedHeader,
+    ) -> Result<&Self, HeaderError> {
+        let mismatch = || HeaderError::Mismatch {
+            what: NETWORK,
+            found: network.to_string(),
+            expected: self.id().to_string(),
+        };
         let (found, last) = self.of_network(network).ok_or_else(mismatch)?;
         match last {
             Some(last) if newest.header.height > last.header.height => {
-                Err(HeaderError::NotCarried { height: newest.header.height, last: last.header.height })
+                Err(HeaderError::NotCarried {
+                    height: newest.header.height,
+                    last: last.header.height,
+                })
             }
-            Some(last) if newest.header.height == last.header.height && newest.hash != last.hash => {
+            Some(last)
+                if newest.header.height == last.header.height && newest.hash != last.hash =>
+            {
                 Err(HeaderError::Mismatch {
                     what: LAST_HASH,
                     found: newest.hash.to_string(),

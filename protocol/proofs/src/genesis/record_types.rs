@@ -30,7 +30,11 @@ pub struct TypeDefinition {
     pub indexes: Vec<String>,
     #[serde(default, skip_serializing_if = "is_false")]
     pub tally: bool,
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "minidlt_rules::optional::filled")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "minidlt_rules::optional::filled"
+    )]
     pub checks: Vec<Check>,
 }
 
@@ -38,27 +42,53 @@ impl TypeDefinition {
     /// The change that creates it.
     pub fn into_change(self, name: Name) -> SetRecordType {
         let Self { schema, policy, keyed, indexes, tally, checks } = self;
-        SetRecordType { name, revision: None, schema, policy, standing: None, keyed, indexes, tally, checks }
+        SetRecordType {
+            name,
+            revision: None,
+            schema,
+            policy,
+            standing: None,
+            keyed,
+            indexes,
+            tally,
+            checks,
+        }
     }
 
     pub fn compile(&self) -> Result<RecordType, SchemaError> {
         let Self { schema, policy, keyed, indexes, tally, checks } = self.clone();
         let tally = tally || keyed.as_ref().is_some_and(KeyRules::has_readers);
         let tally_since = tally.then_some(Timestamp::from_millis(0));
-        Ok(RecordType { policy, keyed, indexes, tally_since, checks, ..RecordType::new(Schema::compile(&schema)?) })
+        Ok(RecordType {
+            policy,
+            keyed,
+            indexes,
+            tally_since,
+            checks,
+            ..RecordType::new(Schema::compile(&schema)?)
+        })
     }
 }
 
 impl Genesis {
     pub(super) fn check_books(&self, registry: &Registry) -> Result<(), GenesisError> {
         if self.books.len() > MAX_BOOKS {
-            return Err(GenesisError::TooMany { list: "books", count: self.books.len(), limit: MAX_BOOKS });
+            return Err(GenesisError::TooMany {
+                list: "books",
+                count: self.books.len(),
+                limit: MAX_BOOKS,
+            });
         }
         self.books.iter().try_for_each(|(name, book)| {
-            let wrong = |reason: &dyn ToString| GenesisError::Book { name: name.clone(), reason: reason.to_string() };
+            let wrong = |reason: &dyn ToString| GenesisError::Book {
+                name: name.clone(),
+                reason: reason.to_string(),
+            };
             let is_new = book.revision == 0 && book.closed_through().is_none();
             if self.rules < Book::SINCE || self.predecessor.is_some() || !is_new {
-                return Err(wrong(&"a genesis lists only the new books of a new network, from 'rules: 4' on"));
+                return Err(wrong(
+                    &"a genesis lists only the new books of a new network, from 'rules: 4' on",
+                ));
             }
             book.check_definition(name, registry).map_err(|error| wrong(&error))?;
             book.check_policy(registry).map_err(|error| wrong(&format_args!("issue: {error}")))
@@ -68,38 +98,76 @@ impl Genesis {
     pub(super) fn check_record_types(&self, registry: &Registry) -> Result<(), GenesisError> {
         let count = self.record_types.len();
         if count > MAX_RECORD_TYPES {
-            return Err(GenesisError::TooMany { list: "record_types", count, limit: MAX_RECORD_TYPES });
+            return Err(GenesisError::TooMany {
+                list: "record_types",
+                count,
+                limit: MAX_RECORD_TYPES,
+            });
         }
         self.record_types.iter().try_for_each(|(name, definition)| {
-            let wrong =
-                |reason: &dyn ToString| GenesisError::RecordType { name: name.clone(), reason: reason.to_string() };
+            let wrong = |reason: &dyn ToString| GenesisError::RecordType {
+                name: name.clone(),
+                reason: reason.to_string(),
+            };
             if self.rules < keyed::SINCE {
-                return Err(wrong(&format_args!("a genesis has types from 'rules: {}' on", keyed::SINCE)));
+                return Err(wrong(&format_args!(
+                    "a genesis has types from 'rules: {}' on",
+                    keyed::SINCE
+                )));
             }
-            if let Some(privacy) = definition.keyed.as_ref().and_then(|rules| rules.private.as_ref()) {
+            if let Some(privacy) =
+                definition.keyed.as_ref().and_then(|rules| rules.private.as_ref())
+            {
                 if self.rules < Privacy::SINCE {
-                    return Err(wrong(&format_args!("a type has 'private' from 'rules: {}' on", Privacy::SINCE)));
+                    return Err(wrong(&format_args!(
+                        "a type has 'private' from 'rules: {}' on",
+                        Privacy::SINCE
+                    )));
                 }
                 if *privacy != privacy.as_written() {
-                    return Err(wrong(&"the ledger sets 'converted' and 'accepted'; leave them out"));
+                    return Err(wrong(
+                        &"the ledger sets 'converted' and 'accepted'; leave them out",
+                    ));
                 }
             }
-            if self.rules < Check::SINCE && registry.record_types.get(name).is_some_and(RecordType::has_checks) {
-                return Err(wrong(&format_args!("a type has 'checks' from 'rules: {}' on", Check::SINCE)));
+            if self.rules < Check::SINCE
+                && registry.record_types.get(name).is_some_and(RecordType::has_checks)
+            {
+                return Err(wrong(&format_args!(
+                    "a type has 'checks' from 'rules: {}' on",
+                    Check::SINCE
+                )));
             }
-            if self.rules < Book::SINCE && definition.keyed.as_ref().is_some_and(KeyRules::uses_books) {
-                return Err(wrong(&format_args!("a type has 'moves' from 'rules: {}' on", Book::SINCE)));
+            if self.rules < Book::SINCE
+                && definition.keyed.as_ref().is_some_and(KeyRules::uses_books)
+            {
+                return Err(wrong(&format_args!(
+                    "a type has 'moves' from 'rules: {}' on",
+                    Book::SINCE
+                )));
             }
-            if let Some(since) = definition.keyed.as_ref().map(KeyRules::since).filter(|since| *since > self.rules) {
-                return Err(wrong(&format_args!("a step has 'documents' from 'rules: {since}' on")));
+            if let Some(since) =
+                definition.keyed.as_ref().map(KeyRules::since).filter(|since| *since > self.rules)
+            {
+                return Err(wrong(&format_args!(
+                    "a step has 'documents' from 'rules: {since}' on"
+                )));
             }
             if self.predecessor.is_some() {
-                return Err(wrong(&"a recovery genesis has its types in the state that it carries on"));
+                return Err(wrong(
+                    &"a recovery genesis has its types in the state that it carries on",
+                ));
             }
-            let compiled = Schema::compile_by(&definition.schema, self.rules).and_then(|_| definition.compile());
-            let record_type = compiled.map_err(|error| wrong(&format_args!("the schema: {error}")))?;
-            record_type.check_definition(name, registry).map_err(|error| wrong(&record_type.explain(&error)))?;
-            record_type.validate_new_checks(name, &registry.record_types, self.rules).map_err(|error| wrong(&error))?;
+            let compiled = Schema::compile_by(&definition.schema, self.rules)
+                .and_then(|_| definition.compile());
+            let record_type =
+                compiled.map_err(|error| wrong(&format_args!("the schema: {error}")))?;
+            record_type
+                .check_definition(name, registry)
+                .map_err(|error| wrong(&record_type.explain(&error)))?;
+            record_type
+                .validate_new_checks(name, &registry.record_types, self.rules)
+                .map_err(|error| wrong(&error))?;
             let held = record_type.policies().try_for_each(|policy| policy.check_roles(registry));
             held.and_then(|()| record_type.check_policies(registry))
                 .map_err(|error| wrong(&format_args!("a policy: {error}")))

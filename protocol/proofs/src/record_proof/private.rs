@@ -1,4 +1,5 @@
-//! The proof that a private revision is current: its entry is in the state, and the next number is free.
+//! The proof that a private revision is current: its entry is in the state, and the next number is
+//! free.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +26,8 @@ use minidlt_rules::{
 };
 use minidlt_state::{RECORDS_ROOT, RecordPath, StateError, StateReader};
 
-/// Where a private record is in the state, and the fields that are disclosed. These include its key.
+/// Where a private record is in the state, and the fields that are disclosed. These include its
+/// key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
@@ -49,9 +51,9 @@ impl ProvenPrivacy {
     pub fn caveat(&self) -> String {
         let holders = self.holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
         format!(
-            "The record is private, held by {holders}. Only its holders checked the key and the values. This says \
-             nothing of its other fields and attachments, of later blocks, or of records with the same key that are \
-             public or have other holders."
+            "The record is private, held by {holders}. Only its holders checked the key and the \
+             values. This says nothing of its other fields and attachments, of later blocks, or of \
+             records with the same key that are public or have other holders."
         )
     }
 }
@@ -65,16 +67,23 @@ pub enum ProveError {
     NotCertified,
     #[error("the record was purged; a statement of the record proves that")]
     Purged,
-    #[error("the current revision is {0}, and this node does not have it; ask a current holder for the proof")]
+    #[error(
+        "the current revision is {0}, and this node does not have it; ask a current holder for the \
+         proof"
+    )]
     NotHeld(u64),
     #[error("disclose: the current revision has no field or attachment {0:?}")]
     NoField(String),
-    #[error("the key is inside the field {0:?}, which can only be shown whole; add it to the fields to disclose")]
+    #[error(
+        "the key is inside the field {0:?}, which can only be shown whole; add it to the fields to \
+         disclose"
+    )]
     NestedKey(String),
 }
 
 impl RecordProof {
-    /// Proves the revision that is current at this head, with its key and these fields. Also returns its private id.
+    /// Proves the revision that is current at this head, with its key and these fields. Also
+    /// returns its private id.
     pub fn of_private(
         reader: &(impl StateReader + ?Sized),
         CertifiedHead { network, voter_changes, header, version }: CertifiedHead,
@@ -87,10 +96,16 @@ impl RecordProof {
         if entry.standing == Standing::Purged {
             return Err(ProveError::Purged);
         }
-        let content = contents.content(&entry.content())?.ok_or(ProveError::NotHeld(entry.revision))?;
-        let definition = ProvenEntry::of(reader, version, &EntryKey::RecordType(id.record_type.clone()).to_string())?;
+        let content =
+            contents.content(&entry.content())?.ok_or(ProveError::NotHeld(entry.revision))?;
+        let definition = ProvenEntry::of(
+            reader,
+            version,
+            &EntryKey::RecordType(id.record_type.clone()).to_string(),
+        )?;
         // The cause might quote the content.
-        let damaged = || StateError(format!("private record {} cannot be read", entry.content().record));
+        let damaged =
+            || StateError(format!("private record {} cannot be read", entry.content().record));
         let key = Definition::of(&definition).ok_or_else(damaged)?.keyed.key;
         let names = Vec::from_iter(key.iter().chain(disclose).cloned().collect::<BTreeSet<_>>());
         let fields = DisclosedField::of(&content, &names).map_err(|_| damaged())?;
@@ -98,12 +113,14 @@ impl RecordProof {
         if let Some(name) = disclose.iter().find(|name| lacks(name)) {
             return Err(ProveError::NoField(clip(name)));
         }
-        let mut outer = key.iter().filter(|name| lacks(name)).filter_map(|name| name.split('.').next());
+        let mut outer =
+            key.iter().filter(|name| lacks(name)).filter_map(|name| name.split('.').next());
         if let Some(name) = outer.find(|name| lacks(name)) {
             return Err(ProveError::NestedKey(name.into()));
         }
         let path = |revision| {
-            let RecordPath { beside, other } = RecordPath::of(reader, version, &scope.state_key(Some(tag), revision))?;
+            let RecordPath { beside, other } =
+                RecordPath::of(reader, version, &scope.state_key(Some(tag), revision))?;
             Ok::<_, StateError>(OwnerPath { owner: id.owner.clone(), beside, other })
         };
         let proof = Self {
@@ -128,7 +145,8 @@ impl RecordProof {
         root: &Hash,
     ) -> Result<(RecordId, Revision, ProvenPrivacy), RecordProofError> {
         let bad = RecordProofError::Part;
-        let (Some(Base64(bytes)), Some(definition), [this, next]) = (&self.revision, &self.definition, &self.paths[..])
+        let (Some(Base64(bytes)), Some(definition), [this, next]) =
+            (&self.revision, &self.definition, &self.paths[..])
         else {
             return Err(bad("private: such a proof has a revision, a definition and two paths"));
         };
@@ -147,13 +165,23 @@ impl RecordProof {
         if !leads(next, entry.revision.saturating_add(1), None) {
             return Err(bad("paths: the second does not show that there is no later revision"));
         }
-        let checked = check_fields(fields, &entry.author, &entry.root).ok().and_then(|()| shown(fields).ok());
-        let (content, files) = checked.ok_or(bad("private.fields: one is repeated, or is not in this revision"))?;
-        if !content.in_place().is_ok_and(|json| key_of(&rules, json).is_ok_and(|key| key == self.key)) {
+        let checked =
+            check_fields(fields, &entry.author, &entry.root).ok().and_then(|()| shown(fields).ok());
+        let (content, files) =
+            checked.ok_or(bad("private.fields: one is repeated, or is not in this revision"))?;
+        if !content
+            .in_place()
+            .is_ok_and(|json| key_of(&rules, json).is_ok_and(|key| key == self.key))
+        {
             return Err(bad("key: the disclosed fields do not have it"));
         }
         let (holders, private_id) = (entry.holders_in(&scope).to_vec(), entry.content().record);
-        let document = |Attachment { name, bytes, sha256 }| Document { name, bytes, sha256, transaction: private_id };
+        let document = |Attachment { name, bytes, sha256 }| Document {
+            name,
+            bytes,
+            sha256,
+            transaction: private_id,
+        };
         let revision = Revision {
             revision: entry.revision,
             owner: entry.owner,

@@ -37,7 +37,8 @@ pub struct BalanceSummary {
     #[cfg(feature = "unstable-types")]
     #[serde(flatten)]
     pub dated: Option<DatedSummary>,
-    /// If given, the figures are the credit limit, or the number of freezes. A freeze has an empty asset.
+    /// If given, the figures are the credit limit, or the number of freezes. A freeze has an empty
+    /// asset.
     #[cfg(feature = "unstable-types")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub control: Option<Control>,
@@ -62,9 +63,16 @@ impl From<DayEnd> for DatedSummary {
 impl BalanceSummary {
     /// Before the first movement. `span` may have a memo asset.
     #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
-    pub(super) fn new(span: BalanceSpan, book: Book, end: Option<DayEnd>, opening: Balance, used: bool) -> Self {
+    pub(super) fn new(
+        span: BalanceSpan,
+        book: Book,
+        end: Option<DayEnd>,
+        opening: Balance,
+        used: bool,
+    ) -> Self {
         let control = span.id().control();
-        let asset = Control::of_asset(&span.asset).map_or(span.asset.as_str(), |(_, asset)| asset.unwrap_or_default());
+        let asset = Control::of_asset(&span.asset)
+            .map_or(span.asset.as_str(), |(_, asset)| asset.unwrap_or_default());
         Self {
             span: BalanceSpan { asset: asset.into(), ..span },
             decimals: book.decimals,
@@ -103,7 +111,8 @@ impl BalanceSummary {
     /// `latest` says which state the proof is of.
     pub(super) fn claim(&self, latest: &str) -> String {
         let BalanceSpan { book, account, asset, at, .. } = &self.span;
-        let who = if account == OUTSTANDING { "all accounts together".into() } else { legible(account) };
+        let who =
+            if account == OUTSTANDING { "all accounts together".into() } else { legible(account) };
         let amount = format!("{} of {}", self.closing.balance.grouped(), legible(asset));
         let what = match self.control() {
             None => format!("had {amount}"),
@@ -113,10 +122,18 @@ impl BalanceSummary {
             Some(_) => "was not frozen".into(),
         };
         let when = match self.dated() {
-            Some(DatedSummary { value_date, closed_by: Some(Closing { through, height, .. }), .. }) => {
-                format!("by value date {value_date} (final: closed through {through} in block {height})")
+            Some(DatedSummary {
+                value_date,
+                closed_by: Some(Closing { through, height, .. }),
+                ..
+            }) => {
+                format!(
+                    "by value date {value_date} (final: closed through {through} in block {height})"
+                )
             }
-            Some(DatedSummary { value_date, .. }) => format!("by value date {value_date} (not final) {latest}"),
+            Some(DatedSummary { value_date, .. }) => {
+                format!("by value date {value_date} (not final) {latest}")
+            }
             None => at.map_or(latest.into(), |at| format!("at {}", rfc3339(at))),
         };
         let claim = format!("{who} {what} in book {book} {when}");
@@ -139,46 +156,62 @@ impl BalanceSummary {
             Some(_) => ("number of freezes", "change"),
         };
         let opening = self.opening.balance.grouped();
-        Some(format!("opening {figure} {opening} at {since}, then {}", counted((self.movements, line))))
+        Some(format!(
+            "opening {figure} {opening} at {since}, then {}",
+            counted((self.movements, line))
+        ))
     }
 
     pub(super) fn caveats(&self) -> Vec<String> {
         // Escaped, because a name that only looks like the real one always has a balance of zero.
-        let [account, asset] = [&self.span.account, &self.span.asset].map(|name| name.escape_default());
+        let [account, asset] =
+            [&self.span.account, &self.span.asset].map(|name| name.escape_default());
         let mut caveats = Vec::new();
         if !self.used {
             caveats.push(match self.control() {
-                None => format!("\"{account}\" never had a movement of \"{asset}\": check the spelling of both."),
+                None => format!(
+                    "\"{account}\" never had a movement of \"{asset}\": check the spelling of both."
+                ),
                 Some(Control::Limit) => {
-                    format!("\"{account}\" never had a limit for \"{asset}\": check the spelling of both.")
+                    format!(
+                        "\"{account}\" never had a limit for \"{asset}\": check the spelling of \
+                         both."
+                    )
                 }
                 Some(_) => format!("No freeze ever named \"{account}\": check the spelling."),
             });
         }
         if let Some(keeper) = &self.keeper {
             caveats.push(format!(
-                "The book is private: its keeper {keeper} vouches for this balance. Movements name their records by \
-                 private ids."
+                "The book is private: its keeper {keeper} vouches for this balance. Movements name \
+                 their records by private ids."
             ));
             if self.dated().is_some_and(|dated| dated.is_final) {
                 caveats.push(
-                    "If its keeper has restated lost movements, this file cannot show that their sum is the same."
+                    "If its keeper has restated lost movements, this file cannot show that their \
+                     sum is the same."
                         .into(),
                 );
             }
         }
         if self.control() == Some(Control::Freeze) {
             caveats.push(
-                "Only freezes that name this account are counted. An organisation's also stops its sub-accounts."
+                "Only freezes that name this account are counted. An organisation's also stops its \
+                 sub-accounts."
                     .into(),
             );
         } else if self.span.account != OUTSTANDING {
-            caveats.push("Sub-accounts and other accounts of the same organisation are not included.".into());
+            caveats.push(
+                "Sub-accounts and other accounts of the same organisation are not included.".into(),
+            );
         }
         match self.dated() {
             Some(dated) => caveats.extend(dated.caveats()),
-            None => caveats
-                .push("Times are those of blocks, in UTC. Later movements and corrections are not included.".into()),
+            None => caveats.push(
+                "Times are those of blocks, in UTC. Later movements and corrections are not \
+                 included."
+                    .into(),
+            ),
         }
         caveats
     }
@@ -188,13 +221,17 @@ impl DatedSummary {
     fn caveats(&self) -> [String; 2] {
         let status = match self.closed_by {
             Some(Closing { transaction, created, .. }) => format!(
-                "The book's authority closed the day at {}, in transaction {transaction}. Corrections have later dates.",
+                "The book's authority closed the day at {}, in transaction {transaction}. \
+                 Corrections have later dates.",
                 rfc3339(created)
             ),
-            None => format!("{} was still open: a later transaction can change this balance.", self.value_date),
+            None => format!(
+                "{} was still open: a later transaction can change this balance.",
+                self.value_date
+            ),
         };
-        let scope = "Days are in UTC, and reservations are not counted. To show that none is missing, the file can also \
-                     contain the account's movements of other days.";
+        let scope = "Days are in UTC, and reservations are not counted. To show that none is \
+                     missing, the file can also contain the account's movements of other days.";
         [status, scope.into()]
     }
 }

@@ -57,7 +57,8 @@ impl BalanceProver<'_> {
         if proof.entry.is_none() {
             self.check_asset(&id)?;
             if let Some(name) = organisation_of(&id.account) {
-                proof.member = Some(present(self.ledger, self.version, EntryKey::Organisation(name))?.0);
+                proof.member =
+                    Some(present(self.ledger, self.version, EntryKey::Organisation(name))?.0);
             }
         }
         self.with_postings(self.ledger, proof)
@@ -72,26 +73,41 @@ impl BalanceProver<'_> {
     ) -> Result<BalanceDraft, WriteError> {
         let id = span.id();
         let definition = self.definition(&id)?;
-        let root = ProvenEntry::of(self.ledger, self.version, &balances_key(&id.book, &id.organisation(keeper)))?;
-        let is_root = |own: Hash| root.value.as_ref().is_some_and(|value| value.0 == codec::encode(&own));
+        let root = ProvenEntry::of(
+            self.ledger,
+            self.version,
+            &balances_key(&id.book, &id.organisation(keeper)),
+        )?;
+        let is_root =
+            |own: Hash| root.value.as_ref().is_some_and(|value| value.0 == codec::encode(&own));
         let decision = DecisionEntry::read(self.ledger, keeper, opening.leaf.decision)?;
-        let decision = decision.filter(|_| opening.root(&id).is_some_and(is_root)).ok_or(WriteError::OtherRoot)?;
-        let path = RecordPath::of(self.ledger, self.version, &DecisionEntry::key(keeper, opening.leaf.decision))?;
-        let mut proof = BalanceProof::new(span, definition, opening.leaf.entry(decision.moment()), path);
+        let decision = decision
+            .filter(|_| opening.root(&id).is_some_and(is_root))
+            .ok_or(WriteError::OtherRoot)?;
+        let path = RecordPath::of(
+            self.ledger,
+            self.version,
+            &DecisionEntry::key(keeper, opening.leaf.decision),
+        )?;
+        let mut proof =
+            BalanceProof::new(span, definition, opening.leaf.entry(decision.moment()), path);
         proof.private = Some(PrivateBalance { root, opening, decision });
         self.with_postings(books, proof)
     }
 
     fn definition(&self, id: &BalanceId) -> Result<ProvenEntry, WriteError> {
         let (proven, value) = present(self.ledger, self.version, EntryKey::Book(id.book.clone()))?;
-        let book = codec::decode(&value, MAX_FRAME_BYTES).map_err(|error| StateError(format!("a book: {error}")))?;
+        let book = codec::decode(&value, MAX_FRAME_BYTES)
+            .map_err(|error| StateError(format!("a book: {error}")))?;
         check_question(&book, id, self.value_date).map_err(WriteError::Span)?;
         Ok(proven)
     }
 
-    /// A misspelt asset would prove a balance of zero. One that exists only on credit was never issued, but has limits.
+    /// A misspelt asset would prove a balance of zero. One that exists only on credit was never
+    /// issued, but has limits.
     fn check_asset(&self, id: &BalanceId) -> Result<(), WriteError> {
-        let named = Control::of_asset(&id.asset).map_or(Some(id.asset.as_str()), |(_, asset)| asset);
+        let named =
+            Control::of_asset(&id.asset).map_or(Some(id.asset.as_str()), |(_, asset)| asset);
         let Some(asset) = named else { return Ok(()) };
         let table = BookTable::at(self.ledger, self.head);
         let total = |asset: &str| table.entry(&BalanceId::new(&id.book, OUTSTANDING, asset));
@@ -99,19 +115,28 @@ impl BalanceProver<'_> {
             return Ok(());
         }
         let book = &id.book;
-        Err(WriteError::Unknown(format!("asset {asset:?} in book '{book}'; write it as `minidlt balance list` does")))
+        Err(WriteError::Unknown(format!(
+            "asset {asset:?} in book '{book}'; write it as `minidlt balance list` does"
+        )))
     }
 
-    fn with_postings(&self, books: &dyn StateReader, mut proof: BalanceProof) -> Result<BalanceDraft, WriteError> {
+    fn with_postings(
+        &self,
+        books: &dyn StateReader,
+        mut proof: BalanceProof,
+    ) -> Result<BalanceDraft, WriteError> {
         let span = &proof.span;
         let id = span.id();
         let count = proof.entry.as_ref().map_or(0, |entry| entry.count);
         let mut dated = self.value_date.map(|day| self.dated(span, day)).transpose()?;
         let postings = match (&mut dated, &proof.entry) {
-            (None, _) if !span.is_covered(self.head.created) => return Err(WriteError::AfterHead(self.head.created)),
+            (None, _) if !span.is_covered(self.head.created) => {
+                return Err(WriteError::AfterHead(self.head.created));
+            }
             (_, None) => 0..0,
             (None, Some(_)) => {
-                let first = id.count_while(books, count, |posting| span.is_early(posting.created))?;
+                let first =
+                    id.count_while(books, count, |posting| span.is_early(posting.created))?;
                 first..id.count_while(books, count, |posting| !span.is_late(posting.created))?
             }
             (Some(dated), Some(entry)) => {
@@ -126,7 +151,8 @@ impl BalanceProver<'_> {
     fn dated(&self, span: &BalanceSpan, value_date: Day) -> Result<DatedDraft, WriteError> {
         let end = DayEnd::read(self.ledger, &span.book, value_date, self.head)?;
         let key = end.closing.map(|closing| Closing::key(&span.book, closing.through));
-        let closing = key.map(|key| ProvenEntry::of(self.ledger, self.version, &key)).transpose()?;
+        let closing =
+            key.map(|key| ProvenEntry::of(self.ledger, self.version, &key)).transpose()?;
         Ok(DatedDraft {
             proof: DatedProof { value_date, opening: Decimal::ZERO, closing },
             period: span.period(end).map_err(WriteError::Span)?,
@@ -137,9 +163,18 @@ impl BalanceProver<'_> {
 
 impl BalanceDraft {
     /// Reads about `budget` movements, and returns whether the proof is complete.
-    pub fn advance(&mut self, books: &dyn StateReader, mut budget: usize) -> Result<bool, StateError> {
+    pub fn advance(
+        &mut self,
+        books: &dyn StateReader,
+        mut budget: usize,
+    ) -> Result<bool, StateError> {
         let Some(dated) = &mut self.dated else { return Ok(true) };
-        let opening = dated.period.advance_opening(books, &self.proof.span.id(), &mut dated.opening, &mut budget)?;
+        let opening = dated.period.advance_opening(
+            books,
+            &self.proof.span.id(),
+            &mut dated.opening,
+            &mut budget,
+        )?;
         dated.proof.opening = opening.unwrap_or_default();
         Ok(opening.is_some())
     }

@@ -35,9 +35,12 @@ impl DatedCheck {
         roots: &Roots,
     ) -> Result<Self, StatementError> {
         let day = proof.value_date;
-        let closing = proof.closing.as_ref().map(|proven| closing(proven, &span.book, roots)).transpose()?;
+        let closing =
+            proof.closing.as_ref().map(|proven| closing(proven, &span.book, roots)).transpose()?;
         match closing {
-            Some(closing) => ensure(day <= closing.through, "its closing is that of an earlier day")?,
+            Some(closing) => {
+                ensure(day <= closing.through, "its closing is that of an earlier day")?
+            }
             None => ensure(book.closed_through() < Some(day), "it lacks the closing of its day")?,
         }
         let period = span.period(DayEnd { day, closing }).map_err(StatementError::Part)?;
@@ -45,8 +48,13 @@ impl DatedCheck {
     }
 
     /// Returns the balance after a movement, if that is a line of the statement.
-    pub fn add(&mut self, movement: &Movement, committed: Timestamp) -> Result<Option<Balance>, StatementError> {
-        let added = |sum: Decimal| sum.checked_add(movement.amount).map_err(|_| StatementError::Records);
+    pub fn add(
+        &mut self,
+        movement: &Movement,
+        committed: Timestamp,
+    ) -> Result<Option<Balance>, StatementError> {
+        let added =
+            |sum: Decimal| sum.checked_add(movement.amount).map_err(|_| StatementError::Records);
         if self.period.opens_with(movement, committed) {
             self.opening = added(self.opening)?;
         }

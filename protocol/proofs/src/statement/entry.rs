@@ -1,4 +1,5 @@
-//! What a statement says of one transaction. Each private record of a batch has an entry of its own.
+//! What a statement says of one transaction. Each private record of a batch has an entry of its
+//! own.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -62,10 +63,12 @@ pub struct Entry {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Record {
     pub action: Action,
-    /// The same for all revisions of a record: `KEY@OWNER`, a common key, or a hash if it is private. `None` without a key.
+    /// The same for all revisions of a record: `KEY@OWNER`, a common key, or a hash if it is
+    /// private. `None` without a key.
     pub name: Option<String>,
     pub revision: Option<u64>,
-    /// A cancellation has that of the revision before. A private record has the fields that are disclosed.
+    /// A cancellation has that of the revision before. A private record has the fields that are
+    /// disclosed.
     pub content: Content,
     /// What a public amendment replaces. `None` in the history of a record.
     pub before: Option<Content>,
@@ -101,9 +104,11 @@ pub struct Privacy {
     pub joining: Vec<Name>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leaving: Vec<Name>,
-    /// Whether it is proven that its last holders had to destroy it: it was purged, or its term is over.
+    /// Whether it is proven that its last holders had to destroy it: it was purged, or its term is
+    /// over.
     pub destroyed: bool,
-    /// The fields that the statement discloses, and does not show of this record. It may not have them.
+    /// The fields that the statement discloses, and does not show of this record. It may not have
+    /// them.
     pub lacks: Vec<String>,
 }
 
@@ -121,10 +126,15 @@ impl Selection {
         names: &[String],
         (author, root): (&Identity, &Hash),
     ) -> Result<Self, StatementError> {
-        let is_named = fields.len() <= names.len() && fields.iter().all(|field| names.contains(&field.name));
+        let is_named =
+            fields.len() <= names.len() && fields.iter().all(|field| names.contains(&field.name));
         ensure(is_named, "a record shows a field that the statement does not disclose")?;
         check_fields(&fields, author, root)?;
-        let lacks = names.iter().filter(|name| fields.iter().all(|field| field.name != **name)).cloned().collect();
+        let lacks = names
+            .iter()
+            .filter(|name| fields.iter().all(|field| field.name != **name))
+            .cloned()
+            .collect();
         let is_valid = |field: &DisclosedField| !field.attachment || field.attached().is_some();
         ensure(fields.iter().all(is_valid), "an attachment has no size or SHA-256")?;
         let (content, documents) = shown(&fields)?;

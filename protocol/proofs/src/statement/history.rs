@@ -1,13 +1,14 @@
-//! Checks the statement of one record. A public revision has the hash of the one before, and the last one is in the state.
-//! Each private one is in the state under its number, and the next number is free.
+//! Checks the statement of one record. A public revision has the hash of the one before, and the
+//! last one is in the state. Each private one is in the state under its number, and the next number
+//! is free.
 
 use std::collections::BTreeSet;
 
 use serde_bytes::ByteBuf;
 
 use super::{
-    Action, Entry, History, OUT_OF_PLACE, Part, Privacy, Record, RecordName, StatementError, Subject, ensure,
-    entry::Selection, roots::Roots,
+    Action, Entry, History, OUT_OF_PLACE, Part, Privacy, Record, RecordName, StatementError,
+    Subject, ensure, entry::Selection, roots::Roots,
 };
 use crate::disclosure::DisclosedField;
 use minidlt_core::{
@@ -38,29 +39,40 @@ pub(super) struct HistoryCheck {
 }
 
 impl HistoryCheck {
-    pub fn new(History { record, path, .. }: History, first: Roots) -> Result<Self, StatementError> {
+    pub fn new(
+        History { record, path, .. }: History,
+        first: Roots,
+    ) -> Result<Self, StatementError> {
         let target = match record {
             RecordName::Public(id) => {
                 ensure(check_key(&id.key).is_ok(), "no record has such a key")?;
                 Target::Public(id, None)
             }
-            RecordName::Private { record_type, holders, tag } => Target::Private(Scope { record_type, holders }, tag),
+            RecordName::Private { record_type, holders, tag } => {
+                Target::Private(Scope { record_type, holders }, tag)
+            }
         };
         Ok(Self { target, path, first, count: 0, owner: None, holders: vec![] })
     }
 
     pub fn record_type(&self) -> &Name {
         match &self.target {
-            Target::Public(RecordId { record_type, .. }, _) | Target::Private(Scope { record_type, .. }, _) => {
-                record_type
-            }
+            Target::Public(RecordId { record_type, .. }, _)
+            | Target::Private(Scope { record_type, .. }, _) => record_type,
         }
     }
 
-    pub fn add(&mut self, part: Part, disclosed: &[String], roots: &Roots) -> Result<Entry, StatementError> {
+    pub fn add(
+        &mut self,
+        part: Part,
+        disclosed: &[String],
+        roots: &Roots,
+    ) -> Result<Entry, StatementError> {
         self.count += 1;
         let entry = match (part, &mut self.target) {
-            (Part::Revision { bytes, fields, path: None }, Target::Public(id, last)) if fields.is_empty() => {
+            (Part::Revision { bytes, fields, path: None }, Target::Public(id, last))
+                if fields.is_empty() =>
+            {
                 let revision = Revision::decode(&bytes)?;
                 if revision.previous != last.as_ref().map(|(digest, _)| *digest) {
                     return Err(StatementError::Records);
@@ -69,7 +81,11 @@ impl HistoryCheck {
                 public(id, revision)?
             }
             (Part::Revision { bytes, fields, path: Some(path) }, Target::Private(scope, tag)) => {
-                if !path.leads(&scope.state_key(Some(tag), self.count), Some(&bytes), &roots.records) {
+                if !path.leads(
+                    &scope.state_key(Some(tag), self.count),
+                    Some(&bytes),
+                    &roots.records,
+                ) {
                     return Err(StatementError::Records);
                 }
                 private((scope, tag), &mut self.holders, &bytes, fields, disclosed)?
@@ -90,8 +106,10 @@ impl HistoryCheck {
                 Subject::Record { name: id.name(), owner, holders: vec![], first_holders: vec![] },
             ),
             Target::Private(scope, tag) => {
-                let (key, name) = (scope.state_key(Some(&tag), self.count + 1), scope.record(&tag).to_string());
-                let first_holders = if scope.holders == self.holders { vec![] } else { scope.holders };
+                let (key, name) =
+                    (scope.state_key(Some(&tag), self.count + 1), scope.record(&tag).to_string());
+                let first_holders =
+                    if scope.holders == self.holders { vec![] } else { scope.holders };
                 (key, None, Subject::Record { name, owner, holders: self.holders, first_holders })
             }
         };
@@ -101,13 +119,43 @@ impl HistoryCheck {
 }
 
 fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
-    let Revision { revision, cancelled, content, links, documents, author, transaction, height, created, .. } =
-        revision;
+    let Revision {
+        revision,
+        cancelled,
+        content,
+        links,
+        documents,
+        author,
+        transaction,
+        height,
+        created,
+        ..
+    } = revision;
     content.in_place()?;
-    let documents = documents.iter().filter(|one| one.transaction == transaction).map(Document::attachment).collect();
+    let documents = documents
+        .iter()
+        .filter(|one| one.transaction == transaction)
+        .map(Document::attachment)
+        .collect();
     let action = Action::of(revision, cancelled);
-    let records = vec![Record { action, name: Some(id.name()), revision: Some(revision), content, before: None }];
-    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private: None, links })
+    let records = vec![Record {
+        action,
+        name: Some(id.name()),
+        revision: Some(revision),
+        content,
+        before: None,
+    }];
+    Ok(Entry {
+        transaction,
+        height,
+        created,
+        author,
+        endorsers: None,
+        records,
+        documents,
+        private: None,
+        links,
+    })
 }
 
 fn private(
@@ -118,16 +166,38 @@ fn private(
     disclosed: &[String],
 ) -> Result<Entry, StatementError> {
     let entry: TagEntry = codec::decode(bytes, MAX_TRANSACTION_BYTES)?;
-    let before = BTreeSet::from_iter(if current.is_empty() { scope.holders.clone() } else { current.clone() });
+    let before = BTreeSet::from_iter(if current.is_empty() {
+        scope.holders.clone()
+    } else {
+        current.clone()
+    });
     *current = entry.holders_in(scope).to_vec();
     let after = BTreeSet::from_iter(current.clone());
-    let [holders, joining, leaving] = [&before | &after, &after - &before, &before - &after].map(Vec::from_iter);
-    let TagEntry { revision, standing, root, author, transaction, height, created, readers, .. } = entry;
-    let Selection { content, documents, lacks } = Selection::of(fields, disclosed, (&author, &root))?;
+    let [holders, joining, leaving] =
+        [&before | &after, &after - &before, &before - &after].map(Vec::from_iter);
+    let TagEntry {
+        revision, standing, root, author, transaction, height, created, readers, ..
+    } = entry;
+    let Selection { content, documents, lacks } =
+        Selection::of(fields, disclosed, (&author, &root))?;
     let destroyed = standing == Standing::Purged;
-    let action = if destroyed { Action::Purge } else { Action::of(revision, standing == Standing::Cancelled) };
+    let action = if destroyed {
+        Action::Purge
+    } else {
+        Action::of(revision, standing == Standing::Cancelled)
+    };
     let name = Some(scope.record(tag).to_string());
     let records = vec![Record { action, name, revision: Some(revision), content, before: None }];
     let private = Some(Privacy { holders, readers, joining, leaving, destroyed, lacks });
-    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private, links: vec![] })
+    Ok(Entry {
+        transaction,
+        height,
+        created,
+        author,
+        endorsers: None,
+        records,
+        documents,
+        private,
+        links: vec![],
+    })
 }

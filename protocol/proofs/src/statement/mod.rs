@@ -1,5 +1,6 @@
-//! Statements: proof that these are *all* records of a type that concern an organisation in a period, all revisions of
-//! one record, or all movements of a balance. `protocol/docs/statements.md` has the format.
+//! Statements: proof that these are *all* records of a type that concern an organisation in a
+//! period, all revisions of one record, or all movements of a balance.
+//! `protocol/docs/statements.md` has the format.
 //!
 //! ```text
 //! excerpts → postings → tally ─┐
@@ -125,7 +126,8 @@ impl Part {
     /// As a file has it: its size in four bytes, big-endian, and its encoding.
     pub fn to_bytes(&self) -> Vec<u8> {
         let encoded = codec::encode(self);
-        [&u32::try_from(encoded.len()).unwrap_or(u32::MAX).to_be_bytes(), encoded.as_slice()].concat()
+        [&u32::try_from(encoded.len()).unwrap_or(u32::MAX).to_be_bytes(), encoded.as_slice()]
+            .concat()
     }
 }
 
@@ -152,7 +154,8 @@ pub struct Period {
     pub disclosed: Vec<String>,
     /// The type, which says since when it has a tally.
     pub definition: ProvenEntry,
-    /// The organisation. Of a name that only looks like a member's, "there were none" would always be true.
+    /// The organisation. Of a name that only looks like a member's, "there were none" would always
+    /// be true.
     pub member: ProvenEntry,
     pub tally: Tally,
     pub path: RecordPath,
@@ -184,7 +187,12 @@ pub struct BalanceProof {
 
 impl BalanceProof {
     /// Of a public book, and without postings.
-    fn new(span: BalanceSpan, definition: ProvenEntry, entry: Option<BalanceEntry>, path: RecordPath) -> Self {
+    fn new(
+        span: BalanceSpan,
+        definition: ProvenEntry,
+        entry: Option<BalanceEntry>,
+        path: RecordPath,
+    ) -> Self {
         Self {
             span,
             definition,
@@ -213,7 +221,8 @@ impl BalanceProof {
 #[non_exhaustive]
 pub struct DatedProof {
     pub value_date: Day,
-    /// The last posting can still change it. It is stated first, so that each line has its balance as it is read.
+    /// The last posting can still change it. It is stated first, so that each line has its balance
+    /// as it is read.
     pub opening: Decimal,
     /// The closing that made the day final. `None` while that is open.
     pub closing: Option<ProvenEntry>,
@@ -245,7 +254,8 @@ pub struct Neighbour {
 pub struct History {
     pub record: RecordName,
     pub disclosed: Vec<String>,
-    /// The way to the last revision of a public record; of a private one, to where the next would be.
+    /// The way to the last revision of a public record; of a private one, to where the next would
+    /// be.
     pub path: RecordPath,
 }
 
@@ -265,7 +275,9 @@ pub enum RecordName {
 /// Why a statement is refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum StatementError {
-    #[error("not a statement that this release reads; if it was mailed or edited, ask for the original")]
+    #[error(
+        "not a statement that this release reads; if it was mailed or edited, ask for the original"
+    )]
     Magic,
     #[error("it is cut off")]
     CutOff,
@@ -275,14 +287,18 @@ pub enum StatementError {
     State(#[from] StateProofError),
     #[error(transparent)]
     Field(#[from] DisclosureError),
-    #[error("its records are not those that the ledger has counted: one is left out, added, changed or moved")]
+    #[error(
+        "its records are not those that the ledger has counted: one is left out, added, changed or \
+         moved"
+    )]
     Records,
     #[error("{0}")]
     Part(&'static str),
 }
 
 fn may_disclose(names: &[String]) -> bool {
-    names.len() <= MAX_DISCLOSED_FIELDS && names.iter().map(String::len).sum::<usize>() <= MAX_DISCLOSED_NAMES_BYTES
+    names.len() <= MAX_DISCLOSED_FIELDS
+        && names.iter().map(String::len).sum::<usize>() <= MAX_DISCLOSED_NAMES_BYTES
 }
 
 const OUT_OF_PLACE: StatementError = StatementError::Part("a part is out of place");

@@ -24,18 +24,28 @@ pub(super) fn around(
 
 /// The tree at the start of the period.
 pub(super) fn open(previous: Option<Neighbour>) -> Result<Frontier, StatementError> {
-    let Some(Neighbour { number, posting, beyond }) = previous else { return Ok(Frontier::default()) };
-    let mut frontier = Frontier::default().extended(number, &beyond).ok_or(StatementError::Records)?;
+    let Some(Neighbour { number, posting, beyond }) = previous else {
+        return Ok(Frontier::default());
+    };
+    let mut frontier =
+        Frontier::default().extended(number, &beyond).ok_or(StatementError::Records)?;
     frontier.push(posting.leaf());
     Ok(frontier)
 }
 
 /// Checks that the tree at the end of the period grows into the proven one.
-pub(super) fn close(mut frontier: Frontier, next: Option<Neighbour>, tally: Tally) -> Result<(), StatementError> {
+pub(super) fn close(
+    mut frontier: Frontier,
+    next: Option<Neighbour>,
+    tally: Tally,
+) -> Result<(), StatementError> {
     if let Some(Neighbour { number, posting, beyond }) = next {
         let is_next = number == frontier.count();
         frontier.push(posting.leaf());
-        frontier = frontier.extended(tally.count, &beyond).filter(|_| is_next).ok_or(StatementError::Records)?;
+        frontier = frontier
+            .extended(tally.count, &beyond)
+            .filter(|_| is_next)
+            .ok_or(StatementError::Records)?;
     }
     (Tally::of(&frontier) == tally).then_some(()).ok_or(StatementError::Records)
 }

@@ -1,13 +1,13 @@
-//! Checks the statement of a period. Times never go back in a tally. So if the posting before the first one is too early,
-//! and the one after the last too late, all of the period lie between them.
+//! Checks the statement of a period. Times never go back in a tally. So if the posting before the
+//! first one is too early, and the one after the last too late, all of the period lie between them.
 
 use std::{collections::BTreeSet, vec};
 
 use serde::Deserialize;
 
 use super::{
-    Action, Entry, Neighbour, OUT_OF_PLACE, Part, Period, Privacy, Record, StatementError, Subject, ensure,
-    entry::Selection, neighbours, roots::Roots,
+    Action, Entry, Neighbour, OUT_OF_PLACE, Part, Period, Privacy, Record, StatementError, Subject,
+    ensure, entry::Selection, neighbours, roots::Roots,
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
@@ -51,25 +51,42 @@ pub(super) struct PeriodCheck {
     frontier: Frontier,
     /// The posting whose excerpts are being read.
     block: Option<(Height, Timestamp, PostingDigest)>,
-    /// What the entries of the last batch share, and its private records that still need their rows.
+    /// What the entries of the last batch share, and its private records that still need their
+    /// rows.
     batch: Option<(Entry, vec::IntoIter<PrivateRecord>)>,
 }
 
 impl PeriodCheck {
     pub fn new(period: Period, roots: &Roots) -> Result<Self, StatementError> {
-        let Period { record_type, organisation, since, until, definition, member, tally, path, previous, next, .. } =
-            period;
-        let definition = roots.value(&EntryKey::RecordType(record_type.clone()).to_string(), &definition)?;
-        let Definition { policy, keyed, tally_since } =
-            codec::decode(definition.ok_or(StatementError::Part("there is no such type"))?, MAX_FRAME_BYTES)?;
-        let member = roots.value(&EntryKey::Organisation(organisation.clone()).to_string(), &member)?;
+        let Period {
+            record_type,
+            organisation,
+            since,
+            until,
+            definition,
+            member,
+            tally,
+            path,
+            previous,
+            next,
+            ..
+        } = period;
+        let definition =
+            roots.value(&EntryKey::RecordType(record_type.clone()).to_string(), &definition)?;
+        let Definition { policy, keyed, tally_since } = codec::decode(
+            definition.ok_or(StatementError::Part("there is no such type"))?,
+            MAX_FRAME_BYTES,
+        )?;
+        let member =
+            roots.value(&EntryKey::Organisation(organisation.clone()).to_string(), &member)?;
         ensure(member.is_some(), "there is no such organisation")?;
         let key = Account { record_type, organisation: organisation.clone() }.key();
         let is_proven = path.leads(&key, tally.value().as_deref(), &roots.records);
         ensure(is_proven, "its tally is not that of this type and organisation")?;
 
         let tally_since = tally_since.filter(|begun| *begun <= since);
-        let tally_since = tally_since.ok_or(StatementError::Part("the type had no tally when the period began"))?;
+        let tally_since = tally_since
+            .ok_or(StatementError::Part("the type had no tally when the period began"))?;
         ensure(since < until, "the period ends before it begins")?;
         ensure(until <= roots.moment.created, "the period ends after the header that proves it")?;
         let is_left_out = previous.as_ref().is_some_and(|one| one.posting.created >= since)
@@ -78,7 +95,10 @@ impl PeriodCheck {
 
         let frontier = neighbours::open(previous)?;
         let opening = frontier.root();
-        let pointers = policy.iter().chain(keyed.iter().flat_map(KeyRules::policies)).flat_map(Policy::pointers);
+        let pointers = policy
+            .iter()
+            .chain(keyed.iter().flat_map(KeyRules::policies))
+            .flat_map(Policy::pointers);
         let parties = BTreeSet::from_iter(pointers).into_iter().map(String::from).collect();
         Ok(Self {
             organisation,
@@ -96,7 +116,12 @@ impl PeriodCheck {
         })
     }
 
-    pub fn add(&mut self, part: Part, disclosed: &[String], roots: &Roots) -> Result<Option<Entry>, StatementError> {
+    pub fn add(
+        &mut self,
+        part: Part,
+        disclosed: &[String],
+        roots: &Roots,
+    ) -> Result<Option<Entry>, StatementError> {
         if let Some((shared, rest)) = &mut self.batch
             && let Some(private) = rest.next()
         {
@@ -107,14 +132,18 @@ impl PeriodCheck {
         }
         match (part, &mut self.block) {
             (Part::Block { height, created }, _) => {
-                ensure((self.since..self.until).contains(&created), "a block is outside of the period")?;
+                ensure(
+                    (self.since..self.until).contains(&created),
+                    "a block is outside of the period",
+                )?;
                 self.end_block();
                 self.block = Some((height, created, PostingDigest::default()));
                 Ok(None)
             }
             (Part::Excerpt { bytes, fields, purge }, Some((height, created, digest))) => {
                 digest.add(&merkle::leaf_hash(&bytes));
-                let Excerpt { transaction, author, endorsers, operation } = codec::decode(&bytes, EXCERPT_BYTES)?;
+                let Excerpt { transaction, author, endorsers, operation } =
+                    codec::decode(&bytes, EXCERPT_BYTES)?;
                 let mut entry = Entry {
                     transaction,
                     height: *height,
@@ -131,11 +160,20 @@ impl PeriodCheck {
                         add_private(&mut entry, *private, (fields, purge), disclosed, roots)?
                     }
                     _ if !fields.is_empty() || purge.is_some() => return Err(OUT_OF_PLACE),
-                    Operation::Record { contents, .. } => entry.records = contents.into_iter().map(unkeyed).collect(),
-                    Operation::Revise(edits) => entry.records = self.records(edits, &entry.author.organisation)?,
+                    Operation::Record { contents, .. } => {
+                        entry.records = contents.into_iter().map(unkeyed).collect()
+                    }
+                    Operation::Revise(edits) => {
+                        entry.records = self.records(edits, &entry.author.organisation)?
+                    }
                     // Each row copies the endorsers, before the excerpt is proven.
-                    Operation::Batch(batch) if entry.endorsers.iter().all(|all| all.len() <= MAX_ENDORSEMENTS) => {
-                        self.batch = Some((Entry { documents: vec![], ..entry.clone() }, batch.private.into_iter()));
+                    Operation::Batch(batch)
+                        if entry.endorsers.iter().all(|all| all.len() <= MAX_ENDORSEMENTS) =>
+                    {
+                        self.batch = Some((
+                            Entry { documents: vec![], ..entry.clone() },
+                            batch.private.into_iter(),
+                        ));
                         if batch.edits.is_empty() {
                             return Ok(None);
                         }
@@ -144,7 +182,10 @@ impl PeriodCheck {
                     _ => return Err(StatementError::Records),
                 }
                 // Whoever is given an entry may show it before the end.
-                let contents = entry.records.iter().flat_map(|record| record.before.iter().chain([&record.content]));
+                let contents = entry
+                    .records
+                    .iter()
+                    .flat_map(|record| record.before.iter().chain([&record.content]));
                 contents.into_iter().try_for_each(|content| content.in_place().map(drop))?;
                 Ok(Some(entry))
             }
@@ -153,7 +194,10 @@ impl PeriodCheck {
     }
 
     fn records(&self, edits: Vec<Edit>, author: &Name) -> Result<Vec<Record>, StatementError> {
-        edits.into_iter().map(|edit| self.record(edit, author).ok_or(StatementError::Records)).collect()
+        edits
+            .into_iter()
+            .map(|edit| self.record(edit, author).ok_or(StatementError::Records))
+            .collect()
     }
 
     fn record(&self, edit: Edit, author: &Name) -> Option<Record> {
@@ -169,7 +213,8 @@ impl PeriodCheck {
 
     fn end_block(&mut self) {
         if let Some((height, created, digest)) = self.block.take() {
-            self.frontier.push(Posting { height, created, digest: digest.finish(), balance: None }.leaf());
+            self.frontier
+                .push(Posting { height, created, digest: digest.finish(), balance: None }.leaf());
         }
     }
 
@@ -180,10 +225,30 @@ impl PeriodCheck {
         let privacy = self.keyed.as_ref().and_then(|keyed| keyed.private.as_ref());
         let reader = privacy.is_some_and(|privacy| privacy.readers.contains(&self.organisation));
         self.end_block();
-        let Self { organisation, since, until, tally_since, parties, tally, next, opening, frontier, .. } = self;
+        let Self {
+            organisation,
+            since,
+            until,
+            tally_since,
+            parties,
+            tally,
+            next,
+            opening,
+            frontier,
+            ..
+        } = self;
         let closing = frontier.root();
         neighbours::close(frontier, next, tally)?;
-        Ok(Subject::Period { organisation, since, until, tally_since, parties, reader, opening, closing })
+        Ok(Subject::Period {
+            organisation,
+            since,
+            until,
+            tally_since,
+            parties,
+            reader,
+            opening,
+            closing,
+        })
     }
 }
 
@@ -202,10 +267,15 @@ fn add_private(
         let purged = roots.value(&purge_key(&entry.transaction, &private), purge)?;
         ensure(purged.is_some(), "a record is called purged, and is not")?;
     }
-    let destroyed = purge.is_some() || private.until.is_some_and(|until| until < roots.moment.created);
-    let Selection { content, documents, lacks } = Selection::of(fields, disclosed, (&entry.author, &private.root))?;
+    let destroyed =
+        purge.is_some() || private.until.is_some_and(|until| until < roots.moment.created);
+    let Selection { content, documents, lacks } =
+        Selection::of(fields, disclosed, (&entry.author, &private.root))?;
     let revision = private.keyed.map(|keyed| keyed.revision());
-    let action = Action::of(revision.unwrap_or(1), matches!(private.keyed, Some(PrivateEdit::Cancel { .. })));
+    let action = Action::of(
+        revision.unwrap_or(1),
+        matches!(private.keyed, Some(PrivateEdit::Cancel { .. })),
+    );
     let name = Scope::record_of(&private).map(|record| record.to_string());
     entry.records = vec![Record { action, name, revision, content, before: None }];
     entry.documents = documents;

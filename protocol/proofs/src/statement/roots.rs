@@ -26,16 +26,29 @@ impl Roots {
         genesis: &Genesis,
     ) -> Result<Self, StatementError> {
         let (moment, state) = (certified_by(&header), header.header.state_root);
-        let proof =
-            StateProof { minidlt_state_proof: STATE_PROOF_VERSION, network, voter_changes, proven: records, header };
+        let proof = StateProof {
+            minidlt_state_proof: STATE_PROOF_VERSION,
+            network,
+            voter_changes,
+            proven: records,
+            header,
+        };
         proof.verify(genesis)?;
-        let records = records_root(&proof.proven).ok_or(StatementError::Part("records: it is another entry"))?;
+        let records = records_root(&proof.proven)
+            .ok_or(StatementError::Part("records: it is another entry"))?;
         Ok(Self { network, moment, state, records })
     }
 
     /// The value that the state has under this key.
-    pub fn value<'a>(&self, key: &str, proven: &'a ProvenEntry) -> Result<Option<&'a [u8]>, StatementError> {
-        ensure(proven.key == key, "an entry of the state is that of another type, organisation or record")?;
+    pub fn value<'a>(
+        &self,
+        key: &str,
+        proven: &'a ProvenEntry,
+    ) -> Result<Option<&'a [u8]>, StatementError> {
+        ensure(
+            proven.key == key,
+            "an entry of the state is that of another type, organisation or record",
+        )?;
         proven.verify(&self.state).map_err(StateProofError::from)?;
         Ok(proven.value.as_ref().map(|value| value.0.as_slice()))
     }

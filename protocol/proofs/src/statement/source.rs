@@ -17,9 +17,17 @@ pub trait Source {
     fn state(&self) -> &dyn StateReader;
     /// `None` before the first block.
     fn head(&self) -> Result<Option<CertifiedHead>, StateError>;
-    fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError>;
+    fn transaction(
+        &self,
+        height: Height,
+        position: u32,
+    ) -> Result<Option<TransactionBytes>, StateError>;
     /// The content of the private record with this id, if the reader may see it.
-    fn content(&self, id: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError>;
+    fn content(
+        &self,
+        id: &Hash,
+        private: &PrivateRecord,
+    ) -> Result<Option<PrivateContent>, StateError>;
     /// The tables that have the balances: for a private book, the node's copy.
     fn books(&self) -> &dyn StateReader {
         self.state()
@@ -35,23 +43,38 @@ pub enum WriteError {
     NoBlock,
     #[error("there is no {0}")]
     Unknown(String),
-    #[error("record type '{0}' has no tally; the members can give it one: minidlt record-type set {0} --keep --tally")]
+    #[error(
+        "record type '{0}' has no tally; the members can give it one: minidlt record-type set {0} \
+         --keep --tally"
+    )]
     NoTally(Name),
-    #[error("the tally of record type '{0}' began at {time}; ask for a later period", time = rfc3339(*.1))]
+    #[error(
+        "the tally of record type '{0}' began at {time}; ask for a later period",
+        time = rfc3339(*.1)
+    )]
     BeforeTally(Name, Timestamp),
     #[error(
-        "the last block is of {time}, and nothing can be proven of the time after it; leave out the date to end \
-         there, or ask again when any later transaction is committed",
+        "the last block is of {time}, and nothing can be proven of the time after it; leave out \
+         the date to end there, or ask again when any later transaction is committed",
         time = rfc3339(*.0)
     )]
     AfterHead(Timestamp),
-    #[error("the period must begin before it ends; its end is not included, so a day ends with the date of the next")]
+    #[error(
+        "the period must begin before it ends; its end is not included, so a day ends with the \
+         date of the next"
+    )]
     Empty,
-    #[error("at most {MAX_DISCLOSED_FIELDS} fields can be disclosed, with {MAX_DISCLOSED_NAMES_BYTES} bytes of names")]
+    #[error(
+        "at most {MAX_DISCLOSED_FIELDS} fields can be disclosed, with {MAX_DISCLOSED_NAMES_BYTES} \
+         bytes of names"
+    )]
     Fields,
     #[error("{0}")]
     Span(&'static str),
-    #[error("the keeper's root is not that of this node's balances; run `minidlt book check`, and ask the keeper")]
+    #[error(
+        "the keeper's root is not that of this node's balances; run `minidlt book check`, and ask \
+         the keeper"
+    )]
     OtherRoot,
 }
 
@@ -62,6 +85,9 @@ pub(super) fn present(
     key: EntryKey,
 ) -> Result<(ProvenEntry, Vec<u8>), WriteError> {
     let proven = ProvenEntry::of(reader, version, &key.to_string())?;
-    let value = proven.value.clone().ok_or_else(|| WriteError::Unknown(key.to_string().replace('/', " ")))?;
+    let value = proven
+        .value
+        .clone()
+        .ok_or_else(|| WriteError::Unknown(key.to_string().replace('/', " ")))?;
     Ok((proven, value.0))
 }

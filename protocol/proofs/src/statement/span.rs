@@ -32,7 +32,9 @@ impl BalanceSpan {
     pub(super) fn check(&self) -> Result<(), &'static str> {
         let Self { account, asset, since, at, .. } = self;
         let is_unnamed_limit = matches!(Control::of_asset(asset), Some((_, Some(""))));
-        if account != OUTSTANDING && (check_key(account).is_err() || organisation_of(account).is_none()) {
+        if account != OUTSTANDING
+            && (check_key(account).is_err() || organisation_of(account).is_none())
+        {
             Err("an account is written ORGANISATION or ORGANISATION/NAME")
         } else if is_unnamed_limit || !(1..=2 * MAX_RECORD_KEY_BYTES).contains(&asset.len()) {
             Err("the name of the asset is empty or too long")
@@ -49,7 +51,8 @@ impl BalanceSpan {
         }
     }
 
-    /// Whether a header of this time can prove it. Its own block and later ones may have the same time.
+    /// Whether a header of this time can prove it. Its own block and later ones may have the same
+    /// time.
     pub(super) fn is_covered(&self, header: Timestamp) -> bool {
         self.at < Some(header) && self.since <= Some(header)
     }

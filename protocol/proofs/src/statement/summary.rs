@@ -35,7 +35,8 @@ pub struct Summary {
     pub recoveries: Vec<RecoveryGap>,
 }
 
-/// The time from the last block that a recovery kept to the recovery. No proof shows what was committed then.
+/// The time from the last block that a recovery kept to the recovery. No proof shows what was
+/// committed then.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct RecoveryGap {
     /// That of the block.
@@ -70,7 +71,8 @@ pub enum Subject {
         until: Timestamp,
         /// Since when the type has a tally; 0 if it always had.
         tally_since: Timestamp,
-        /// Where the type's policies look for organisations in a record, as of the statement: JSON pointers.
+        /// Where the type's policies look for organisations in a record, as of the statement: JSON
+        /// pointers.
         parties: Vec<String>,
         /// Whether the type names the organisation as a reader, as of the statement.
         #[serde(skip_serializing_if = "is_false")]
@@ -123,7 +125,8 @@ impl Counts {
                 Action::Create => self.records += 1,
                 Action::Amend => self.amendments += 1,
                 Action::Cancel => self.cancellations += 1,
-                // A purge is the last entry, and covers all before it, except what a former holder still shows.
+                // A purge is the last entry, and covers all before it, except what a former holder
+                // still shows.
                 Action::Purge => {
                     let may_show = has_former_holder && disclosed > 0;
                     self.destroyed = if may_show { self.without_content } else { self.private };
@@ -137,15 +140,17 @@ impl Counts {
             self.private += 1;
             self.destroyed += u64::from(private.destroyed);
             self.lacking += u64::from(!private.destroyed && !private.lacks.is_empty());
-            self.without_content += u64::from(!private.destroyed && disclosed > 0 && private.lacks.len() == disclosed);
-            self.unchecked += u64::from(private.holders.len() == 1 && private.lacks.len() < disclosed);
+            self.without_content +=
+                u64::from(!private.destroyed && disclosed > 0 && private.lacks.len() == disclosed);
+            self.unchecked +=
+                u64::from(private.holders.len() == 1 && private.lacks.len() < disclosed);
         }
     }
 }
 
 impl Summary {
-    /// Whether no record lies between that period and this later one, and none is in both. `None` unless both are periods
-    /// of one tally.
+    /// Whether no record lies between that period and this later one, and none is in both. `None`
+    /// unless both are periods of one tally.
     pub fn follows(&self, earlier: &Self) -> Option<bool> {
         let (
             Subject::Period { organisation, since, opening, .. },
@@ -171,41 +176,62 @@ impl Summary {
             (
                 destroyed,
                 format!(
-                    "of these {} purged, or past the term: the content had to be destroyed by its last holders.",
+                    "of these {} purged, or past the term: the content had to be destroyed by its \
+                     last holders.",
                     are(destroyed)
                 ),
             ),
-            (lacking, format!("of these {} without some of those fields: absent, or withheld.", are(lacking))),
+            (
+                lacking,
+                format!(
+                    "of these {} without some of those fields: absent, or withheld.",
+                    are(lacking)
+                ),
+            ),
             (
                 without_content,
-                format!("of these {} without any content: the node may not have it.", are(without_content)),
+                format!(
+                    "of these {} without any content: the node may not have it.",
+                    are(without_content)
+                ),
             ),
             (
                 unchecked,
-                format!("of these {} held by the author alone: nobody else checked the values.", are(unchecked)),
+                format!(
+                    "of these {} held by the author alone: nobody else checked the values.",
+                    are(unchecked)
+                ),
             ),
         ];
         let of_private = of_private.into_iter().filter(|(count, _)| *count > 0);
         let of_subject: Vec<String> = match &self.subject {
             Subject::Period { organisation, tally_since, since, parties, reader, .. } => {
-                let begun = (tally_since.millis() > 0 && since == tally_since)
-                    .then(|| format!("The tally began at {}: earlier records are in no statement.", time(*since)));
+                let begun = (tally_since.millis() > 0 && since == tally_since).then(|| {
+                    format!(
+                        "The tally began at {}: earlier records are in no statement.",
+                        time(*since)
+                    )
+                });
                 let concern = format!(
-                    "A public record concerns {organisation} if that submitted or owns it, or the type's policies named it \
-                     then; a private one only if it was a holder or reader of that revision, and not by a later share."
+                    "A public record concerns {organisation} if that submitted or owns it, or the \
+                     type's policies named it then; a private one only if it was a holder or \
+                     reader of that revision, and not by a later share."
                 );
                 let parties = match parties.as_slice() {
                     [] => format!(
-                        "Today the policies look into no field, so a record does not count just for naming {organisation}."
+                        "Today the policies look into no field, so a record does not count just \
+                         for naming {organisation}."
                     ),
                     some => format!("Today the policies look for parties at {}.", quoted(some)),
                 };
-                let unknown = "What was never submitted, or under another type, is in no statement.".into();
+                let unknown =
+                    "What was never submitted, or under another type, is in no statement.".into();
                 let times = "Times are those of blocks, in UTC, without the period's end.".into();
                 let reader = reader.then(|| {
                     format!(
-                        "{organisation} is a reader: every revision that was addressed to it is listed, but none from \
-                         before the holders accepted it. Only a disclosed field shows that a content arrived."
+                        "{organisation} is a reader: every revision that was addressed to it is \
+                         listed, but none from before the holders accepted it. Only a disclosed \
+                         field shows that a content arrived."
                     )
                 });
                 begun.into_iter().chain(reader).chain([concern, parties, times, unknown]).collect()
@@ -213,15 +239,19 @@ impl Summary {
             Subject::Balance(balance) => balance.caveats(),
             Subject::Record { holders, .. } => {
                 let others = "Later revisions, and other records with the same key, are not in it.";
-                let which = holders.first().map(|_| "Only a key that is shown tells which private record this is.");
+                let which = holders
+                    .first()
+                    .map(|_| "Only a key that is shown tells which private record this is.");
                 [others].into_iter().chain(which).map(String::from).collect()
             }
         };
         let recoveries = self.recoveries.iter().map(|RecoveryGap { height, since, until }| {
             format!(
-                "The network was recovered at {} from block {height} of {}. Anything that the old network committed after \
-                 that block is lost, and in no statement: ask the members for receipts of that time.",
-                time(*until), time(*since)
+                "The network was recovered at {} from block {height} of {}. Anything that the old \
+                 network committed after that block is lost, and in no statement: ask the members \
+                 for receipts of that time.",
+                time(*until),
+                time(*since)
             )
         });
         let of_private = of_private.map(|(count, words)| format!("{} {words}", number(count)));
@@ -231,30 +261,47 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Counts { records, amendments, cancellations, .. }, of) = (self.counts, &self.record_type);
+        let (Counts { records, amendments, cancellations, .. }, of) =
+            (self.counts, &self.record_type);
         match &self.subject {
             Subject::Period { organisation, since, until, .. } => {
                 let since = start(*since);
-                let which = format!("of type {of} that concern {organisation} from {since} to {}", time(*until));
-                let kinds = [(records, "record"), (amendments, "amendment"), (cancellations, "cancellation")];
-                let kinds: Vec<_> = kinds.into_iter().filter(|(count, _)| *count > 0).map(counted).collect();
+                let which = format!(
+                    "of type {of} that concern {organisation} from {since} to {}",
+                    time(*until)
+                );
+                let kinds = [
+                    (records, "record"),
+                    (amendments, "amendment"),
+                    (cancellations, "cancellation"),
+                ];
+                let kinds: Vec<_> =
+                    kinds.into_iter().filter(|(count, _)| *count > 0).map(counted).collect();
                 match kinds.as_slice() {
                     [] => write!(f, "there are no records {which}"),
                     [only] => write!(f, "all {only} {which}; none is missing"),
-                    [first @ .., last] => write!(f, "all {} and {last} {which}; none is missing", first.join(", ")),
+                    [first @ .., last] => {
+                        write!(f, "all {} and {last} {which}; none is missing", first.join(", "))
+                    }
                 }
             }
             Subject::Record { name, owner, holders, .. } => {
                 let holders: Vec<&str> = holders.iter().map(Name::as_str).collect();
                 let record = match holders.as_slice() {
                     [] => format!("{of} {}", legible(name)),
-                    holders => format!("a private {of} of {owner}, held by {},", holders.join(", ")),
+                    holders => {
+                        format!("a private {of} of {owner}, held by {},", holders.join(", "))
+                    }
                 };
-                let (all, until) = (counted((records + amendments + cancellations, "revision")), time(self.created));
+                let (all, until) = (
+                    counted((records + amendments + cancellations, "revision")),
+                    time(self.created),
+                );
                 write!(f, "all {all} of {record} before {until}; none is missing")
             }
             Subject::Balance(balance) => {
-                let latest = format!("after block {}, as of {}", self.height, rfc3339(self.created));
+                let latest =
+                    format!("after block {}, as of {}", self.height, rfc3339(self.created));
                 f.write_str(&balance.claim(&latest))?;
                 match balance.history() {
                     Some(history) => write!(f, "; {history}; none is missing"),
@@ -263,6 +310,10 @@ impl fmt::Display for Summary {
                 }
             }
         }?;
-        f.write_str(if self.recoveries.is_empty() { "" } else { ", except any that were lost in a recovery" })
+        f.write_str(if self.recoveries.is_empty() {
+            ""
+        } else {
+            ", except any that were lost in a recovery"
+        })
     }
 }

@@ -3,8 +3,9 @@
 use std::mem;
 
 use super::{
-    Counts, Entry, Line, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, RecoveryGap, StatementError, Subject,
-    Summary, balance::BalanceCheck, ensure, history::HistoryCheck, may_disclose, period::PeriodCheck, roots::Roots,
+    Counts, Entry, Line, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, RecoveryGap,
+    StatementError, Subject, Summary, balance::BalanceCheck, ensure, history::HistoryCheck,
+    may_disclose, period::PeriodCheck, roots::Roots,
 };
 use crate::genesis::Genesis;
 use minidlt_core::{
@@ -51,18 +52,28 @@ impl Verifier {
         Self { genesis, rest: Vec::new(), stage: Stage::Magic }
     }
 
-    /// Reads the next bytes, and gives `take` the entries in them. **These are proven only once [`Self::finish`] has
-    /// succeeded.** Who cannot keep them until then reads the statement twice.
-    pub fn read(&mut self, bytes: &[u8], mut take: impl FnMut(Entry)) -> Result<(), StatementError> {
+    /// Reads the next bytes, and gives `take` the entries in them. **These are proven only once
+    /// [`Self::finish`] has succeeded.** Who cannot keep them until then reads the statement twice.
+    pub fn read(
+        &mut self,
+        bytes: &[u8],
+        mut take: impl FnMut(Entry),
+    ) -> Result<(), StatementError> {
         self.read_lines(bytes, |line| line.entry().into_iter().for_each(&mut take))
     }
 
     /// The same, with the movements of a balance.
-    pub fn read_lines(&mut self, bytes: &[u8], mut take: impl FnMut(Line)) -> Result<(), StatementError> {
+    pub fn read_lines(
+        &mut self,
+        bytes: &[u8],
+        mut take: impl FnMut(Line),
+    ) -> Result<(), StatementError> {
         let mut all = mem::take(&mut self.rest);
         all.extend_from_slice(bytes);
         let mut rest = all.as_slice();
-        let read = self.parts(&mut rest, &mut take).inspect_err(|error| self.stage = Stage::Refused(error.clone()));
+        let read = self
+            .parts(&mut rest, &mut take)
+            .inspect_err(|error| self.stage = Stage::Refused(error.clone()));
         all.drain(..all.len() - rest.len());
         read.map(|()| self.rest = all)
     }
@@ -77,7 +88,11 @@ impl Verifier {
     }
 
     /// Takes all whole parts from `rest`.
-    fn parts(&mut self, rest: &mut &[u8], take: &mut impl FnMut(Line)) -> Result<(), StatementError> {
+    fn parts(
+        &mut self,
+        rest: &mut &[u8],
+        take: &mut impl FnMut(Line),
+    ) -> Result<(), StatementError> {
         loop {
             match &self.stage {
                 Stage::Refused(error) => return Err(error.clone()),
@@ -101,9 +116,16 @@ impl Verifier {
         }
     }
 
-    fn next(&self, stage: Stage, part: Part, take: &mut impl FnMut(Line)) -> Result<Stage, StatementError> {
+    fn next(
+        &self,
+        stage: Stage,
+        part: Part,
+        take: &mut impl FnMut(Line),
+    ) -> Result<Stage, StatementError> {
         Ok(match (stage, part) {
-            (Stage::Anchor, Part::Anchor(anchor)) => Stage::Subject(Roots::of(*anchor, &self.genesis)?),
+            (Stage::Anchor, Part::Anchor(anchor)) => {
+                Stage::Subject(Roots::of(*anchor, &self.genesis)?)
+            }
             (Stage::Subject(roots), part) => Stage::Body(Body::new(roots, part)?.into()),
             (Stage::Body(body), Part::End) => Stage::Ended(body.end(&self.genesis)?.into()),
             (Stage::Body(mut body), part) => {
@@ -122,12 +144,15 @@ impl Body {
     fn new(roots: Roots, part: Part) -> Result<Self, StatementError> {
         let (record_type, disclosed, check) = match part {
             Part::Period(mut period) => {
-                let (record_type, disclosed) = (period.record_type.clone(), mem::take(&mut period.disclosed));
+                let (record_type, disclosed) =
+                    (period.record_type.clone(), mem::take(&mut period.disclosed));
                 (record_type, disclosed, Check::Period(PeriodCheck::new(*period, &roots)?.into()))
             }
-            Part::Balance(proof) => {
-                (proof.span.book.clone(), vec![], Check::Balance(BalanceCheck::new(*proof, &roots)?.into()))
-            }
+            Part::Balance(proof) => (
+                proof.span.book.clone(),
+                vec![],
+                Check::Balance(BalanceCheck::new(*proof, &roots)?.into()),
+            ),
             Part::History(mut history) => {
                 let disclosed = mem::take(&mut history.disclosed);
                 let check = HistoryCheck::new(*history, roots)?;
@@ -149,21 +174,35 @@ impl Body {
     }
 
     fn add(&mut self, part: Part, take: &mut impl FnMut(Line)) -> Result<(), StatementError> {
-        self.counts.transactions += u64::from(matches!(part, Part::Excerpt { .. } | Part::Revision { .. }));
+        self.counts.transactions +=
+            u64::from(matches!(part, Part::Excerpt { .. } | Part::Revision { .. }));
         let entry = match &mut self.check {
             Check::Period(check) => check.add(part, &self.disclosed, &self.last)?,
             Check::History(check) => Some(check.add(part, &self.disclosed, &self.last)?),
-            Check::Balance(check) => return check.add(part, |movement| take(Line::Movement(movement))),
+            Check::Balance(check) => {
+                return check.add(part, |movement| take(Line::Movement(movement)));
+            }
         };
-        self.has_former_holder |=
-            entry.iter().flat_map(|entry| &entry.private).any(|private| !private.leaving.is_empty());
-        entry.iter().for_each(|entry| self.counts.add(entry, self.disclosed.len(), self.has_former_holder));
+        self.has_former_holder |= entry
+            .iter()
+            .flat_map(|entry| &entry.private)
+            .any(|private| !private.leaving.is_empty());
+        entry
+            .iter()
+            .for_each(|entry| self.counts.add(entry, self.disclosed.len(), self.has_former_holder));
         entry.map(Line::Entry).into_iter().for_each(take);
         Ok(())
     }
 
     fn end(self, genesis: &Genesis) -> Result<Summary, StatementError> {
-        let Self { first: Roots { network, moment, .. }, record_type, disclosed, counts, check, .. } = self;
+        let Self {
+            first: Roots { network, moment, .. },
+            record_type,
+            disclosed,
+            counts,
+            check,
+            ..
+        } = self;
         let subject: Subject = match check {
             Check::Period(check) => check.end()?,
             Check::History(check) => check.end()?,

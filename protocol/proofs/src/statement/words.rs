@@ -20,7 +20,11 @@ pub(super) fn counted((count, what): (u64, &str)) -> String {
 }
 
 pub(super) fn number(count: u64) -> String {
-    if count < 1_000 { count.to_string() } else { format!("{},{:03}", number(count / 1_000), count % 1_000) }
+    if count < 1_000 {
+        count.to_string()
+    } else {
+        format!("{},{:03}", number(count / 1_000), count % 1_000)
+    }
 }
 
 /// Midnight is a date alone.

@@ -1,4 +1,5 @@
-//! Makes a statement, piece by piece. Its first parts fix what is in it; all that they cover never changes.
+//! Makes a statement, piece by piece. Its first parts fix what is in it; all that they cover never
+//! changes.
 
 use std::{collections::BTreeSet, mem, ops::Range, vec};
 
@@ -56,13 +57,19 @@ impl Writer {
         if !may_disclose(&disclosed) {
             return Err(WriteError::Fields);
         }
-        let mut writer =
-            Self { written: MAGIC.to_vec(), version: 0, disclosed, work: Work::Done, rows: Default::default() };
+        let mut writer = Self {
+            written: MAGIC.to_vec(),
+            version: 0,
+            disclosed,
+            work: Work::Done,
+            rows: Default::default(),
+        };
         let moment = writer.anchor(source)?;
         Ok((writer, moment))
     }
 
-    /// The period begins with the tally at the earliest, and ends with the last block unless `until` is given.
+    /// The period begins with the tally at the earliest, and ends with the last block unless
+    /// `until` is given.
     pub fn period(
         source: &impl Source,
         account: Account,
@@ -71,14 +78,24 @@ impl Writer {
     ) -> Result<Self, WriteError> {
         let (mut writer, Moment { created: latest, height }) = Self::new(source, disclose)?;
         let (reader, Account { record_type, organisation }) = (source.state(), account.clone());
-        let (definition, value) = present(reader, writer.version, EntryKey::RecordType(record_type.clone()))?;
-        let (member, _) = present(reader, writer.version, EntryKey::Organisation(organisation.clone()))?;
-        let begun = codec::decode::<Definition>(&value, MAX_FRAME_BYTES).ok().and_then(|found| found.tally_since);
+        let (definition, value) =
+            present(reader, writer.version, EntryKey::RecordType(record_type.clone()))?;
+        let (member, _) =
+            present(reader, writer.version, EntryKey::Organisation(organisation.clone()))?;
+        let begun = codec::decode::<Definition>(&value, MAX_FRAME_BYTES)
+            .ok()
+            .and_then(|found| found.tally_since);
         let begun = begun.ok_or_else(|| WriteError::NoTally(record_type.clone()))?;
         let (since, until) = match (since.map_or(begun, |since| since.max(begun)), until) {
-            (_, Some(until)) if since.is_some_and(|since| until <= since) => return Err(WriteError::Empty),
-            (_, Some(until)) if until <= begun => return Err(WriteError::BeforeTally(record_type, begun)),
-            (since, until) if since >= latest || until > Some(latest) => return Err(WriteError::AfterHead(latest)),
+            (_, Some(until)) if since.is_some_and(|since| until <= since) => {
+                return Err(WriteError::Empty);
+            }
+            (_, Some(until)) if until <= begun => {
+                return Err(WriteError::BeforeTally(record_type, begun));
+            }
+            (since, until) if since >= latest || until > Some(latest) => {
+                return Err(WriteError::AfterHead(latest));
+            }
             (since, until) => (since, until.unwrap_or(latest)),
         };
         let tally = Tally::of(&account.frontier(reader, height)?);
@@ -104,7 +121,11 @@ impl Writer {
         Ok(Self { work: Work::Period(account, postings, Default::default()), ..writer })
     }
 
-    pub fn history(source: &impl Source, record: RecordName, disclose: &[String]) -> Result<Self, WriteError> {
+    pub fn history(
+        source: &impl Source,
+        record: RecordName,
+        disclose: &[String],
+    ) -> Result<Self, WriteError> {
         let ((mut writer, moment), reader) = (Self::new(source, disclose)?, source.state());
         let unknown = || WriteError::Unknown("such record in a block that is certified yet".into());
         let (key, work) = match record.clone() {
@@ -114,7 +135,11 @@ impl Writer {
             }
             RecordName::Private { record_type, holders, tag } => {
                 let scope = Scope { record_type, holders };
-                let next = TagTable::at(reader, moment).last(&scope, Some(&tag))?.ok_or_else(unknown)?.revision + 1;
+                let next = TagTable::at(reader, moment)
+                    .last(&scope, Some(&tag))?
+                    .ok_or_else(unknown)?
+                    .revision
+                    + 1;
                 (scope.state_key(Some(&tag), next), Work::Private(scope, tag, 1..next))
             }
         };
@@ -132,10 +157,15 @@ impl Writer {
     }
 
     /// With a value date, the span has no `at`, and its `since` is the start of a day.
-    pub fn balance_on(source: &impl Source, span: BalanceSpan, value_date: Option<Day>) -> Result<Self, WriteError> {
+    pub fn balance_on(
+        source: &impl Source,
+        span: BalanceSpan,
+        value_date: Option<Day>,
+    ) -> Result<Self, WriteError> {
         span.check().map_err(WriteError::Span)?;
         let (writer, head) = Self::new(source, &[])?;
-        let prover = BalanceProver { ledger: source.state(), version: writer.version, head, value_date };
+        let prover =
+            BalanceProver { ledger: source.state(), version: writer.version, head, value_date };
         Ok(Self { work: Work::Opening(prover.public(span)?.into()), ..writer })
     }
 
@@ -158,12 +188,16 @@ impl Writer {
     ) -> Result<Self, WriteError> {
         span.check().map_err(WriteError::Span)?;
         let (writer, head) = Self::new(source, &[])?;
-        let prover = BalanceProver { ledger: source.state(), version: writer.version, head, value_date };
-        Ok(Self { work: Work::Opening(prover.private(source.books(), span, keeper, opening)?.into()), ..writer })
+        let prover =
+            BalanceProver { ledger: source.state(), version: writer.version, head, value_date };
+        Ok(Self {
+            work: Work::Opening(prover.private(source.books(), span, keeper, opening)?.into()),
+            ..writer
+        })
     }
 
-    /// Sums about so many movements for a balance by value date, and returns whether that is all. Otherwise the first
-    /// piece does the rest at once.
+    /// Sums about so many movements for a balance by value date, and returns whether that is all.
+    /// Otherwise the first piece does the rest at once.
     pub fn prepare(&mut self, source: &impl Source, movements: usize) -> Result<bool, WriteError> {
         match &mut self.work {
             Work::Opening(draft) => Ok(draft.advance(source.books(), movements)?),
@@ -202,17 +236,25 @@ impl Writer {
                 }
             },
             Work::Public(id, replaced, last) => {
-                let replaced =
-                    replaced.next().map(|number| RecordTable::at(reader, Moment::LATEST).replaced(id, number));
+                let replaced = replaced
+                    .next()
+                    .map(|number| RecordTable::at(reader, Moment::LATEST).replaced(id, number));
                 let revision = replaced.transpose()?.or_else(|| last.take().map(|last| *last));
-                revision.map(|one| Part::Revision { bytes: codec::encode(&one).into(), fields: vec![], path: None })
+                revision.map(|one| Part::Revision {
+                    bytes: codec::encode(&one).into(),
+                    fields: vec![],
+                    path: None,
+                })
             }
             Work::Private(scope, tag, numbers) => {
                 let Some(number) = numbers.next() else { return Ok(None) };
                 let entry = TagTable::at(reader, Moment::LATEST).get(scope, Some(tag), number)?;
-                let entry = entry.ok_or_else(|| StateError(format!("revision {number} of a record is missing")))?;
+                let entry = entry.ok_or_else(|| {
+                    StateError(format!("revision {number} of a record is missing"))
+                })?;
                 let key = scope.state_key(Some(tag), number);
-                let path = Some(self.prove(source, |version| RecordPath::of(reader, version, &key))?);
+                let path =
+                    Some(self.prove(source, |version| RecordPath::of(reader, version, &key))?);
                 let private = PrivateRecord::new(entry.root, entry.holders_in(scope).to_vec());
                 let fields = self.fields(source, &entry.content().record, &private)?;
                 Some(Part::Revision { bytes: codec::encode(&entry).into(), fields, path })
@@ -226,7 +268,11 @@ impl Writer {
             Work::Balance(id, postings) => {
                 let Some(number) = postings.next() else { return Ok(None) };
                 let (posting, movements) = id.movements(source.books(), number)?;
-                Some(Part::Movements { height: posting.height, created: posting.created, movements })
+                Some(Part::Movements {
+                    height: posting.height,
+                    created: posting.created,
+                    movements,
+                })
             }
             Work::Done => None,
         })
@@ -239,8 +285,10 @@ impl Writer {
         height: Height,
         Place(position, records): Place,
     ) -> Result<Part, WriteError> {
-        let found = source.transaction(height, position)?.and_then(|bytes| open(bytes.as_slice()).ok());
-        let (signed, body) = found.ok_or_else(|| StateError(format!("block {height} lacks transaction {position}")))?;
+        let found =
+            source.transaction(height, position)?.and_then(|bytes| open(bytes.as_slice()).ok());
+        let (signed, body) = found
+            .ok_or_else(|| StateError(format!("block {height} lacks transaction {position}")))?;
         let id = id_of(&body.network, &signed.body);
         let (mut fields, mut purge) = (vec![], None);
         if let Operation::Private(private) = &body.operation {
@@ -248,9 +296,12 @@ impl Writer {
         } else {
             let rows = body.operation.private_ids(id).zip(body.operation.edits().len() as u32..);
             let rows = rows.filter(|(_, row)| records.binary_search(row).is_ok());
-            self.rows = Vec::from_iter(rows.map(|((id, private), _)| (id, private.clone()))).into_iter();
+            self.rows =
+                Vec::from_iter(rows.map(|((id, private), _)| (id, private.clone()))).into_iter();
         }
-        let bytes = codec::encode(&Excerpt::new(id, (&body, &signed.endorsements), record_type, &records)).into();
+        let bytes =
+            codec::encode(&Excerpt::new(id, (&body, &signed.endorsements), record_type, &records))
+                .into();
         Ok(Part::Excerpt { bytes, fields, purge })
     }
 
@@ -274,15 +325,27 @@ impl Writer {
         Ok((vec![], Some(proven).filter(|proven| proven.value.is_some())))
     }
 
-    fn fields(&self, source: &impl Source, id: &Hash, of: &PrivateRecord) -> Result<Vec<DisclosedField>, StateError> {
+    fn fields(
+        &self,
+        source: &impl Source,
+        id: &Hash,
+        of: &PrivateRecord,
+    ) -> Result<Vec<DisclosedField>, StateError> {
         let content = self.disclosed.first().map(|_| source.content(id, of)).transpose()?.flatten();
-        let fields = content.map(|content| DisclosedField::of(&content, &self.disclosed)).transpose();
+        let fields =
+            content.map(|content| DisclosedField::of(&content, &self.disclosed)).transpose();
         // The error might quote the content.
-        Ok(fields.map_err(|_| StateError(format!("the private record of {id} has no fields")))?.unwrap_or_default())
+        Ok(fields
+            .map_err(|_| StateError(format!("the private record of {id} has no fields")))?
+            .unwrap_or_default())
     }
 
     /// A slow reader outlasts the version of the anchor, which is then pruned.
-    fn prove<T>(&mut self, source: &impl Source, by: impl Fn(u64) -> Result<T, StateError>) -> Result<T, WriteError> {
+    fn prove<T>(
+        &mut self,
+        source: &impl Source,
+        by: impl Fn(u64) -> Result<T, StateError>,
+    ) -> Result<T, WriteError> {
         by(self.version).or_else(|_| {
             self.anchor(source)?;
             Ok(by(self.version)?)
@@ -290,8 +353,10 @@ impl Writer {
     }
 
     fn anchor(&mut self, source: &impl Source) -> Result<Moment, WriteError> {
-        let CertifiedHead { network, voter_changes, header, version } = source.head()?.ok_or(WriteError::NoBlock)?;
-        let (moment, records) = (certified_by(&header), ProvenEntry::of(source.state(), version, RECORDS_ROOT)?);
+        let CertifiedHead { network, voter_changes, header, version } =
+            source.head()?.ok_or(WriteError::NoBlock)?;
+        let (moment, records) =
+            (certified_by(&header), ProvenEntry::of(source.state(), version, RECORDS_ROOT)?);
         self.version = version;
         self.write(&Part::Anchor(Anchor { network, voter_changes, header, records }.into()));
         Ok(moment)

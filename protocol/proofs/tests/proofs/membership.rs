@@ -1,4 +1,5 @@
-//! Membership proofs: they prove who is enrolled to everybody who knows the genesis. Every edit is found and named.
+//! Membership proofs: they prove who is enrolled to everybody who knows the genesis. Every edit is
+//! found and named.
 
 use std::sync::LazyLock;
 
@@ -6,9 +7,12 @@ use minidlt_protocol::{
     canonical_text::CanonicalTextError,
     codec,
     membership::{
-        MAX_MEMBERSHIP_FILE_BYTES, MEMBERSHIP_PROOF_VERSION, MembershipProof, MembershipProofError, ProvenMembers,
+        MAX_MEMBERSHIP_FILE_BYTES, MEMBERSHIP_PROOF_VERSION, MembershipProof, MembershipProofError,
+        ProvenMembers,
     },
-    message::{Content, Message, Recipient, SyncContent, decode_membership_proof, membership_proof_in},
+    message::{
+        Content, Message, Recipient, SyncContent, decode_membership_proof, membership_proof_in,
+    },
     registry::Entry,
     state_proof::{Base64, MAX_VALUE_BYTES, StateProof},
     types::{Hash, Height},
@@ -50,9 +54,18 @@ fn membership_proof_in_a_file_equals_that_in_a_message() {
     assert_eq!([node(1), node(0)].map(|node| proven_members.has_node(&node)), [true, false]);
 
     let content = Content::Sync(SyncContent::MembershipProof(Box::new(GOOD.clone())));
-    // The message has a signature that the receiver cannot check, because it does not know the key yet.
-    let frame =
-        |content| codec::encode(&Message::sign_message(&NETWORK.id, node(1), Recipient::All, NOW, content, &key(99)));
+    // The message has a signature that the receiver cannot check, because it does not know the key
+    // yet.
+    let frame = |content| {
+        codec::encode(&Message::sign_message(
+            &NETWORK.id,
+            node(1),
+            Recipient::All,
+            NOW,
+            content,
+            &key(99),
+        ))
+    };
     let initial_state = membership_proof_in(&frame(&content)).expect("it carries one");
     let initial_state = decode_membership_proof(&initial_state).unwrap();
     assert_eq!(initial_state.verify(&NETWORK.id, &NETWORK.registry).as_ref(), Ok(&proven_members));
@@ -61,22 +74,34 @@ fn membership_proof_in_a_file_equals_that_in_a_message() {
     assert!(decode_membership_proof(&codec::encode(&other)).is_err());
 }
 
-/// Former validators cannot prove members to a node that knows the current validators, by leaving out the change.
+/// Former validators cannot prove members to a node that knows the current validators, by leaving
+/// out the change.
 #[test]
 fn membership_proof_needs_the_current_validators() {
     let mut known = (*NETWORK.registry).clone();
     let mut now = known.nodes[&node(3)].clone();
     now.public_key = key(98).public_key();
     known.put(Entry::Node(now));
-    assert_eq!(known.update_validators(Height::GENESIS).len(), 1, "from height 2 on, which the header is of");
-    let by_genesis =
-        NETWORK.certificate(GOOD.header.header.height, GOOD.header.certificate.round, GOOD.header.hash, &[1, 2, 3]);
+    assert_eq!(
+        known.update_validators(Height::GENESIS).len(),
+        1,
+        "from height 2 on, which the header is of"
+    );
+    let by_genesis = NETWORK.certificate(
+        GOOD.header.header.height,
+        GOOD.header.certificate.round,
+        GOOD.header.hash,
+        &[1, 2, 3],
+    );
     let mut theirs = GOOD.clone();
     theirs.header.certificate = by_genesis;
     assert!(theirs.verify(&NETWORK.id, &NETWORK.registry).is_ok(), "a quorum of those of genesis");
     let error = theirs.verify(&NETWORK.id, &known).unwrap_err().to_string();
     assert!(error.starts_with("header.certificate"), "{error}");
-    assert!(GOOD.verify(&NETWORK.id, &known).is_ok(), "signed by three whose keys are as they were");
+    assert!(
+        GOOD.verify(&NETWORK.id, &known).is_ok(),
+        "signed by three whose keys are as they were"
+    );
 }
 
 #[test]
@@ -84,7 +109,13 @@ fn membership_proof_of_another_network_is_refused() {
     let all = crate::common::network(minidlt_protocol::vote::ConsensusMode::FullConsent);
     let theirs = membership_proof(&all, &["node/node1@Org02"]);
     assert!(theirs.verify(&all.id, &all.registry).is_ok());
-    assert!(theirs.verify(&NETWORK.id, &NETWORK.registry).unwrap_err().to_string().starts_with("network: "));
+    assert!(
+        theirs
+            .verify(&NETWORK.id, &NETWORK.registry)
+            .unwrap_err()
+            .to_string()
+            .starts_with("network: ")
+    );
 }
 
 /// A change, and a text that the error must contain.
@@ -118,17 +149,26 @@ fn membership_proof_names_every_edit() {
         Err(MembershipProofError::File(CanonicalTextError::NotCanonical { .. }))
     ));
     let long = " ".repeat(MAX_MEMBERSHIP_FILE_BYTES + 1);
-    assert!(matches!(read(&long), Err(MembershipProofError::File(CanonicalTextError::Oversized { .. }))));
+    assert!(matches!(
+        read(&long),
+        Err(MembershipProofError::File(CanonicalTextError::Oversized { .. }))
+    ));
 }
 
 #[test]
 fn membership_proof_of_anything_else_is_refused() {
     for (key, named) in [
-        ("user/trader@Org01", "members[0].key: \"user/trader@Org01\" is no organisation's or node's"),
+        (
+            "user/trader@Org01",
+            "members[0].key: \"user/trader@Org01\" is no organisation's or node's",
+        ),
         ("network", "members[0].key: \"network\" is no organisation's or node's"),
         ("node/node9@Org09", "members[0].value: there is none"),
     ] {
-        let error = membership_proof(&NETWORK, &[key]).verify(&NETWORK.id, &NETWORK.registry).unwrap_err().to_string();
+        let error = membership_proof(&NETWORK, &[key])
+            .verify(&NETWORK.id, &NETWORK.registry)
+            .unwrap_err()
+            .to_string();
         assert_eq!(error, named);
     }
 }
@@ -138,5 +178,8 @@ fn membership_proof_of_anything_else_is_refused() {
 fn membership_proof_cannot_be_before_genesis() {
     let mut membership_proof = GOOD.clone();
     membership_proof.header.header.height = Height::GENESIS;
-    assert_eq!(membership_proof.verify(&NETWORK.id, &NETWORK.registry), Err(MembershipProofError::BeforeGenesis));
+    assert_eq!(
+        membership_proof.verify(&NETWORK.id, &NETWORK.registry),
+        Err(MembershipProofError::BeforeGenesis)
+    );
 }

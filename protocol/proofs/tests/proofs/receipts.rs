@@ -20,7 +20,9 @@ static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
 static RECEIPT: LazyLock<Receipt> = LazyLock::new(|| receipt_of(&NETWORK, 5, 2));
 
 fn receipt_of(network: &Network, transactions: u64, position: usize) -> Receipt {
-    let list = (0..transactions).map(|n| network.transaction(if n % 2 == 0 { TRADER } else { BROKER }, n)).collect();
+    let list = (0..transactions)
+        .map(|n| network.transaction(if n % 2 == 0 { TRADER } else { BROKER }, n))
+        .collect();
     let chain = network.chain(&[vec![], list, vec![]]);
     network.receipt(&chain, 1, position)
 }
@@ -82,7 +84,9 @@ const EDITS: &[Edit] = &[
     ("certificate.signatures", |r| r.block.certificate.signatures.clear()),
     ("block.certificate", |r| r.block.certificate.signatures.swap(0, 1)),
     ("block.certificate", |r| r.block.certificate.signatures[0].voter = node(3)),
-    ("block.certificate", |r| r.block.certificate.signatures[1] = r.block.certificate.signatures[0].clone()),
+    ("block.certificate", |r| {
+        r.block.certificate.signatures[1] = r.block.certificate.signatures[0].clone()
+    }),
     ("result_inclusion", |r| r.result = ExecutionResult::Failed { reason: "no".into() }),
     ("result_inclusion", |r| r.result_inclusion.position = 1),
     ("result_inclusion", |r| r.result_inclusion.count = 6),
@@ -117,7 +121,8 @@ fn receipt_names_every_edit() {
 fn receipt_has_exactly_a_quorum_of_signatures() {
     let mut receipt = RECEIPT.clone();
     let Receipt { block, .. } = &mut receipt;
-    block.certificate = NETWORK.certificate(block.header.height, Round::ZERO, block.hash, &[0, 1, 2, 3]);
+    block.certificate =
+        NETWORK.certificate(block.header.height, Round::ZERO, block.hash, &[0, 1, 2, 3]);
     assert!(read(&receipt.to_text()).unwrap_err().to_string().contains("certificate.signatures"));
     block_signed_by(&mut receipt, &[2, 0, 1]);
     let error = read(&receipt.to_text()).unwrap_err().to_string();
@@ -144,7 +149,10 @@ fn receipt_text_has_one_form() {
     assert_eq!(spelling(text.replace('\n', "\r\n")), 1);
     assert_eq!(spelling(text.replacen("  \"id\"", "\t\"id\"", 1)), 4);
     assert_eq!(spelling(text.replacen(": ", ":", 1)), 2);
-    assert_eq!(spelling(text.replacen("\"minidlt_receipt\": 1", "\"\\u006dinidlt_receipt\": 1", 1)), 2);
+    assert_eq!(
+        spelling(text.replacen("\"minidlt_receipt\": 1", "\"\\u006dinidlt_receipt\": 1", 1)),
+        2
+    );
     let hexadecimal = RECEIPT.id.to_string();
     assert_eq!(spelling(text.replacen(&hexadecimal, &hexadecimal.to_uppercase(), 1)), 4);
     let compact = serde_json::to_string(&*RECEIPT).unwrap();
@@ -163,7 +171,10 @@ fn receipt_has_room_for_a_thousand_changes_of_a_hundred_validators() {
     header.certificate.signatures = vec![signature; 67];
     // An existence proof contains the value, too.
     let (value, proof) = (Some(Base64(vec![0; 100 * 100])), Base64(vec![0; 100 * 100 + 2_000]));
-    let change = ValidatorSetChange { header, proven: ProvenEntry { key: "voters/1000000".into(), value, proof } };
+    let change = ValidatorSetChange {
+        header,
+        proven: ProvenEntry { key: "voters/1000000".into(), value, proof },
+    };
     let receipt = Receipt { voter_changes: vec![change; 100], ..RECEIPT.clone() };
     let text = receipt.to_text();
     assert!(10 * text.len() < MAX_RECEIPT_BYTES, "100 changes take {} bytes", text.len());
@@ -177,7 +188,10 @@ fn receipt_base64_has_one_form() {
     let receipt = (0..3)
         .map(|extra| {
             let body = NETWORK.body_of(TRADER.0, 1, &[serde_json::json!("x".repeat(extra))]);
-            let signed = minidlt_protocol::transaction::SignedTransaction::sign(&body, &crate::common::key(TRADER.1));
+            let signed = minidlt_protocol::transaction::SignedTransaction::sign(
+                &body,
+                &crate::common::key(TRADER.1),
+            );
             NETWORK.receipt(&NETWORK.chain(&[vec![NETWORK.shared(&signed)], vec![]]), 0, 0)
         })
         .find(padded)
@@ -196,11 +210,13 @@ fn receipt_with_any_flipped_byte_is_refused() {
     let step = if std::env::var_os("TEST_LONG").is_some() { 1 } else { 5 };
     let text = RECEIPT.to_text().into_bytes();
     for at in (0..text.len()).step_by(step) {
-        // These flip upper and lower case, change to a neighbouring digit, and make the text invalid UTF-8.
+        // These flip upper and lower case, change to a neighbouring digit, and make the text
+        // invalid UTF-8.
         for flip in [0x20, 0x01, 0x80] {
             let mut changed = text.clone();
             changed[at] ^= flip;
-            let found = std::str::from_utf8(&changed).map_or(true, |changed| read(changed).is_err());
+            let found =
+                std::str::from_utf8(&changed).map_or(true, |changed| read(changed).is_err());
             assert!(found, "byte {at} flipped by {flip:#x}");
         }
     }

@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use ics23::{
-    BatchProof, CommitmentProof, CompressedBatchProof, ExistenceProof, InnerOp, LeafOp, NonExistenceProof,
-    commitment_proof::Proof,
+    BatchProof, CommitmentProof, CompressedBatchProof, ExistenceProof, InnerOp, LeafOp,
+    NonExistenceProof, commitment_proof::Proof,
 };
 use minidlt_protocol::{
     canonical_text::CanonicalTextError,
@@ -14,8 +14,8 @@ use minidlt_protocol::{
     registry::EntryKey,
     state::{genesis_writes, prove},
     state_proof::{
-        Base64, MAX_KEY_BYTES, MAX_PROOF_BYTES, MAX_STATE_PROOF_BYTES, MAX_VALUE_BYTES, ProvenEntry, ProvenError,
-        StateProof, StateProofError,
+        Base64, MAX_KEY_BYTES, MAX_PROOF_BYTES, MAX_STATE_PROOF_BYTES, MAX_VALUE_BYTES,
+        ProvenEntry, ProvenError, StateProof, StateProofError,
     },
     types::{Hash, Height, Round},
     vote::ConsensusMode,
@@ -53,7 +53,11 @@ fn state_proof_verifies_for_every_entry_and_for_absent_keys() {
     }
     for key in [ABSENT, "node/node0@Org02", "organisation/Org05", "policy/none", "x"] {
         let proof = NETWORK.state_proof(&chain, key);
-        assert_eq!((&proof.proven.value, read(&proof.to_text())), (&None, Ok(Height::new(1))), "{key}");
+        assert_eq!(
+            (&proof.proven.value, read(&proof.to_text())),
+            (&None, Ok(Height::new(1))),
+            "{key}"
+        );
     }
     let all = network(ConsensusMode::FullConsent);
     let theirs = proof(&all, PRESENT);
@@ -72,37 +76,51 @@ fn state_keys_survive_parsing() {
     assert!(asked.iter().all(|(parsed, key)| parsed == key));
 }
 
-/// A block with evidence changes the state. The root with the evidence is in the next header, not in the block's own.
+/// A block with evidence changes the state. The root with the evidence is in the next header, not
+/// in the block's own.
 #[test]
 fn state_proof_shows_the_state_before_the_headers_own_block() {
     let accusation = NETWORK.shared(&NETWORK.accusing(AUDITOR, 0, NETWORK.lie(3, 1)));
     let chain = NETWORK.chain(&[vec![accusation], vec![]]);
     let key = String::from_utf8(state_key(&node(3))).unwrap();
     let before = NETWORK.state_proof(&chain[..1], &key);
-    assert_eq!((&before.proven.value, before.verify(&NETWORK.genesis)), (&None, Ok(Height::GENESIS)));
+    assert_eq!(
+        (&before.proven.value, before.verify(&NETWORK.genesis)),
+        (&None, Ok(Height::GENESIS))
+    );
     let after = NETWORK.state_proof(&chain, &key);
     assert!(after.proven.value.is_some());
     assert_eq!(after.verify(&NETWORK.genesis), Ok(Height::new(1)));
     let exchanged = StateProof { header: before.header.clone(), ..after.clone() };
     let error = exchanged.verify(&NETWORK.genesis).unwrap_err().to_string();
-    assert!(error.starts_with("proven.proof: it does not lead from the key and this value"), "{error}");
+    assert!(
+        error.starts_with("proven.proof: it does not lead from the key and this value"),
+        "{error}"
+    );
     let exchanged = StateProof { header: after.header, ..before };
     let error = exchanged.verify(&NETWORK.genesis).unwrap_err().to_string();
-    assert!(error.starts_with("proven.proof: it does not lead from the key and its absence"), "{error}");
+    assert!(
+        error.starts_with("proven.proof: it does not lead from the key and its absence"),
+        "{error}"
+    );
 }
 
 /// The head of a ledger names the version of the state that its header certifies.
 #[test]
 fn head_names_the_state_version_that_its_header_certifies() {
-    let accuse = |nonce, height| vec![NETWORK.shared(&NETWORK.accusing(AUDITOR, nonce, NETWORK.lie(3, height)))];
+    let accuse = |nonce, height| {
+        vec![NETWORK.shared(&NETWORK.accusing(AUDITOR, nonce, NETWORK.lie(3, height)))]
+    };
     let blocks = NETWORK.chain(&[vec![], accuse(0, 1), accuse(1, 2), vec![], vec![]]);
     let mut ledger = NETWORK.ledger();
     let mut seen = vec![(ledger.head.certified_version, ledger.head.state_version)];
     for certified in &blocks {
         ledger.take(&NETWORK, certified);
         seen.push((ledger.head.certified_version, ledger.head.state_version));
-        let (value, bytes) = prove(&ledger.state, ledger.head.certified_version, PRESENT.as_bytes()).unwrap();
-        let proven = ProvenEntry { key: PRESENT.into(), value: value.map(Base64), proof: Base64(bytes) };
+        let (value, bytes) =
+            prove(&ledger.state, ledger.head.certified_version, PRESENT.as_bytes()).unwrap();
+        let proven =
+            ProvenEntry { key: PRESENT.into(), value: value.map(Base64), proof: Base64(bytes) };
         assert_eq!(proven.verify(&certified.block.header.state_root), Ok(()));
     }
     assert_eq!(seen, [(0, 0), (0, 0), (0, 1), (1, 2), (2, 2), (2, 2)]);
@@ -144,12 +162,19 @@ fn state_proof_names_every_edit() {
             let mut proof = original.clone();
             edit(&mut proof);
             let error = read(&proof.to_text()).expect_err(named).to_string();
-            assert!(error.contains(named), "edit {at} of {}: {error:?} does not name {named}", original.proven.key);
+            assert!(
+                error.contains(named),
+                "edit {at} of {}: {error:?} does not name {named}",
+                original.proven.key
+            );
         }
     }
     // A valid proof of a key that would be shown as a separate line.
     let forged = proof(&NETWORK, "user/x\nok:");
-    assert!(matches!(forged.verify(&NETWORK.genesis), Err(StateProofError::ProvenEntry(ProvenError::Key(_)))));
+    assert!(matches!(
+        forged.verify(&NETWORK.genesis),
+        Err(StateProofError::ProvenEntry(ProvenError::Key(_)))
+    ));
     let mut emptied = PRESENCE.clone();
     emptied.proven.value = None;
     assert!(read(&emptied.to_text()).unwrap_err().to_string().contains("not one of absence"));
@@ -161,7 +186,12 @@ fn state_proof_names_every_edit() {
     assert!(read(&other.to_text()).unwrap_err().to_string().contains("absence of another key"));
     let mut changed = PRESENCE.clone();
     changed.proven.value.as_mut().unwrap().0[0] ^= 1;
-    assert!(read(&changed.to_text()).unwrap_err().to_string().contains("does not lead from the key and this value"));
+    assert!(
+        read(&changed.to_text())
+            .unwrap_err()
+            .to_string()
+            .contains("does not lead from the key and this value")
+    );
 }
 
 #[test]
@@ -169,7 +199,8 @@ fn state_proof_cannot_be_before_genesis() {
     let mut proof = PRESENCE.clone();
     proof.header.header.height = Height::GENESIS;
     proof.header.hash = proof.header.header.hash(&NETWORK.id);
-    proof.header.certificate = NETWORK.certificate(Height::GENESIS, Round::ZERO, proof.header.hash, &[0, 1, 2]);
+    proof.header.certificate =
+        NETWORK.certificate(Height::GENESIS, Round::ZERO, proof.header.hash, &[0, 1, 2]);
     assert_eq!(read(&proof.to_text()), Err(StateProofError::BeforeGenesis));
 }
 
@@ -203,11 +234,13 @@ fn state_proof_with_any_flipped_byte_is_refused() {
     for proof in [&*PRESENCE, &*ABSENCE] {
         let text = proof.to_text().into_bytes();
         for at in (0..text.len()).step_by(step) {
-            // These flip upper and lower case, change to a neighbouring digit, and make the text invalid UTF-8.
+            // These flip upper and lower case, change to a neighbouring digit, and make the text
+            // invalid UTF-8.
             for flip in [0x20, 0x01, 0x80] {
                 let mut changed = text.clone();
                 changed[at] ^= flip;
-                let found = std::str::from_utf8(&changed).map_or(true, |changed| read(changed).is_err());
+                let found =
+                    std::str::from_utf8(&changed).map_or(true, |changed| read(changed).is_err());
                 assert!(found, "byte {at} flipped by {flip:#x}");
             }
         }
@@ -232,7 +265,8 @@ fn state_proof_with_any_flipped_bit_inside_is_refused() {
             assert!(changed.verify(root).is_err(), "bit {bit} of the proof");
         }
         for at in 0..proven.proof.0.len() {
-            let cut = ProvenEntry { proof: Base64(proven.proof.0[..at].to_vec()), ..proven.clone() };
+            let cut =
+                ProvenEntry { proof: Base64(proven.proof.0[..at].to_vec()), ..proven.clone() };
             assert!(cut.verify(root).is_err(), "cut to {at} bytes");
         }
     }
@@ -243,7 +277,10 @@ fn decoded(proven: &ProvenEntry) -> Proof {
 }
 
 fn with(proven: &ProvenEntry, proof: Proof) -> ProvenEntry {
-    ProvenEntry { proof: Base64(CommitmentProof { proof: Some(proof) }.encode_to_vec()), ..proven.clone() }
+    ProvenEntry {
+        proof: Base64(CommitmentProof { proof: Some(proof) }.encode_to_vec()),
+        ..proven.clone()
+    }
 }
 
 /// Proofs that can be decoded, but are not the one that a node makes.
@@ -251,12 +288,16 @@ fn with(proven: &ProvenEntry, proof: Proof) -> ProvenEntry {
 fn state_proof_of_another_shape_is_refused() {
     let (present, absent) = (&PRESENCE.proven, &ABSENCE.proven);
     let root = &PRESENCE.header.header.state_root;
-    let (Proof::Exist(exist), Proof::Nonexist(nonexist)) = (decoded(present), decoded(absent)) else {
+    let (Proof::Exist(exist), Proof::Nonexist(nonexist)) = (decoded(present), decoded(absent))
+    else {
         panic!("a proof of presence and one of absence")
     };
     for proven in [present, absent] {
         let expected = if proven.value.is_some() { "presence" } else { "absence" };
-        for shape in [Proof::Batch(BatchProof::default()), Proof::Compressed(CompressedBatchProof::default())] {
+        for shape in [
+            Proof::Batch(BatchProof::default()),
+            Proof::Compressed(CompressedBatchProof::default()),
+        ] {
             assert_eq!(with(proven, shape).verify(root), Err(ProvenError::Kind { expected }));
         }
     }
@@ -270,17 +311,26 @@ fn state_proof_of_another_shape_is_refused() {
         (way(path.clone()), way(vec![])),
         (None, None),
     ] {
-        let edited = with(absent, Proof::Nonexist(NonExistenceProof { left, right, ..nonexist.clone() }));
-        assert!(matches!(edited.verify(root), Err(ProvenError::DoesNotLead { present: false, .. })));
+        let edited =
+            with(absent, Proof::Nonexist(NonExistenceProof { left, right, ..nonexist.clone() }));
+        assert!(matches!(
+            edited.verify(root),
+            Err(ProvenError::DoesNotLead { present: false, .. })
+        ));
     }
-    let one_sided =
-        [NonExistenceProof { left: None, ..nonexist.clone() }, NonExistenceProof { right: None, ..nonexist.clone() }];
+    let one_sided = [
+        NonExistenceProof { left: None, ..nonexist.clone() },
+        NonExistenceProof { right: None, ..nonexist.clone() },
+    ];
     for edited in one_sided.into_iter().filter(|edited| *edited != nonexist) {
         assert!(with(absent, Proof::Nonexist(edited)).verify(root).is_err());
     }
     let no_leaf = ExistenceProof { leaf: None, ..exist.clone() };
     assert!(with(present, Proof::Exist(no_leaf)).verify(root).is_err());
-    let odd_leaf = ExistenceProof { leaf: Some(LeafOp { hash: i32::MAX, ..exist.leaf.clone().unwrap() }), ..exist };
+    let odd_leaf = ExistenceProof {
+        leaf: Some(LeafOp { hash: i32::MAX, ..exist.leaf.clone().unwrap() }),
+        ..exist
+    };
     assert!(with(present, Proof::Exist(odd_leaf)).verify(root).is_err());
 }
 
@@ -288,7 +338,8 @@ fn state_proof_of_another_shape_is_refused() {
 fn state_value_is_readable_as_json() {
     let Base64(value) = PRESENCE.proven.value.as_ref().unwrap();
     let shown = codec::to_readable(value, MAX_VALUE_BYTES).unwrap();
-    let user = NETWORK.genesis.users.iter().find(|user| format!("user/{}", user.identity()) == PRESENT);
+    let user =
+        NETWORK.genesis.users.iter().find(|user| format!("user/{}", user.identity()) == PRESENT);
     assert_eq!(shown, serde_json::to_value(user.unwrap()).unwrap());
 }
 

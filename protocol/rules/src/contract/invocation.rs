@@ -26,7 +26,9 @@ impl TryFrom<Invoke> for Invocation {
     /// A text that says what is wrong.
     type Error = String;
 
-    fn try_from(Invoke { contract, function, arguments, fuel, needs }: Invoke) -> Result<Self, String> {
+    fn try_from(
+        Invoke { contract, function, arguments, fuel, needs }: Invoke,
+    ) -> Result<Self, String> {
         if !(1..=MAX_FUEL).contains(&fuel) {
             return Err(format!("its fuel is {fuel}; it must be 1 to {MAX_FUEL}"));
         }
@@ -38,7 +40,9 @@ impl TryFrom<Invoke> for Invocation {
         let input = arguments.unwrap_or_default().to_string();
         if input.len() > MAX_ARGUMENTS_BYTES {
             let size = input.len();
-            return Err(format!("its arguments have {size} bytes as JSON, at most {MAX_ARGUMENTS_BYTES} may be"));
+            return Err(format!(
+                "its arguments have {size} bytes as JSON, at most {MAX_ARGUMENTS_BYTES} may be"
+            ));
         }
         Ok(Self { contract, function, input: input.into(), fuel, needs })
     }

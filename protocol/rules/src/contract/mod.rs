@@ -1,5 +1,5 @@
-//! Contracts: the operations that change or call them, and who may do that. The engine is in the crate
-//! `minidlt-engine`, the checks of modules are in `minidlt-wasm`.
+//! Contracts: the operations that change or call them, and who may do that. The engine is in the
+//! crate `minidlt-engine`, the checks of modules are in `minidlt-wasm`.
 
 mod invocation;
 mod operation;
@@ -12,9 +12,14 @@ use minidlt_core::types::Name;
 
 pub use self::{
     invocation::Invocation,
-    operation::{ContractChange, Deploy, Disable, Enable, Invoke, ModuleBytes, PendingProposal, Update},
+    operation::{
+        ContractChange, Deploy, Disable, Enable, Invoke, ModuleBytes, PendingProposal, Update,
+    },
     refusal::ContractRefused,
-    rules::{ChangeOutcome, apply, callable, explain, explain_call, permit, permit_call, unmeetable, work_of_approval},
+    rules::{
+        ChangeOutcome, apply, callable, explain, explain_call, permit, permit_call, unmeetable,
+        work_of_approval,
+    },
     stop::Stop,
     usable::check_usable,
 };

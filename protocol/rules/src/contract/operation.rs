@@ -1,5 +1,5 @@
-//! The operations of transactions that change or call contracts. In JSON: `{"contract": {"deploy": {…}}}` and
-//! `{"invoke": {…}}`.
+//! The operations of transactions that change or call contracts. In JSON:
+//! `{"contract": {"deploy": {…}}}` and `{"invoke": {…}}`.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use schemars::JsonSchema;
@@ -29,7 +29,8 @@ pub enum ContractChange {
     Enable(Enable),
 }
 
-/// Deploys a new contract. If the signers meet its policy, it is active at once. Otherwise, it is only proposed.
+/// Deploys a new contract. If the signers meet its policy, it is active at once. Otherwise, it is
+/// only proposed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "DeployContract")]
@@ -40,12 +41,12 @@ pub struct Deploy {
     pub module: ModuleBytes,
     /// Who must sign each call, each update, and each change of its standing.
     pub policy: Policy,
-    /// The policy that the author of a call must meet alone. If it is left out, the author needs the role
-    /// `contractinvoker`.
+    /// The policy that the author of a call must meet alone. If it is left out, the author needs
+    /// the role `contractinvoker`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invokers: Option<Policy>,
-    /// The contract must come into force at once, and is never only proposed. So nobody can turn the transaction into a
-    /// mere proposal by removing its endorsements.
+    /// The contract must come into force at once, and is never only proposed. So nobody can turn
+    /// the transaction into a mere proposal by removing its endorsements.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub in_force: bool,
 }
@@ -56,13 +57,13 @@ pub struct Deploy {
 #[schemars(rename = "ApproveContract")]
 pub struct PendingProposal {
     pub name: Name,
-    /// The transaction that proposed it. So an approval is valid only for what its signers have seen, not for a later
-    /// proposal.
+    /// The transaction that proposed it. So an approval is valid only for what its signers have
+    /// seen, not for a later proposal.
     pub proposal: Hash,
 }
 
-/// Updates a contract. Fields that are left out stay as they are. If the signers meet the current policy of the
-/// contract, the update is in force at once. Otherwise, it is only proposed.
+/// Updates a contract. Fields that are left out stay as they are. If the signers meet the current
+/// policy of the contract, the update is in force at once. Otherwise, it is only proposed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "UpdateContract")]
@@ -85,8 +86,8 @@ pub struct Update {
     pub in_force: bool,
 }
 
-/// Disables a contract. It names no revision: otherwise, the owner could prevent it by changing the contract again and
-/// again.
+/// Disables a contract. It names no revision: otherwise, the owner could prevent it by changing the
+/// contract again and again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "DisableContract")]
@@ -115,8 +116,8 @@ pub struct Invoke {
     pub arguments: Option<Content>,
     /// The fuel that the call may use. All calls of a block share a limit.
     pub fuel: u64,
-    /// A further policy for this call. Use it if the function itself checks for signatures that the contract's policy
-    /// does not ask for. Then nobody can remove these endorsements.
+    /// A further policy for this call. Use it if the function itself checks for signatures that the
+    /// contract's policy does not ask for. Then nobody can remove these endorsements.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needs: Option<Policy>,
 }
@@ -155,12 +156,16 @@ impl ContractChange {
         }
     }
 
-    /// The fuel that this change takes of a block. An approval always counts as a migration, because it does not tell
-    /// by itself whether there is one.
+    /// The fuel that this change takes of a block. An approval always counts as a migration,
+    /// because it does not tell by itself whether there is one.
     pub fn fuel(&self) -> u64 {
         match self {
             Self::Approve(_) | Self::Update(Update { migrate: true, .. }) => MIGRATION_FUEL,
-            Self::Deploy(_) | Self::Withdraw(_) | Self::Update(_) | Self::Disable(_) | Self::Enable(_) => 0,
+            Self::Deploy(_)
+            | Self::Withdraw(_)
+            | Self::Update(_)
+            | Self::Disable(_)
+            | Self::Enable(_) => 0,
         }
     }
 }
@@ -181,7 +186,8 @@ impl ModuleBytes {
         &self.0
     }
 
-    /// The key of the module in the state: the plain SHA-256 of its file, which any tool can compute.
+    /// The key of the module in the state: the plain SHA-256 of its file, which any tool can
+    /// compute.
     pub fn hash(&self) -> Hash {
         Hash::from_bytes(Sha256::digest(&self.0).into())
     }
@@ -199,7 +205,10 @@ impl Serialize for ModuleBytes {
 impl<'de> Deserialize<'de> for ModuleBytes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match deserializer.is_human_readable() {
-            true => STANDARD.decode(String::deserialize(deserializer)?).map(Self::from).map_err(D::Error::custom),
+            true => STANDARD
+                .decode(String::deserialize(deserializer)?)
+                .map(Self::from)
+                .map_err(D::Error::custom),
             false => ByteBuf::deserialize(deserializer).map(Self),
         }
     }

@@ -38,27 +38,35 @@ coded! { ContractRefused:
         "contract '{name}' is {standing}: it cannot be called until it is approved";
     Inactive { name, standing } => "contract-inactive",
         "contract '{name}' is {standing}: it cannot be called until it is enabled";
-    Function { name, function } => "unknown-function", "contract '{name}' has no function '{function}'";
-    Migration(name) => "migration-called", "function 'migrate' of contract '{name}' is run by an update alone";
+    Function { name, function } => "unknown-function",
+        "contract '{name}' has no function '{function}'";
+    Migration(name) => "migration-called",
+        "function 'migrate' of contract '{name}' is run by an update alone";
     Invoker { name, author, missing } => "not-an-invoker",
         "{author} may not invoke contract '{name}'; missing: {missing}";
     Policy { of, missing } => "contract-policy-not-met",
-        "the policy of {of} is not met; missing: {missing}. Have it endorsed and submit it with the endorsements";
+        "the policy of {of} is not met; missing: {missing}. Have it endorsed and submit it with \
+         the endorsements";
     Module(reason) => "bad-module", "the module: {reason}";
     Rules { since, in_force } => "module-too-new",
-        "the module imports a function that is there from version {since} of the rules on, and version {in_force} is in \
-         force; the members can agree on newer ones (minidlt rules adopt {since})";
+        "the module imports a function that is there from version {since} of the rules on, and \
+         version {in_force} is in force; the members can agree on newer ones (minidlt rules adopt \
+         {since})";
     Exists(name) => "contract-exists",
-        "contract '{name}' is there already; a name is given once, an update makes another version of it";
+        "contract '{name}' is there already; a name is given once, an update makes another version \
+         of it";
     Stale { name, named, found } => "stale-contract",
-        "contract '{name}' has revision {found} by now, this is for revision {named}; look at it and sign anew";
+        "contract '{name}' has revision {found} by now, this is for revision {named}; look at it \
+         and sign anew";
     NotProposed { name, proposal } => "not-proposed",
-        "transaction {proposal} proposes nothing for contract '{name}', or not any more; look at what is proposed";
+        "transaction {proposal} proposes nothing for contract '{name}', or not any more; look at \
+         what is proposed";
     Nothing(name) => "contract-unchanged", "it changes nothing of contract '{name}'";
     NotApproved(name) => "contract-not-approved",
         "contract '{name}' was never approved; approve it first, or deploy it anew";
     NoMigration(name) => "no-migration", "contract '{name}': its module has no function 'migrate'";
-    BadPolicy { name, what, reason } => "bad-contract-policy", "the {what} of contract '{name}': {reason}";
+    BadPolicy { name, what, reason } => "bad-contract-policy",
+        "the {what} of contract '{name}': {reason}";
     TooMany { what, count, limit } => "too-many", "{count} {what}, at most {limit} are possible";
 }
 

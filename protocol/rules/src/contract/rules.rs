@@ -8,16 +8,18 @@
 //! | disabled | | the same | the same | the same | stopped | active | |
 //! | stopped | | the same | the same | the same | | active | |
 //!
-//! - **Deploy, update.** If the signers meet the contract's policy, the change is in force at once. Otherwise, it is
-//!   only proposed. Only the organisation that proposed a contract can replace the proposal by deploying again. An
-//!   update does not enable a contract.
-//! - **Approve, disable, enable, invoke.** The signers must meet the policy that is in force. A rule of blocks checks
-//!   this by the state before the block. It is checked again when the block is executed.
-//! - **The network's members.** Whoever meets the network's policy `organisations` can disable every contract. It is
-//!   then stopped, and can be enabled only with their consent. They can also withdraw proposals of others, so that a
-//!   mere proposal does not occupy a name or use up a limit.
-//! - **Concurrent changes.** The version in force has a revision, so the first of two changes wins. A proposal is named
-//!   by its transaction, so nobody approves an unseen one.
+//! - **Deploy, update.** If the signers meet the contract's policy, the change is in force at once.
+//!   Otherwise, it is only proposed. Only the organisation that proposed a contract can replace the
+//!   proposal by deploying again. An update does not enable a contract.
+//! - **Approve, disable, enable, invoke.** The signers must meet the policy that is in force. A
+//!   rule of blocks checks this by the state before the block. It is checked again when the block
+//!   is executed.
+//! - **The network's members.** Whoever meets the network's policy `organisations` can disable
+//!   every contract. It is then stopped, and can be enabled only with their consent. They can also
+//!   withdraw proposals of others, so that a mere proposal does not occupy a name or use up a
+//!   limit.
+//! - **Concurrent changes.** The version in force has a revision, so the first of two changes wins.
+//!   A proposal is named by its transaction, so nobody approves an unseen one.
 //!
 //! Active contracts that nobody can call any more, because members left, are [`unmeetable`].
 
@@ -27,13 +29,13 @@ use super::{
     refusal::ContractRefused,
 };
 use crate::registry::{
-    Contract, ContractStatus, Explanation, Module, Policy, PolicyContext, ProposedUpdate, Registry, Role,
-    policies::ORGANISATIONS,
+    Contract, ContractStatus, Explanation, Module, Policy, PolicyContext, ProposedUpdate, Registry,
+    Role, policies::ORGANISATIONS,
 };
 use minidlt_core::{
     limits::contracts::{
-        MAX_CONTRACTS, MAX_CONTRACTS_PER_ORGANISATION, MAX_MODULES_BYTES, MAX_MODULES_BYTES_PER_ORGANISATION,
-        MAX_MODULES_WORK, MAX_MODULES_WORK_PER_ORGANISATION,
+        MAX_CONTRACTS, MAX_CONTRACTS_PER_ORGANISATION, MAX_MODULES_BYTES,
+        MAX_MODULES_BYTES_PER_ORGANISATION, MAX_MODULES_WORK, MAX_MODULES_WORK_PER_ORGANISATION,
     },
     types::{Hash, Identity, Name},
 };
@@ -54,8 +56,13 @@ impl From<Contract> for ChangeOutcome {
     }
 }
 
-/// Whether these signers may make a change. The role and organisation of the author are checked elsewhere.
-pub fn permit(change: &ContractChange, signers: &[Identity], registry: &Registry) -> Result<(), ContractRefused> {
+/// Whether these signers may make a change. The role and organisation of the author are checked
+/// elsewhere.
+pub fn permit(
+    change: &ContractChange,
+    signers: &[Identity],
+    registry: &Registry,
+) -> Result<(), ContractRefused> {
     let needs_consent = match change {
         ContractChange::Deploy(deploy) => deploy.in_force,
         ContractChange::Update(update) => update.in_force,
@@ -65,12 +72,17 @@ pub fn permit(change: &ContractChange, signers: &[Identity], registry: &Registry
     if !needs_consent {
         return Ok(());
     }
-    let (of, policy) = measure(change, registry).ok_or_else(|| ContractRefused::Unknown(change.name().clone()))?;
+    let (of, policy) =
+        measure(change, registry).ok_or_else(|| ContractRefused::Unknown(change.name().clone()))?;
     check_policy(&policy, || of, signers, registry)
 }
 
 /// Which parts of the policy for a change are met, and whose policy it is.
-pub fn explain(change: &ContractChange, signers: &[Identity], registry: &Registry) -> Option<(String, Explanation)> {
+pub fn explain(
+    change: &ContractChange,
+    signers: &[Identity],
+    registry: &Registry,
+) -> Option<(String, Explanation)> {
     if let ContractChange::Withdraw(pending) = change
         && is_own(pending, signers, registry)
     {
@@ -112,9 +124,13 @@ const OF_CALL: &str = "this call";
 const OF_MEMBERS: &str = "the network's organisations";
 
 /// The contract to call, if it is active and has this function.
-pub fn callable<'a>(invoke: &Invocation, registry: &'a Registry) -> Result<&'a Contract, ContractRefused> {
+pub fn callable<'a>(
+    invoke: &Invocation,
+    registry: &'a Registry,
+) -> Result<&'a Contract, ContractRefused> {
     let name = || invoke.contract.clone();
-    let contract = registry.contracts.get(&invoke.contract).ok_or_else(|| ContractRefused::Unknown(name()))?;
+    let contract =
+        registry.contracts.get(&invoke.contract).ok_or_else(|| ContractRefused::Unknown(name()))?;
     if contract.standing != ContractStatus::Active {
         return Err(ContractRefused::Inactive { name: name(), standing: contract.standing });
     }
@@ -140,7 +156,8 @@ pub fn permit_call<'a>(
     let missing = match &contract.invokers {
         Some(policy) => (!policy.is_met(&case)).then(|| policy.explain(&case).missing()),
         None => {
-            let may = author.iter().any(|author| registry.has_role(author, Role::ContractInvoker.into()));
+            let may =
+                author.iter().any(|author| registry.has_role(author, Role::ContractInvoker.into()));
             (!may).then(|| format!("role {}", Role::ContractInvoker))
         }
     };
@@ -154,11 +171,17 @@ pub fn permit_call<'a>(
     Ok(contract)
 }
 
-/// Which parts of each policy for a call are met, and whose policy it is: the contract's, then that of the call itself.
-pub fn explain_call(invoke: &Invocation, signers: &[Identity], registry: &Registry) -> Vec<(String, Explanation)> {
+/// Which parts of each policy for a call are met, and whose policy it is: the contract's, then that
+/// of the call itself.
+pub fn explain_call(
+    invoke: &Invocation,
+    signers: &[Identity],
+    registry: &Registry,
+) -> Vec<(String, Explanation)> {
     let case = PolicyContext { registry, signers, contents: &[] };
     let contract = registry.contracts.get(&invoke.contract);
-    let contract = contract.map(|contract| (of_contract(&invoke.contract), contract.policy.explain(&case)));
+    let contract =
+        contract.map(|contract| (of_contract(&invoke.contract), contract.policy.explain(&case)));
     let own = invoke.needs.as_ref().map(|needs| (OF_CALL.to_owned(), needs.explain(&case)));
     contract.into_iter().chain(own).collect()
 }
@@ -172,12 +195,14 @@ fn check_policy(
     let case = PolicyContext { registry, signers, contents: &[] };
     match policy.is_met(&case) {
         true => Ok(()),
-        false => Err(ContractRefused::Policy { of: of(), missing: policy.explain(&case).missing() }),
+        false => {
+            Err(ContractRefused::Policy { of: of(), missing: policy.explain(&case).missing() })
+        }
     }
 }
 
-/// Applies a change by these signers. `transaction` contains the change. `module` is its new module, if there is one;
-/// it was accepted before.
+/// Applies a change by these signers. `transaction` contains the change. `module` is its new
+/// module, if there is one; it was accepted before.
 pub fn apply(
     change: &ContractChange,
     module: Option<Module>,
@@ -187,7 +212,9 @@ pub fn apply(
 ) -> Result<ChangeOutcome, ContractRefused> {
     permit(change, signers, registry)?;
     let applied = match change {
-        ContractChange::Deploy(deploy) => deployed(deploy, module, transaction, signers, registry)?.into(),
+        ContractChange::Deploy(deploy) => {
+            deployed(deploy, module, transaction, signers, registry)?.into()
+        }
         ContractChange::Approve(pending) => approved(pending_in(registry, pending)?),
         ContractChange::Withdraw(pending) => withdrawn(pending_in(registry, pending)?),
         ContractChange::Update(update) => updated(update, module, transaction, signers, registry)?,
@@ -195,9 +222,15 @@ pub fn apply(
         ContractChange::Enable(enable) => {
             let before = of_revision(&enable.name, enable.revision, registry)?;
             match before.standing {
-                ContractStatus::Disabled | ContractStatus::Stopped => before.switched(ContractStatus::Active).into(),
-                ContractStatus::Active => return Err(ContractRefused::Nothing(enable.name.clone())),
-                ContractStatus::Proposed => return Err(ContractRefused::NotApproved(enable.name.clone())),
+                ContractStatus::Disabled | ContractStatus::Stopped => {
+                    before.switched(ContractStatus::Active).into()
+                }
+                ContractStatus::Active => {
+                    return Err(ContractRefused::Nothing(enable.name.clone()));
+                }
+                ContractStatus::Proposed => {
+                    return Err(ContractRefused::NotApproved(enable.name.clone()));
+                }
             }
         }
     };
@@ -211,7 +244,11 @@ fn find<'a>(name: &Name, registry: &'a Registry) -> Result<&'a Contract, Contrac
     registry.contracts.get(name).ok_or_else(|| ContractRefused::Unknown(name.clone()))
 }
 
-fn of_revision<'a>(name: &Name, named: u64, registry: &'a Registry) -> Result<&'a Contract, ContractRefused> {
+fn of_revision<'a>(
+    name: &Name,
+    named: u64,
+    registry: &'a Registry,
+) -> Result<&'a Contract, ContractRefused> {
     let contract = find(name, registry)?;
     match contract.revision {
         revision if revision == named => Ok(contract),
@@ -220,7 +257,10 @@ fn of_revision<'a>(name: &Name, named: u64, registry: &'a Registry) -> Result<&'
 }
 
 /// The contract for which this is still proposed.
-fn pending_in<'a>(registry: &'a Registry, pending: &PendingProposal) -> Result<&'a Contract, ContractRefused> {
+fn pending_in<'a>(
+    registry: &'a Registry,
+    pending: &PendingProposal,
+) -> Result<&'a Contract, ContractRefused> {
     let PendingProposal { name, proposal } = pending;
     let contract = find(name, registry)?;
     match contract.proposal == Some(*proposal) {
@@ -243,7 +283,8 @@ fn deployed(
     let exists = || ContractRefused::Exists(deploy.name.clone());
     let (module, author) = module.zip(author(signers)).ok_or_else(exists)?;
     let anew = |before: &Contract| {
-        before.standing == ContractStatus::Proposed && before.author.organisation == author.organisation
+        before.standing == ContractStatus::Proposed
+            && before.author.organisation == author.organisation
     };
     if registry.contracts.get(&deploy.name).is_some_and(|before| !anew(before)) {
         return Err(exists());
@@ -286,17 +327,21 @@ fn updated(
     if update.migrate && !after.module.functions.iter().any(|name| name.as_str() == MIGRATE) {
         return Err(ContractRefused::NoMigration(update.name.clone()));
     }
-    if !update.migrate && after == (Contract { revision: after.revision, ..before.without_proposal() }) {
+    if !update.migrate
+        && after == (Contract { revision: after.revision, ..before.without_proposal() })
+    {
         return Err(ContractRefused::Nothing(update.name.clone()));
     }
     if before.policy.is_met(&PolicyContext { registry, signers, contents: &[] }) {
         return Ok(in_force(after, update.migrate));
     }
     check_policies(&update.name, &after, registry)?;
-    Ok(Contract { proposal: Some(transaction), proposed: Some(proposed.into()), ..before.clone() }.into())
+    Ok(Contract { proposal: Some(transaction), proposed: Some(proposed.into()), ..before.clone() }
+        .into())
 }
 
-/// The work to compile the module that a change approves. Nodes may have removed it from their cache.
+/// The work to compile the module that a change approves. Nodes may have removed it from their
+/// cache.
 pub fn work_of_approval(change: &ContractChange, registry: &Registry) -> u64 {
     match change {
         ContractChange::Approve(pending) => {
@@ -324,44 +369,62 @@ fn withdrawn(before: &Contract) -> ChangeOutcome {
     }
 }
 
-/// Whether the author may withdraw this alone: the author's organisation proposed it, or the one that did has left. If
-/// it is not proposed any more, the change is refused anyway, and needs no consent.
+/// Whether the author may withdraw this alone: the author's organisation proposed it, or the one
+/// that did has left. If it is not proposed any more, the change is refused anyway, and needs no
+/// consent.
 fn is_own(pending: &PendingProposal, signers: &[Identity], registry: &Registry) -> bool {
     pending_in(registry, pending).map_or(true, |contract| {
-        let by = &contract.proposed.as_ref().map_or(&contract.author, |update| &update.author).organisation;
+        let by = &contract
+            .proposed
+            .as_ref()
+            .map_or(&contract.author, |update| &update.author)
+            .organisation;
         !registry.is_active(by) || author(signers).is_some_and(|author| author.organisation == *by)
     })
 }
 
-fn disabled(name: &Name, signers: &[Identity], registry: &Registry) -> Result<Contract, ContractRefused> {
+fn disabled(
+    name: &Name,
+    signers: &[Identity],
+    registry: &Registry,
+) -> Result<Contract, ContractRefused> {
     let before = find(name, registry)?;
     let case = PolicyContext { registry, signers, contents: &[] };
     let by_members = registry.policy(ORGANISATIONS).is_some_and(|policy| policy.is_met(&case));
     match (before.standing, by_members) {
         (ContractStatus::Proposed, _) => Err(ContractRefused::NotApproved(name.clone())),
-        (ContractStatus::Active | ContractStatus::Disabled, true) => Ok(before.switched(ContractStatus::Stopped)),
+        (ContractStatus::Active | ContractStatus::Disabled, true) => {
+            Ok(before.switched(ContractStatus::Stopped))
+        }
         (ContractStatus::Active, false) => Ok(before.switched(ContractStatus::Disabled)),
-        (ContractStatus::Disabled, false) | (ContractStatus::Stopped, _) => Err(ContractRefused::Nothing(name.clone())),
+        (ContractStatus::Disabled, false) | (ContractStatus::Stopped, _) => {
+            Err(ContractRefused::Nothing(name.clone()))
+        }
     }
 }
 
-/// The active contracts whose policy nobody can meet any more, as disabled ones. They do not prevent a change of
-/// members: otherwise, a member that a contract names could never be removed.
+/// The active contracts whose policy nobody can meet any more, as disabled ones. They do not
+/// prevent a change of members: otherwise, a member that a contract names could never be removed.
 pub fn unmeetable(registry: &Registry) -> Vec<(Name, Contract)> {
     let unmeetable = |contract: &Contract| {
-        contract.standing == ContractStatus::Active && contract.policy.check_meetable(registry).is_err()
+        contract.standing == ContractStatus::Active
+            && contract.policy.check_meetable(registry).is_err()
     };
     let found = registry.contracts.iter().filter(|(_, contract)| unmeetable(contract));
-    found.map(|(name, contract)| (name.clone(), contract.switched(ContractStatus::Disabled))).collect()
+    found
+        .map(|(name, contract)| (name.clone(), contract.switched(ContractStatus::Disabled)))
+        .collect()
 }
 
 /// Checks what must hold after a change: the policies can be met, and the limits are kept.
 fn check(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), ContractRefused> {
     check_policies(name, contract, registry)?;
-    let others = registry.contracts.iter().filter(|(other, _)| *other != name).map(|(_, other)| other);
+    let others =
+        registry.contracts.iter().filter(|(other, _)| *other != name).map(|(_, other)| other);
     let after: Vec<&Contract> = others.chain([contract]).collect();
     // Members make room by disabling contracts. The first version of the rules counts these, too.
-    let counts = |one: &&&Contract| registry.rules.is_first() || one.standing != ContractStatus::Stopped;
+    let counts =
+        |one: &&&Contract| registry.rules.is_first() || one.standing != ContractStatus::Stopped;
     let all = || after.iter().filter(counts);
     let own = || after.iter().filter(|one| one.author.organisation == contract.author.organisation);
     // Only modules that nodes keep compiled count.
@@ -369,9 +432,17 @@ fn check(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), Co
     let work = |one: &&Contract| one.kept_module().map_or(0, |module| module.work);
     let counted = [
         ("contracts", all().count() as u64, MAX_CONTRACTS as u64),
-        ("contracts of this organisation", own().count() as u64, MAX_CONTRACTS_PER_ORGANISATION as u64),
+        (
+            "contracts of this organisation",
+            own().count() as u64,
+            MAX_CONTRACTS_PER_ORGANISATION as u64,
+        ),
         ("bytes of modules", all().map(bytes).sum(), MAX_MODULES_BYTES),
-        ("bytes of modules of this organisation", own().map(bytes).sum(), MAX_MODULES_BYTES_PER_ORGANISATION),
+        (
+            "bytes of modules of this organisation",
+            own().map(bytes).sum(),
+            MAX_MODULES_BYTES_PER_ORGANISATION,
+        ),
         ("units of work to compile all modules", all().map(work).sum(), MAX_MODULES_WORK),
         (
             "units of work to compile the modules of this organisation",
@@ -386,7 +457,11 @@ fn check(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), Co
 }
 
 /// Checks the policies. If the contract is disabled, they need not be possible to meet.
-fn check_policies(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), ContractRefused> {
+fn check_policies(
+    name: &Name,
+    contract: &Contract,
+    registry: &Registry,
+) -> Result<(), ContractRefused> {
     let bad = |what| move |reason| ContractRefused::BadPolicy { name: name.clone(), what, reason };
     let policy = &contract.policy;
     policy.check(false).map_err(bad("policy"))?;
@@ -395,6 +470,8 @@ fn check_policies(name: &Name, contract: &Contract, registry: &Registry) -> Resu
     }
     match contract.standing {
         ContractStatus::Disabled | ContractStatus::Stopped => Ok(()),
-        ContractStatus::Proposed | ContractStatus::Active => policy.check_meetable(registry).map_err(bad("policy")),
+        ContractStatus::Proposed | ContractStatus::Active => {
+            policy.check_meetable(registry).map_err(bad("policy"))
+        }
     }
 }

@@ -12,8 +12,8 @@ use crate::detail::coded;
 pub enum Stop {
     Failed(String),
     OutOfFuel,
-    /// Stopped by the module's own counter. `by_count` is false if the native stack ended, which should not happen. The
-    /// text is the same in both cases.
+    /// Stopped by the module's own counter. `by_count` is false if the native stack ended, which
+    /// should not happen. The text is the same in both cases.
     TooDeep {
         by_count: bool,
     },
@@ -51,8 +51,10 @@ coded! { Stop:
     Memory { pages, needed } => "memory-needs-fuel",
         "{pages} pages of memory to begin with need more fuel declared: {needed}";
     OutOfBounds => "out-of-bounds", "a pointer or length that it gave is not within its memory";
-    Key => "bad-state-key", "a key that it gave is not 1 to {limit} visible ASCII characters", limit = MAX_KEY_BYTES;
-    EmptyValue => "empty-value", "an empty value, which could not be proven; delete the key instead";
+    Key => "bad-state-key",
+        "a key that it gave is not 1 to {limit} visible ASCII characters", limit = MAX_KEY_BYTES;
+    EmptyValue => "empty-value",
+        "an empty value, which could not be proven; delete the key instead";
     EventName => "bad-event-name",
         "an event's name that is none: letters, digits, '.', '_' or '-', a letter or digit first";
     NotText { what } => "not-text", "{what} that is not UTF-8";

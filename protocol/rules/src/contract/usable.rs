@@ -1,7 +1,7 @@
 //! Refuses contracts that nobody could ever use, whoever joins the network.
 //!
-//! This is no rule of blocks. Nodes check it when a transaction is submitted, because nodes of earlier releases accept
-//! such contracts.
+//! This is no rule of blocks. Nodes check it when a transaction is submitted, because nodes of
+//! earlier releases accept such contracts.
 
 use super::{operation::ContractChange, refusal::ContractRefused};
 use crate::registry::{Policy, PolicyError, SignerRole};
@@ -10,16 +10,26 @@ use minidlt_core::types::Name;
 /// Refuses a new contract that no people could approve, and one that no user could call.
 pub fn check_usable(change: &ContractChange) -> Result<(), ContractRefused> {
     let (name, approvers, invokers) = match change {
-        ContractChange::Deploy(deploy) => (&deploy.name, Some(&deploy.policy), deploy.invokers.as_ref()),
+        ContractChange::Deploy(deploy) => {
+            (&deploy.name, Some(&deploy.policy), deploy.invokers.as_ref())
+        }
         // Whoever can meet the policy in force may decide that the contract never changes again.
         ContractChange::Update(update) => (&update.name, None, update.invokers.as_ref()),
         _ => return Ok(()),
     };
     if approvers.is_some_and(|policy| !people_can_meet(policy, None)) {
-        return Err(bad(name, "policy", "people approve a contract, and nodes only calls; let people meet it, too"));
+        return Err(bad(
+            name,
+            "policy",
+            "people approve a contract, and nodes only calls; let people meet it, too",
+        ));
     }
     if invokers.is_some_and(|policy| !one_user_can_meet(policy)) {
-        return Err(bad(name, "policy of invokers", "a call has one author, and no user could meet all of it alone"));
+        return Err(bad(
+            name,
+            "policy of invokers",
+            "a call has one author, and no user could meet all of it alone",
+        ));
     }
     Ok(())
 }
@@ -32,17 +42,23 @@ fn one_user_can_meet(policy: &Policy) -> bool {
     }
 }
 
-/// Whether users with all roles could meet it: those of all organisations, or one of this organisation.
+/// Whether users with all roles could meet it: those of all organisations, or one of this
+/// organisation.
 fn people_can_meet(policy: &Policy, only: Option<&Name>) -> bool {
     let is_of_users = |role: &SignerRole| matches!(role, SignerRole::User(_));
     match policy {
-        Policy::Leaf { organisation, role } => is_of_users(role) && only.is_none_or(|only| only == organisation),
-        Policy::Several { organisation, count, .. } => only.is_none_or(|only| only == organisation && *count == 1),
+        Policy::Leaf { organisation, role } => {
+            is_of_users(role) && only.is_none_or(|only| only == organisation)
+        }
+        Policy::Several { organisation, count, .. } => {
+            only.is_none_or(|only| only == organisation && *count == 1)
+        }
         // In a network of one organisation, a single user is a majority.
         Policy::Majority { majority } => is_of_users(majority),
         Policy::Named { .. } | Policy::SeveralNamed { .. } => true,
         Policy::Any { .. } | Policy::All { .. } | Policy::AtLeast { .. } => {
-            policy.parts().iter().filter(|part| people_can_meet(part, only)).count() >= policy.least()
+            policy.parts().iter().filter(|part| people_can_meet(part, only)).count()
+                >= policy.least()
         }
     }
 }
@@ -50,13 +66,19 @@ fn people_can_meet(policy: &Policy, only: Option<&Name>) -> bool {
 /// The organisations that it names.
 fn organisations(policy: &Policy) -> Vec<&Name> {
     match policy {
-        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => vec![organisation],
+        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => {
+            vec![organisation]
+        }
         _ => policy.parts().iter().flat_map(organisations).collect(),
     }
 }
 
 fn bad(name: &Name, what: &'static str, reason: &str) -> ContractRefused {
-    ContractRefused::BadPolicy { name: name.clone(), what, reason: PolicyError::Unmeetable(reason.to_owned()) }
+    ContractRefused::BadPolicy {
+        name: name.clone(),
+        what,
+        reason: PolicyError::Unmeetable(reason.to_owned()),
+    }
 }
 
 #[cfg(test)]
@@ -83,7 +105,11 @@ mod tests {
             (peer, false),
             (json!({ "organisation": "Org01", "role": "treasurer", "count": 2 }), false),
         ] {
-            assert_eq!(one_user_can_meet(&serde_json::from_value(policy.clone()).unwrap()), possible, "{policy}");
+            assert_eq!(
+                one_user_can_meet(&serde_json::from_value(policy.clone()).unwrap()),
+                possible,
+                "{policy}"
+            );
         }
     }
 }

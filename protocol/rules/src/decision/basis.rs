@@ -1,8 +1,9 @@
 //! The state of the ledger on which a decision may rest.
 //!
-//! Only a keeper's decisions and purges change the records that it keeps, so a decision knows those exactly. Other records
-//! can change in every block. If that made a decision stale, anybody could starve the keeper. So from version 5 of the
-//! rules on, a decision names the block as of which it has read them, and that must be recent.
+//! Only a keeper's decisions and purges change the records that it keeps, so a decision knows those
+//! exactly. Other records can change in every block. If that made a decision stale, anybody could
+//! starve the keeper. So from version 5 of the rules on, a decision names the block as of which it
+//! has read them, and that must be recent.
 //!
 //! ```text
 //! follows = | 16 bytes of the keeper's `last` | the block's time | its height |
@@ -23,7 +24,8 @@ const MAX_UNREAD_MILLIS: u64 = 120_000;
 /// The state notes one block of each such period.
 const PERIOD_MILLIS: u64 = 15_000;
 
-/// Some of the last blocks that changed the state, oldest first. Only a network with a keeper has them.
+/// Some of the last blocks that changed the state, oldest first. Only a network with a keeper has
+/// them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecentBlocks(Vec<(Timestamp, Height)>);
 
@@ -50,7 +52,9 @@ impl RecentBlocks {
     fn required(&self, expires: Timestamp) -> usize {
         self.0
             .iter()
-            .rposition(|(created, _)| created.plus_millis(MAX_UNREAD_MILLIS - PERIOD_MILLIS) < expires)
+            .rposition(|(created, _)| {
+                created.plus_millis(MAX_UNREAD_MILLIS - PERIOD_MILLIS) < expires
+            })
             .unwrap_or(0)
     }
 
@@ -77,7 +81,8 @@ impl Basis {
     pub const SINCE: RulesVersion = RulesVersion::FIFTH;
 
     pub fn read(reader: &(impl StateReader + ?Sized), keeper: &Name) -> Result<Self, StateError> {
-        // Read first: if the ledger moves on meanwhile, the decision is stale, and no block takes it.
+        // Read first: if the ledger moves on meanwhile, the decision is stale, and no block takes
+        // it.
         let keeper = KeeperEntry::read(reader, keeper)?;
         Ok(Self { keeper, recent: latest(reader, RecentBlocks::KEY)?.unwrap_or_default() })
     }
@@ -115,9 +120,12 @@ impl Basis {
 }
 
 impl Decision {
-    /// The block as of which its keeper has read the ledger. It has no meaning before [`Basis::SINCE`].
+    /// The block as of which its keeper has read the ledger. It has no meaning before
+    /// [`Basis::SINCE`].
     pub fn read_at(&self) -> Moment {
-        let number = |start: usize| u64::from_be_bytes(std::array::from_fn(|at| self.follows.as_bytes()[start + at]));
+        let number = |start: usize| {
+            u64::from_be_bytes(std::array::from_fn(|at| self.follows.as_bytes()[start + at]))
+        };
         Moment { created: Timestamp::from_millis(number(16)), height: Height::new(number(24)) }
     }
 }
@@ -128,14 +136,17 @@ mod tests {
 
     #[test]
     fn decision_survives_new_blocks_but_ignores_no_old_one() {
-        let block =
-            |second: u64| Moment { created: Timestamp::from_millis(1_000 * second), height: Height::new(second) };
+        let block = |second: u64| Moment {
+            created: Timestamp::from_millis(1_000 * second),
+            height: Height::new(second),
+        };
         let mut basis = Basis::default();
         for now in 200..600 {
             basis.recent.add(block(now));
             let admits = |read: u64, expires: u64| {
                 let follows = basis.follows_at(block(read));
-                let decision = Decision { follows, transactions: vec![], refused: vec![], extracts: vec![] };
+                let decision =
+                    Decision { follows, transactions: vec![], refused: vec![], extracts: vec![] };
                 basis.check(&decision, block(expires).created).is_ok()
             };
             assert!(admits(now, now + 86_400));

@@ -8,14 +8,19 @@ use crate::{
 use minidlt_core::types::{Name, RulesVersion, Timestamp};
 
 impl Change {
-    /// Programs of earlier rules cannot decode these options, so a block with them must be invalid for all.
+    /// Programs of earlier rules cannot decode these options, so a block with them must be invalid
+    /// for all.
     pub(crate) fn check_options_known(&self, rules: RulesVersion) -> Result<(), ChangeRefused> {
         let too_new = OptionError::Rules(rules);
         match self {
             _ if rules >= Book::OPTIONS_SINCE => Ok(()),
-            Self::SetDefinitions(_) => Err(ChangeRefused::TooNew(OptionError::SeveralDefinitions(rules))),
+            Self::SetDefinitions(_) => {
+                Err(ChangeRefused::TooNew(OptionError::SeveralDefinitions(rules)))
+            }
             Self::CloseBook(close) => Err(refusal(&close.name, too_new)),
-            Self::SetBook(set) if set.authority.is_some() || set.dated => Err(refusal(&set.name, too_new)),
+            Self::SetBook(set) if set.authority.is_some() || set.dated => {
+                Err(refusal(&set.name, too_new))
+            }
             Self::SetRecordType(set)
                 if set.keyed.iter().flat_map(|keyed| &keyed.moves).any(Move::needs_fifth_rules) =>
             {
@@ -29,9 +34,12 @@ impl Change {
     pub(crate) fn check_authority_roles(&self, registry: &Registry) -> Result<(), ChangeRefused> {
         self.books_set().iter().try_for_each(|set| {
             let before = registry.books.get(&set.name).and_then(Book::authority);
-            let Some(new) = set.authority().filter(|new| Some(*new) != before) else { return Ok(()) };
-            new.check_roles(registry)
-                .map_err(|error| refusal(&set.name, OptionError::AuthorityPolicy(error.to_string())))
+            let Some(new) = set.authority().filter(|new| Some(*new) != before) else {
+                return Ok(());
+            };
+            new.check_roles(registry).map_err(|error| {
+                refusal(&set.name, OptionError::AuthorityPolicy(error.to_string()))
+            })
         })
     }
 }
@@ -42,7 +50,10 @@ pub(super) fn close(
     registry: &Registry,
     now: Timestamp,
 ) -> Result<Entry, ChangeRefused> {
-    let before = registry.books.get(name).ok_or_else(|| ChangeRefused::Missing(EntryKey::Book(name.clone())))?;
+    let before = registry
+        .books
+        .get(name)
+        .ok_or_else(|| ChangeRefused::Missing(EntryKey::Book(name.clone())))?;
     if before.authority.is_none() {
         return Err(refusal(name, OptionError::NoAuthority(name.clone())));
     }
@@ -55,7 +66,8 @@ pub(super) fn close(
     if let Some(closed) = before.closed_through.filter(|closed| closed >= through) {
         return Err(refusal(name, OptionError::Closed(closed)));
     }
-    let after = Book { closed_through: Some(*through), revision: before.revision + 1, ..before.clone() };
+    let after =
+        Book { closed_through: Some(*through), revision: before.revision + 1, ..before.clone() };
     Ok(Entry::Book(name.clone(), after))
 }
 

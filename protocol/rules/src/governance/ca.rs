@@ -1,13 +1,14 @@
 //! The rule for the certificate of an organisation's CA.
 //!
-//! The text holds one block in PEM, a `CERTIFICATE` (RFC 7468), and no private key. Text around the block does not
-//! matter. The certificate is marked as a CA, and may issue certificates. Before version 4 of the rules, it names itself
-//! as its issuer.
+//! The text holds one block in PEM, a `CERTIFICATE` (RFC 7468), and no private key. Text around the
+//! block does not matter. The certificate is marked as a CA, and may issue certificates. Before
+//! version 4 of the rules, it names itself as its issuer.
 //!
-//! All nodes must judge a block alike. So nothing here depends on the machine, its libraries or its clock, and two
-//! things are not checked:
-//! - The signature. The certificate is trusted because members agreed on it, and its own signature adds nothing to that
-//!   (RFC 5280, section 6.1). Also, which algorithms can be checked depends on the machine.
+//! All nodes must judge a block alike. So nothing here depends on the machine, its libraries or its
+//! clock, and two things are not checked:
+//! - The signature. The certificate is trusted because members agreed on it, and its own signature
+//!   adds nothing to that (RFC 5280, section 6.1). Also, which algorithms can be checked depends on
+//!   the machine.
 //! - The dates.
 //!
 //! Nodes check both with OpenSSL when a change arrives.
@@ -19,8 +20,8 @@ use thiserror::Error;
 use super::certificate::Certificate;
 use crate::detail::coded;
 
-/// Why an organisation cannot have this CA. In a block, this message is part of the result, which all nodes certify: do
-/// not change it.
+/// Why an organisation cannot have this CA. In a block, this message is part of the result, which
+/// all nodes certify: do not change it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum CaRefused {
     PrivateKey,

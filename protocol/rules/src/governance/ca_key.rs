@@ -63,10 +63,18 @@ impl CaKey {
     }
 
     /// `None` unless the signature is valid.
-    pub fn verify(&self, algorithm: &SequenceRef, signed: &[u8], signature: &[u8], rules: RulesVersion) -> Option<()> {
+    pub fn verify(
+        &self,
+        algorithm: &SequenceRef,
+        signed: &[u8],
+        signature: &[u8],
+        rules: RulesVersion,
+    ) -> Option<()> {
         let (identifier, mut parameters) = read_algorithm(algorithm)?;
         match (self, identifier.split_last()?) {
-            (Self::Ed25519(key), _) if identifier == ED25519 => key.verify(&signature.try_into().ok()?, signed).ok(),
+            (Self::Ed25519(key), _) if identifier == ED25519 => {
+                key.verify(&signature.try_into().ok()?, signed).ok()
+            }
             (Self::Rsa(key), (&PSS, PKCS1)) if rules >= RulesVersion::FIFTH => {
                 let (hash, scheme) = read_pss(parameters.decode().ok()?)?;
                 key.verify(scheme, &hash.digest(signed), signature).ok()
@@ -76,7 +84,8 @@ impl CaKey {
                 let digest = Sha2::from_arc(arc)?.digest(signed);
                 // `DigestInfo` (RFC 8017, section 9.2).
                 let length = u8::try_from(digest.len()).ok()?;
-                let prefix = [&[0x30, length + 17, 0x30, 13, 6, 9], SHA2, &[arc, 5, 0, 4, length]].concat();
+                let prefix =
+                    [&[0x30, length + 17, 0x30, 13, 6, 9], SHA2, &[arc, 5, 0, 4, length]].concat();
                 let scheme = Pkcs1v15Sign { hash_len: Some(digest.len()), prefix: prefix.into() };
                 key.verify(scheme, &digest, signature).ok()
             }
@@ -89,9 +98,15 @@ impl CaKey {
 
     fn verify_ecdsa(&self, digest: &[u8], signature: &[u8]) -> Option<()> {
         match self {
-            Self::P256(key) => key.verify_prehash(digest, &p256::ecdsa::Signature::from_der(signature).ok()?).ok(),
-            Self::P384(key) => key.verify_prehash(digest, &p384::ecdsa::Signature::from_der(signature).ok()?).ok(),
-            Self::P521(key) => key.verify_prehash(digest, &p521::ecdsa::Signature::from_der(signature).ok()?).ok(),
+            Self::P256(key) => {
+                key.verify_prehash(digest, &p256::ecdsa::Signature::from_der(signature).ok()?).ok()
+            }
+            Self::P384(key) => {
+                key.verify_prehash(digest, &p384::ecdsa::Signature::from_der(signature).ok()?).ok()
+            }
+            Self::P521(key) => {
+                key.verify_prehash(digest, &p521::ecdsa::Signature::from_der(signature).ok()?).ok()
+            }
             Self::Rsa(_) | Self::Ed25519(_) => None,
         }
     }
@@ -131,7 +146,8 @@ fn read_algorithm(algorithm: &SequenceRef) -> Option<(&[u8], SliceReader<'_>)> {
     Some((identifier.value(), fields))
 }
 
-/// Reads `RSASSA-PSS-params` (RFC 4055, section 3.1). A signature whose mask has another hash fails to verify.
+/// Reads `RSASSA-PSS-params` (RFC 4055, section 3.1). A signature whose mask has another hash fails
+/// to verify.
 fn read_pss(parameters: &SequenceRef) -> Option<(Sha2, Pss)> {
     let mut fields = SliceReader::new(parameters.as_bytes()).ok()?;
     let hash: &SequenceRef = fields.context_specific(TagNumber(0), TagMode::Explicit).ok()??;

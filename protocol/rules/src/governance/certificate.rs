@@ -43,9 +43,11 @@ impl<'a> Certificate<'a> {
     pub fn common_names(&self) -> der::Result<Vec<&'a [u8]>> {
         let (mut sets, mut names) = (SliceReader::new(self.subject)?, Vec::new());
         while !sets.is_finished() {
-            let mut attribute =
-                SliceReader::new(<&SequenceRef>::from_der(sets.decode::<AnyRef<'a>>()?.value())?.as_bytes())?;
-            let (kind, value): (AnyRef<'a>, AnyRef<'a>) = (attribute.decode()?, attribute.decode()?);
+            let mut attribute = SliceReader::new(
+                <&SequenceRef>::from_der(sets.decode::<AnyRef<'a>>()?.value())?.as_bytes(),
+            )?;
+            let (kind, value): (AnyRef<'a>, AnyRef<'a>) =
+                (attribute.decode()?, attribute.decode()?);
             names.extend((kind.value() == COMMON_NAME).then(|| value.value()));
         }
         Ok(names)
@@ -55,7 +57,8 @@ impl<'a> Certificate<'a> {
         let mut dates = SliceReader::new(self.validity)?;
         let (_, end): (AnyRef<'_>, AnyRef<'_>) = (dates.decode()?, dates.decode()?);
         let short = end.decode_as::<UtcTime>().map(|end| end.to_unix_duration());
-        let end = short.or_else(|_| end.decode_as::<GeneralizedTime>().map(|end| end.to_unix_duration()))?;
+        let end = short
+            .or_else(|_| end.decode_as::<GeneralizedTime>().map(|end| end.to_unix_duration()))?;
         Ok(Timestamp::from_millis(end.as_secs().saturating_mul(1_000)))
     }
 
@@ -69,7 +72,10 @@ impl<'a> Certificate<'a> {
         let mut fields = SliceReader::new(<&SequenceRef>::from_der(other)?.as_bytes())?;
         let (signed, algorithm, signature): (_, &SequenceRef, BitStringRef<'_>) =
             (fields.tlv_bytes()?, fields.decode()?, fields.decode()?);
-        Ok(self.key(rules).and_then(|key| key.verify(algorithm, signed, signature.raw_bytes(), rules)).is_some())
+        Ok(self
+            .key(rules)
+            .and_then(|key| key.verify(algorithm, signed, signature.raw_bytes(), rules))
+            .is_some())
     }
 
     /// Reads the fields of `TBSCertificate`, the part that is signed.
@@ -81,12 +87,16 @@ impl<'a> Certificate<'a> {
         let validity: &SequenceRef = fields.decode()?;
         let subject: &SequenceRef = fields.decode()?;
         let public_key: &SequenceRef = fields.decode()?;
-        let _issuer_id: Option<BitStringRef<'_>> = fields.context_specific(TagNumber(1), TagMode::Implicit)?;
-        let _subject_id: Option<BitStringRef<'_>> = fields.context_specific(TagNumber(2), TagMode::Implicit)?;
-        let extensions: Option<&SequenceRef> = fields.context_specific(TagNumber(3), TagMode::Explicit)?;
+        let _issuer_id: Option<BitStringRef<'_>> =
+            fields.context_specific(TagNumber(1), TagMode::Implicit)?;
+        let _subject_id: Option<BitStringRef<'_>> =
+            fields.context_specific(TagNumber(2), TagMode::Implicit)?;
+        let extensions: Option<&SequenceRef> =
+            fields.context_specific(TagNumber(3), TagMode::Explicit)?;
         let [issuer, subject, validity, public_key] =
             [issuer, subject, validity, public_key].map(SequenceRef::as_bytes);
-        let mut certificate = Self { issuer, subject, is_authority: false, may_issue: true, validity, public_key };
+        let mut certificate =
+            Self { issuer, subject, is_authority: false, may_issue: true, validity, public_key };
         let mut extensions = SliceReader::new(extensions.map_or(&[], SequenceRef::as_bytes))?;
         while !extensions.is_finished() {
             extensions.sequence(|extension| certificate.read_extension(extension))?;
@@ -100,7 +110,10 @@ impl<'a> Certificate<'a> {
         let value: &OctetStringRef = fields.decode()?;
         match name.value() {
             BASIC_CONSTRAINTS => self.is_authority |= is_authority(value.as_bytes())?,
-            KEY_USAGE => self.may_issue &= BitStringRef::from_der(value.as_bytes())?.get(KEY_CERT_SIGN) == Some(true),
+            KEY_USAGE => {
+                self.may_issue &=
+                    BitStringRef::from_der(value.as_bytes())?.get(KEY_CERT_SIGN) == Some(true)
+            }
             _ => {}
         }
         Ok(())

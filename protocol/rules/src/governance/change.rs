@@ -9,7 +9,8 @@ use super::{new_admin::ReplaceAdmin, request::Join};
 use crate::{
     day::Day,
     registry::{
-        Book, Check, KeyRules, MemberStatus, Node, NodeRole, Policy, Privacy, RecordType, Role, Serial, TypeChecks,
+        Book, Check, KeyRules, MemberStatus, Node, NodeRole, Policy, Privacy, RecordType, Role,
+        Serial, TypeChecks,
     },
     schema::{Schema, SchemaError},
     unstable::if_unstable,
@@ -48,15 +49,29 @@ pub enum Change {
 
 impl Change {
     pub(crate) fn needs_fourth_rules(&self) -> bool {
-        matches!(self, Self::Join(_) | Self::SetVote(_) | Self::RevokeCertificates(_) | Self::ReplaceAdmin(_))
+        matches!(
+            self,
+            Self::Join(_) | Self::SetVote(_) | Self::RevokeCertificates(_) | Self::ReplaceAdmin(_)
+        )
     }
 
-    /// The change by which a [candidate](Node::candidate) makes itself a validator. `None` for any other node.
+    /// The change by which a [candidate](Node::candidate) makes itself a validator. `None` for any
+    /// other node.
     pub fn promotion(node: &Node) -> Option<Self> {
-        let roles = node.candidate.then(|| node.roles.iter().copied().chain([NodeRole::Orderer]).collect())?;
+        let roles = node
+            .candidate
+            .then(|| node.roles.iter().copied().chain([NodeRole::Orderer]).collect())?;
         let (public_key, former_key, address, standing) = Default::default();
         let (node, revision, roles) = (node.identity(), node.revision, Some(roles));
-        Some(Self::ChangeNode(ChangeNode { node, revision, public_key, former_key, roles, address, standing }))
+        Some(Self::ChangeNode(ChangeNode {
+            node,
+            revision,
+            public_key,
+            former_key,
+            roles,
+            address,
+            standing,
+        }))
     }
 
     pub(crate) fn promotes(&self, node: &Node) -> bool {
@@ -65,7 +80,9 @@ impl Change {
 
     pub(crate) fn is_of_private_type(&self) -> bool {
         match self {
-            Self::SetRecordType(set) => set.keyed.as_ref().is_some_and(|rules| rules.private.is_some()),
+            Self::SetRecordType(set) => {
+                set.keyed.as_ref().is_some_and(|rules| rules.private.is_some())
+            }
             other => matches!(other, Self::AcceptRecordType(_)),
         }
     }
@@ -228,7 +245,8 @@ pub struct AddOrganisation {
     pub admin: FirstAdmin,
 }
 
-/// The first admin of an organisation. Its gateways may be nodes of other organisations, until it has its own.
+/// The first admin of an organisation. Its gateways may be nodes of other organisations, until it
+/// has its own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FirstAdmin {
@@ -295,20 +313,35 @@ pub struct SetRecordType {
     /// Active if left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standing: Option<MemberStatus>,
-    // New fields come last, and may not be there without a value: older programs refuse that, so all must.
+    // New fields come last, and may not be there without a value: older programs refuse that, so
+    // all must.
     /// Gives its records a key. From version 3 of the rules on.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "KeyRules")]
     pub keyed: Option<KeyRules>,
-    /// Fields that every node indexes; leave it out if there are none. From version 3 of the rules on.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    /// Fields that every node indexes; leave it out if there are none. From version 3 of the rules
+    /// on.
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled_if_signed"
+    )]
     pub indexes: Vec<String>,
-    /// Gives it a tally, so that statements can be made. A tally stays, also if a later change leaves this out. From version
-    /// 3 of the rules on.
+    /// Gives it a tally, so that statements can be made. A tally stays, also if a later change
+    /// leaves this out. From version 3 of the rules on.
     #[serde(default, skip_serializing_if = "is_false", deserialize_with = "not_false")]
     pub tally: bool,
-    /// Conditions that its records must meet; leave it out if there are none. From version 4 of the rules on.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    /// Conditions that its records must meet; leave it out if there are none. From version 4 of the
+    /// rules on.
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled_if_signed"
+    )]
     pub checks: Vec<Check>,
 }
 
@@ -335,7 +368,17 @@ impl SetRecordType {
         } = found;
         let standing = Some(standing).filter(|standing| !standing.is_active());
         let (schema, tally) = (schema.content().clone(), tally_since.is_some());
-        Self { name, revision: Some(revision), schema, policy, standing, keyed, indexes, tally, checks }
+        Self {
+            name,
+            revision: Some(revision),
+            schema,
+            policy,
+            standing,
+            keyed,
+            indexes,
+            tally,
+            checks,
+        }
     }
 
     /// The type without what the ledger adds to it, for checking records.
@@ -343,10 +386,20 @@ impl SetRecordType {
         Ok(self.to_type(Schema::compile(&self.schema)?))
     }
 
-    /// The same with a schema that is compiled already. It names every field, so that a new one cannot be forgotten.
+    /// The same with a schema that is compiled already. It names every field, so that a new one
+    /// cannot be forgotten.
     pub(crate) fn to_type(&self, schema: Schema) -> RecordType {
-        let Self { policy, keyed, indexes, checks, name: _, revision: _, schema: _, standing: _, tally: _ } =
-            self.clone();
+        let Self {
+            policy,
+            keyed,
+            indexes,
+            checks,
+            name: _,
+            revision: _,
+            schema: _,
+            standing: _,
+            tally: _,
+        } = self.clone();
         RecordType { policy, keyed, indexes, checks, ..RecordType::new(schema) }
     }
 
@@ -359,8 +412,8 @@ impl SetRecordType {
     }
 }
 
-/// An organisation accepts, for its records, holders and readers that were added to a private type. From version 4 of the
-/// rules on.
+/// An organisation accepts, for its records, holders and readers that were added to a private type.
+/// From version 4 of the rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AcceptRecordType {
@@ -375,16 +428,23 @@ pub struct AcceptRecordType {
 }
 
 impl AcceptRecordType {
-    /// The change that accepts all that this organisation has not accepted yet. `None` if there is nothing.
+    /// The change that accepts all that this organisation has not accepted yet. `None` if there is
+    /// nothing.
     pub fn pending(name: Name, organisation: Name, privacy: &Privacy) -> Option<Self> {
         let Privacy { mut holders, mut readers, .. } = privacy.as_written();
         holders.retain(|entry| privacy.awaits(entry, &organisation));
         readers.retain(|reader| privacy.awaits(reader.as_str(), &organisation));
-        (!holders.is_empty() || !readers.is_empty()).then_some(Self { name, organisation, holders, readers })
+        (!holders.is_empty() || !readers.is_empty()).then_some(Self {
+            name,
+            organisation,
+            holders,
+            readers,
+        })
     }
 }
 
-/// A new book, or another `issue` or `authority` for an existing one. From version 4 of the rules on.
+/// A new book, or another `issue` or `authority` for an existing one. From version 4 of the rules
+/// on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetBook {
@@ -401,15 +461,23 @@ pub struct SetBook {
     pub assets: Option<Name>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keeper: Option<Name>,
-    /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of
-    /// the rules on.
+    /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get
+    /// one. From version 5 of the rules on.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Policy")]
     pub authority: Option<Policy>,
     /// Whether its moves can have value dates. Never changes. From version 5 of the rules on.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "std::ops::Not::not",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub dated: bool,
 }
 
@@ -453,7 +521,8 @@ impl SetBook {
     }
 }
 
-/// The authority of a dated book makes its balances final, up to a past day. From version 5 of the rules on.
+/// The authority of a dated book makes its balances final, up to a past day. From version 5 of the
+/// rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -469,21 +538,37 @@ impl CloseBook {
     }
 }
 
-/// Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone,
-/// and they may refer to each other. From version 5 of the rules on.
+/// Sets several books, record types and policies, all or none. Each needs the signatures that it
+/// would need alone, and they may refer to each other. From version 5 of the rules on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct SetDefinitions {
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled_if_signed"
+    )]
     pub books: Vec<SetBook>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled_if_signed"
+    )]
     pub record_types: Vec<SetRecordType>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled_if_signed"
+    )]
     pub policies: Vec<SetPolicy>,
 }
 
 fn not_false<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
     let (is_signed, flag) = (!deserializer.is_human_readable(), bool::deserialize(deserializer)?);
-    if is_signed && !flag { Err(D::Error::custom("'tally' is false; leave it out")) } else { Ok(flag) }
+    if is_signed && !flag {
+        Err(D::Error::custom("'tally' is false; leave it out"))
+    } else {
+        Ok(flag)
+    }
 }

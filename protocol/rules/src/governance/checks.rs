@@ -25,7 +25,11 @@ pub fn check_changeable(
 }
 
 pub fn check_not_hosted(organisation: &Name, registry: &Registry) -> Result<(), JoinRefusal> {
-    if registry.host_of(organisation) == organisation { Ok(()) } else { Err(JoinRefusal::Hosted(organisation.clone())) }
+    if registry.host_of(organisation) == organisation {
+        Ok(())
+    } else {
+        Err(JoinRefusal::Hosted(organisation.clone()))
+    }
 }
 
 /// Checks a new CA. The first version of the rules takes any text.
@@ -37,9 +41,13 @@ pub fn check_ca(organisation: &Name, ca: &str, registry: &Registry) -> Result<()
         .map_err(|reason| ChangeRefused::BadCa { organisation: organisation.clone(), reason })
 }
 
-/// Checks that a new member has a free identity and key. Nodes and users must not share an identity, because endorsers
-/// are looked up by identity alone.
-pub fn check_new_member(identity: &Identity, public_key: &PublicKey, registry: &Registry) -> Result<(), ChangeRefused> {
+/// Checks that a new member has a free identity and key. Nodes and users must not share an
+/// identity, because endorsers are looked up by identity alone.
+pub fn check_new_member(
+    identity: &Identity,
+    public_key: &PublicKey,
+    registry: &Registry,
+) -> Result<(), ChangeRefused> {
     if !registry.is_active(&identity.organisation) {
         return Err(ChangeRefused::Organisation(identity.organisation.clone()));
     }
@@ -53,7 +61,9 @@ pub fn check_new_member(identity: &Identity, public_key: &PublicKey, registry: &
 }
 
 pub fn check_key_is_free(public_key: &PublicKey, registry: &Registry) -> Result<(), ChangeRefused> {
-    registry.owner_of_key(public_key).map_or(Ok(()), |owner| Err(ChangeRefused::KeyTaken(owner.clone())))
+    registry
+        .owner_of_key(public_key)
+        .map_or(Ok(()), |owner| Err(ChangeRefused::KeyTaken(owner.clone())))
 }
 
 pub fn check_user(
@@ -67,7 +77,10 @@ pub fn check_user(
     check_gateways(gateways, registry)
 }
 
-pub fn check_gateways(gateways: &BTreeSet<Identity>, registry: &Registry) -> Result<(), ChangeRefused> {
+pub fn check_gateways(
+    gateways: &BTreeSet<Identity>,
+    registry: &Registry,
+) -> Result<(), ChangeRefused> {
     let (what, count, limit) = ("gateways of a user", gateways.len(), MAX_GATEWAYS);
     if count > limit {
         return Err(ChangeRefused::TooMany { what, count, limit });
@@ -81,19 +94,27 @@ pub fn check_address(address: &str, registry: &Registry) -> Result<(), ChangeRef
     if address.is_empty() && registry.rules >= RulesVersion::FOURTH {
         return Ok(());
     }
-    let port = |(host, port): (&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
+    let port = |(host, port): (&str, &str)| {
+        !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0)
+    };
     if address.len() > MAX_ADDRESS_BYTES || !address.rsplit_once(':').is_some_and(port) {
         return Err(ChangeRefused::Address(minidlt_core::codec::clip(address)));
     }
     match registry.node_at(address) {
-        Some(owner) => Err(ChangeRefused::AddressTaken { address: address.to_owned(), owner: owner.clone() }),
+        Some(owner) => {
+            Err(ChangeRefused::AddressTaken { address: address.to_owned(), owner: owner.clone() })
+        }
         None => Ok(()),
     }
 }
 
-/// Standing and privacy apply to all versions of a type. So changing them could stop an agreed step whose target does not
-/// exist yet.
-pub fn check_stays_open(name: &Name, after: &RecordType, registry: &Registry) -> Result<(), ChangeRefused> {
+/// Standing and privacy apply to all versions of a type. So changing them could stop an agreed step
+/// whose target does not exist yet.
+pub fn check_stays_open(
+    name: &Name,
+    after: &RecordType,
+    registry: &Registry,
+) -> Result<(), ChangeRefused> {
     let Some(before) = registry.record_types.get(name) else { return Ok(()) };
     let advice = if after.standing != before.standing && !after.standing.is_active() {
         "active; to stop its other new records, give it the check `false`"
@@ -105,7 +126,9 @@ pub fn check_stays_open(name: &Name, after: &RecordType, registry: &Registry) ->
     let Some(reader) = registry.awaiting_type(name) else { return Ok(()) };
     Err(ChangeRefused::BadCheck(CheckError {
         name: format!("of type '{reader}'"),
-        reason: format!("an agreed step may still need a new record of type '{name}', which must stay {advice}"),
+        reason: format!(
+            "an agreed step may still need a new record of type '{name}', which must stay {advice}"
+        ),
     }))
 }
 

@@ -42,7 +42,10 @@ impl SetDefinitions {
     pub(crate) fn check_form(&self) -> Result<(), String> {
         let mut keys = Vec::from_iter(self.keys());
         if !(1..=MAX_DEFINITIONS).contains(&keys.len()) {
-            return Err(format!("it sets {} definitions; a transaction takes 1 to {MAX_DEFINITIONS}", keys.len()));
+            return Err(format!(
+                "it sets {} definitions; a transaction takes 1 to {MAX_DEFINITIONS}",
+                keys.len()
+            ));
         }
         keys.sort_unstable();
         if let Some(pair) = keys.windows(2).find(|pair| pair[0] == pair[1]) {
@@ -50,13 +53,21 @@ impl SetDefinitions {
         }
         // Signers would take it for an ordinary policy.
         match self.policies.iter().find(|set| Agreement::of_policy(&set.name).is_some()) {
-            Some(set) => Err(format!("the policy {} adopts rules, which needs a transaction of its own", set.name)),
+            Some(set) => Err(format!(
+                "the policy {} adopts rules, which needs a transaction of its own",
+                set.name
+            )),
             None => Ok(()),
         }
     }
 
-    /// The entries as it leaves them, or the first refusal of each definition that has one. It checks no invariants.
-    pub fn entries(&self, registry: &Registry, created: Timestamp) -> Result<Vec<Entry>, Vec<DefinitionRefusal>> {
+    /// The entries as it leaves them, or the first refusal of each definition that has one. It
+    /// checks no invariants.
+    pub fn entries(
+        &self,
+        registry: &Registry,
+        created: Timestamp,
+    ) -> Result<Vec<Entry>, Vec<DefinitionRefusal>> {
         let books = self.books.iter().map(|set| book_entry(set, registry));
         let types = self.record_types.iter().map(|set| type_entry(set, registry, created));
         let policies = self.policies.iter().map(|set| set_policy(set, registry));

@@ -1,4 +1,5 @@
-//! The entry that a new or changed policy, record type or book gets, and whether it is valid beside the others.
+//! The entry that a new or changed policy, record type or book gets, and whether it is valid beside
+//! the others.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +9,17 @@ use super::{
 };
 use crate::{
     record_type::{RecordType, Schema},
-    registry::{Book, Entry, EntryKey, KeyRules, MemberStatus, PolicyEntry, Registry, VERSIONS_SINCE},
+    registry::{
+        Book, Entry, EntryKey, KeyRules, MemberStatus, PolicyEntry, Registry, VERSIONS_SINCE,
+    },
 };
 use minidlt_core::types::{Name, RulesVersion, Timestamp};
 
 pub fn set_policy(set: &SetPolicy, registry: &Registry) -> Result<Entry, ChangeRefused> {
     let key = || EntryKey::Policy(set.name.clone());
     let before = registry.policies.get(&set.name);
-    let revision = next_revision(key, set.revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
+    let revision =
+        next_revision(key, set.revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
     if before.is_some_and(|before| before.policy == set.policy) {
         return Err(ChangeRefused::Nothing(key()));
     }
@@ -39,11 +43,16 @@ pub fn set_book(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRefus
     Ok(entry)
 }
 
-pub fn type_entry(set: &SetRecordType, registry: &Registry, created: Timestamp) -> Result<Entry, ChangeRefused> {
+pub fn type_entry(
+    set: &SetRecordType,
+    registry: &Registry,
+    created: Timestamp,
+) -> Result<Entry, ChangeRefused> {
     let key = || EntryKey::RecordType(set.name.clone());
     let before = registry.record_types.get(&set.name);
     let revision = next_revision(key, set.revision, before.map(|it| (it.standing, it.revision)))?;
-    // Compiling is slow, so an unchanged schema is not compiled again. Clones share the compiled one.
+    // Compiling is slow, so an unchanged schema is not compiled again. Clones share the compiled
+    // one.
     let schema = match before.filter(|before| *before.schema.content() == set.schema) {
         Some(before) => before.schema.clone(),
         // A rule of blocks has checked it.
@@ -57,9 +66,11 @@ pub fn type_entry(set: &SetRecordType, registry: &Registry, created: Timestamp) 
     let tally_since = before.and_then(|before| before.tally_since).or(has_tally.then_some(begins));
     let mut after = RecordType { tally_since, standing, revision, ..set.to_type(schema) };
     if let Some(privacy) = after.keyed.as_mut().and_then(|rules| rules.private.as_mut()) {
-        *privacy = before.map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
+        *privacy = before
+            .map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
     }
-    let is_new_version = before.is_some_and(|before| registry.is_versioned(&set.name) && !after.has_terms_of(before));
+    let is_new_version = before
+        .is_some_and(|before| registry.is_versioned(&set.name) && !after.has_terms_of(before));
     after.terms = match before {
         None => 0,
         Some(before) if registry.rules < VERSIONS_SINCE => after.terms_after(before),
@@ -74,7 +85,8 @@ pub fn type_entry(set: &SetRecordType, registry: &Registry, created: Timestamp) 
 pub fn book_entry(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRefused> {
     let key = || EntryKey::Book(set.name.clone());
     let before = registry.books.get(&set.name);
-    let revision = next_revision(key, set.revision, before.map(|book| (MemberStatus::Active, book.revision)))?;
+    let revision =
+        next_revision(key, set.revision, before.map(|book| (MemberStatus::Active, book.revision)))?;
     set.keeper.iter().try_for_each(|keeper| check_not_hosted(keeper, registry))?;
     let after = Book {
         revision,
@@ -100,9 +112,13 @@ pub fn validate(entry: &Entry, registry: &Registry) -> Result<(), ChangeRefused>
 
 fn validate_book(name: &Name, after: &Book, registry: &Registry) -> Result<(), ChangeRefused> {
     let before = registry.books.get(name);
-    after.check_definition(name, registry).map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
+    after
+        .check_definition(name, registry)
+        .map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
     if before.is_none_or(|before| before.issue != after.issue) {
-        after.check_policy(registry).map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })
+        after
+            .check_policy(registry)
+            .map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })
     } else if before.and_then(Book::authority) == after.authority() {
         Err(ChangeRefused::Nothing(EntryKey::Book(name.clone())))
     } else {
@@ -110,8 +126,8 @@ fn validate_book(name: &Name, after: &Book, registry: &Registry) -> Result<(), C
     }
 }
 
-/// Gives one new version to each type whose checks read a type that gets one. The revisions of added entries stay, so
-/// that changes of several types can be signed at the same time.
+/// Gives one new version to each type whose checks read a type that gets one. The revisions of
+/// added entries stay, so that changes of several types can be signed at the same time.
 pub fn advance_dependents(entries: &mut Vec<Entry>, registry: &Registry) {
     let mut dependents = BTreeSet::new();
     for entry in entries.iter() {
@@ -124,14 +140,19 @@ pub fn advance_dependents(entries: &mut Vec<Entry>, registry: &Registry) {
     for name in dependents.into_iter().filter(|name| registry.is_versioned(name)) {
         let current = &registry.record_types[name];
         let terms = current.terms + 1;
-        match entries.iter_mut().find(|entry| matches!(entry, Entry::RecordType(own, _) if own == name)) {
+        match entries
+            .iter_mut()
+            .find(|entry| matches!(entry, Entry::RecordType(own, _) if own == name))
+        {
             Some(Entry::RecordType(_, after)) => after.terms = terms,
-            _ => entries.push(Entry::RecordType(name.clone(), RecordType { terms, ..current.clone() })),
+            _ => entries
+                .push(Entry::RecordType(name.clone(), RecordType { terms, ..current.clone() })),
         }
     }
 }
 
-/// The revision that an entry gets when it is set. `found` has the status and revision of the existing one.
+/// The revision that an entry gets when it is set. `found` has the status and revision of the
+/// existing one.
 fn next_revision(
     key: impl Fn() -> EntryKey,
     named: Option<u64>,
@@ -141,6 +162,8 @@ fn next_revision(
         (None, None) => Ok(0),
         (None, Some(_)) => Err(ChangeRefused::Exists(key())),
         (Some(_), None) => Err(ChangeRefused::Missing(key())),
-        (Some(named), Some((status, found))) => check_changeable(key, status, (named, found)).map(|()| found + 1),
+        (Some(named), Some((status, found))) => {
+            check_changeable(key, status, (named, found)).map(|()| found + 1)
+        }
     }
 }

@@ -1,31 +1,37 @@
-//! The effect of each change: which entries it replaces. A change that would break an invariant ([`super::invariants`])
-//! has no effect.
+//! The effect of each change: which entries it replaces. A change that would break an invariant
+//! ([`super::invariants`]) has no effect.
 
 use super::{
-    AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
-    EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates, SetVote,
+    AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused,
+    ChangeUser, EnrolNode, EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates,
+    SetVote,
     checks::{
-        check_address, check_ca, check_changeable, check_gateways, check_key_is_free, check_new_member,
-        check_not_hosted, check_user,
+        check_address, check_ca, check_changeable, check_gateways, check_key_is_free,
+        check_new_member, check_not_hosted, check_user,
     },
     definitions::{set_book, set_policy, set_record_type},
     invariants, joining,
 };
 use crate::registry::{
-    DefinitionError, Entry, EntryKey, FormerKey, MemberStatus, Node, Organisation, Privacy, Registry, Revocations,
-    Role, User,
+    DefinitionError, Entry, EntryKey, FormerKey, MemberStatus, Node, Organisation, Privacy,
+    Registry, Revocations, Role, User,
 };
 use minidlt_core::{
     limits::CLOCK_WINDOW_MILLIS,
     types::{Identity, RulesVersion, Timestamp},
 };
 
-/// Limit: certificates of one member that are revoked by serial number. Revoke further ones by their time of issue.
+/// Limit: certificates of one member that are revoked by serial number. Revoke further ones by
+/// their time of issue.
 const MAX_REVOKED_SERIALS: usize = 32;
 
-/// Applies a change in a block created at `created`, and returns the keys of the changed entries. On an error, the
-/// registry stays as it was.
-pub fn apply(change: &Change, registry: &mut Registry, created: Timestamp) -> Result<Vec<EntryKey>, ChangeRefused> {
+/// Applies a change in a block created at `created`, and returns the keys of the changed entries.
+/// On an error, the registry stays as it was.
+pub fn apply(
+    change: &Change,
+    registry: &mut Registry,
+    created: Timestamp,
+) -> Result<Vec<EntryKey>, ChangeRefused> {
     let entries = entries(change, registry, created)?;
     let keys: Vec<EntryKey> = entries.iter().map(Entry::key).collect();
     let excused = invariants::excused_types(change, registry);
@@ -43,15 +49,22 @@ pub fn apply(change: &Change, registry: &mut Registry, created: Timestamp) -> Re
     Ok(keys)
 }
 
-/// The entries as a change leaves them. For one that is known to have succeeded: it checks no invariants.
-pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
+/// The entries as a change leaves them. For one that is known to have succeeded: it checks no
+/// invariants.
+pub fn entries(
+    change: &Change,
+    registry: &Registry,
+    created: Timestamp,
+) -> Result<Vec<Entry>, ChangeRefused> {
     Ok(match change {
         Change::EnrolUser(enrol) => vec![Entry::User(enrol_user(enrol, registry)?)],
         Change::ChangeUser(change) => vec![Entry::User(change_user(change, registry)?)],
         Change::EnrolNode(enrol) => vec![Entry::Node(enrol_node(enrol, registry)?)],
         Change::ChangeNode(change) => vec![Entry::Node(change_node(change, registry, created)?)],
         Change::AddOrganisation(add) => add_organisation(add, registry)?,
-        Change::ChangeOrganisation(change) => vec![Entry::Organisation(change_organisation(change, registry)?)],
+        Change::ChangeOrganisation(change) => {
+            vec![Entry::Organisation(change_organisation(change, registry)?)]
+        }
         Change::RemoveOrganisation(remove) => remove_organisation(remove, registry)?,
         Change::SetPolicy(set) => vec![set_policy(set, registry)?],
         Change::SetRecordType(set) => set_record_type(set, registry, created)?,
@@ -82,7 +95,13 @@ fn change_user(change: &ChangeUser, registry: &Registry) -> Result<User, ChangeR
     // A thief could outdate each suspension by replacing the user's key again.
     let suspends = matches!(
         change,
-        ChangeUser { public_key: None, roles: None, gateways: None, standing: Some(MemberStatus::Suspended), .. }
+        ChangeUser {
+            public_key: None,
+            roles: None,
+            gateways: None,
+            standing: Some(MemberStatus::Suspended),
+            ..
+        }
     );
     let named = if suspends && registry.rules >= RulesVersion::FOURTH {
         change.revision.max(before.revision)
@@ -123,7 +142,11 @@ fn enrol_node(enrol: &EnrolNode, registry: &Registry) -> Result<Node, ChangeRefu
     Ok(Node::new(enrol.node.clone(), enrol.public_key, enrol.roles.clone(), enrol.address.clone()))
 }
 
-fn change_node(change: &ChangeNode, registry: &Registry, created: Timestamp) -> Result<Node, ChangeRefused> {
+fn change_node(
+    change: &ChangeNode,
+    registry: &Registry,
+    created: Timestamp,
+) -> Result<Node, ChangeRefused> {
     let key = || EntryKey::Node(change.node.clone());
     let before = registry.nodes.get(&change.node).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (change.revision, before.revision))?;
@@ -135,7 +158,8 @@ fn change_node(change: &ChangeNode, registry: &Registry, created: Timestamp) -> 
                 return Err(ChangeRefused::FormerKey);
             }
             node.public_key = public_key;
-            node.former_key = former.map(|former| FormerKey { public_key: before.public_key, until: former.until });
+            node.former_key = former
+                .map(|former| FormerKey { public_key: before.public_key, until: former.until });
         }
         (None, Some(_)) => return Err(ChangeRefused::FormerKey),
         (None, None) => {}
@@ -171,8 +195,10 @@ fn revoke_certificates(
     }
     let add = |key: EntryKey, standing, before: &Revocations| {
         check_changeable(|| key.clone(), standing, (0, 0))?;
-        let after =
-            Revocations { issued_before: before.issued_before.max(*issued_before), serials: &before.serials | serials };
+        let after = Revocations {
+            issued_before: before.issued_before.max(*issued_before),
+            serials: &before.serials | serials,
+        };
         invariants::at_most(
             "serial numbers (revoke by time of issue instead)",
             after.serials.len(),
@@ -181,8 +207,13 @@ fn revoke_certificates(
         if after == *before { Err(ChangeRefused::Nothing(key)) } else { Ok(after) }
     };
     if let Some(node) = registry.nodes.get(member) {
-        let revoked_certificates = add(EntryKey::Node(member.clone()), node.standing, &node.revoked_certificates)?;
-        return Ok(Entry::Node(Node { revoked_certificates, revision: node.revision + 1, ..node.clone() }));
+        let revoked_certificates =
+            add(EntryKey::Node(member.clone()), node.standing, &node.revoked_certificates)?;
+        return Ok(Entry::Node(Node {
+            revoked_certificates,
+            revision: node.revision + 1,
+            ..node.clone()
+        }));
     }
     let key = EntryKey::User(member.clone());
     let user = registry.users.get(member).ok_or_else(|| ChangeRefused::Missing(key.clone()))?;
@@ -191,7 +222,11 @@ fn revoke_certificates(
 }
 
 /// The other admins are suspended, because a thief may have enrolled them.
-fn replace_admin(replace: &ReplaceAdmin, registry: &Registry, now: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
+fn replace_admin(
+    replace: &ReplaceAdmin,
+    registry: &Registry,
+    now: Timestamp,
+) -> Result<Vec<Entry>, ChangeRefused> {
     let (request, own) = (&replace.request, &replace.request.admin.organisation);
     let key = || EntryKey::Organisation(own.clone());
     let before = registry.organisations.get(own).ok_or_else(|| ChangeRefused::Missing(key()))?;
@@ -201,22 +236,33 @@ fn replace_admin(replace: &ReplaceAdmin, registry: &Registry, now: Timestamp) ->
     if registry.nodes.contains_key(&request.admin) {
         return Err(ChangeRefused::Exists(EntryKey::Node(request.admin.clone())));
     }
-    let nodes = registry.nodes.values().filter(|node| node.organisation == *own && node.standing.is_active());
+    let nodes = registry
+        .nodes
+        .values()
+        .filter(|node| node.organisation == *own && node.standing.is_active());
     let gateways = registry
         .users
         .get(&request.admin)
         .map_or_else(|| nodes.take(1).map(Node::identity).collect(), |user| user.gateways.clone());
     let admin = joining::admin(request.admin.clone(), request.public_key, gateways, registry)?;
     let others = replace.former_admins(registry).filter(|user| user.name != request.admin.name);
-    let others =
-        others.map(|user| User { standing: MemberStatus::Suspended, revision: user.revision + 1, ..user.clone() });
+    let others = others.map(|user| User {
+        standing: MemberStatus::Suspended,
+        revision: user.revision + 1,
+        ..user.clone()
+    });
     // So the approval is used once, and shows in the organisation's history.
-    let organisation = Entry::Organisation(Organisation { revision: before.revision + 1, ..before.clone() });
-    let users = others.chain([admin]).map(|user| Entry::User(joining::end_access(user, now, registry)));
+    let organisation =
+        Entry::Organisation(Organisation { revision: before.revision + 1, ..before.clone() });
+    let users =
+        others.chain([admin]).map(|user| Entry::User(joining::end_access(user, now, registry)));
     Ok([organisation].into_iter().chain(users).collect())
 }
 
-fn add_organisation(add: &AddOrganisation, registry: &Registry) -> Result<Vec<Entry>, ChangeRefused> {
+fn add_organisation(
+    add: &AddOrganisation,
+    registry: &Registry,
+) -> Result<Vec<Entry>, ChangeRefused> {
     let organisation = Organisation::new(add.organisation.clone(), add.ca.clone());
     if registry.organisations.contains_key(&add.organisation) {
         return Err(ChangeRefused::Exists(EntryKey::Organisation(add.organisation.clone())));
@@ -230,9 +276,15 @@ fn add_organisation(add: &AddOrganisation, registry: &Registry) -> Result<Vec<En
     Ok(vec![Entry::Organisation(organisation), Entry::User(admin)])
 }
 
-fn change_organisation(change: &ChangeOrganisation, registry: &Registry) -> Result<Organisation, ChangeRefused> {
+fn change_organisation(
+    change: &ChangeOrganisation,
+    registry: &Registry,
+) -> Result<Organisation, ChangeRefused> {
     let key = || EntryKey::Organisation(change.organisation.clone());
-    let before = registry.organisations.get(&change.organisation).ok_or_else(|| ChangeRefused::Missing(key()))?;
+    let before = registry
+        .organisations
+        .get(&change.organisation)
+        .ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (change.revision, before.revision))?;
     check_not_hosted(&change.organisation, registry)?;
     let mut organisation = before.clone();
@@ -250,7 +302,10 @@ fn change_organisation(change: &ChangeOrganisation, registry: &Registry) -> Resu
 
 fn set_vote(set: &SetVote, registry: &Registry) -> Result<Organisation, ChangeRefused> {
     let key = || EntryKey::Organisation(set.organisation.clone());
-    let before = registry.organisations.get(&set.organisation).ok_or_else(|| ChangeRefused::Missing(key()))?;
+    let before = registry
+        .organisations
+        .get(&set.organisation)
+        .ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (set.revision, before.revision))?;
     if set.votes != before.non_voting {
         return Err(ChangeRefused::Nothing(key()));
@@ -258,33 +313,54 @@ fn set_vote(set: &SetVote, registry: &Registry) -> Result<Organisation, ChangeRe
     Ok(Organisation { non_voting: !set.votes, revision: before.revision + 1, ..before.clone() })
 }
 
-fn remove_organisation(remove: &RemoveOrganisation, registry: &Registry) -> Result<Vec<Entry>, ChangeRefused> {
+fn remove_organisation(
+    remove: &RemoveOrganisation,
+    registry: &Registry,
+) -> Result<Vec<Entry>, ChangeRefused> {
     let key = || EntryKey::Organisation(remove.organisation.clone());
-    let before = registry.organisations.get(&remove.organisation).ok_or_else(|| ChangeRefused::Missing(key()))?;
+    let before = registry
+        .organisations
+        .get(&remove.organisation)
+        .ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (remove.revision, before.revision))?;
     let revoked = MemberStatus::Revoked;
     let nodes = registry.nodes.values().filter(|node| node.organisation == remove.organisation);
     let nodes = nodes.filter(|node| node.standing != revoked);
-    let nodes = nodes.map(|node| Node { standing: revoked, revision: node.revision + 1, ..node.clone() });
+    let nodes =
+        nodes.map(|node| Node { standing: revoked, revision: node.revision + 1, ..node.clone() });
     let users = registry.users.values().filter(|user| user.organisation == remove.organisation);
-    let active = users.clone().filter(|user| user.standing.is_active() && registry.rules >= RulesVersion::FOURTH);
+    let active = users
+        .clone()
+        .filter(|user| user.standing.is_active() && registry.rules >= RulesVersion::FOURTH);
     let last_users = active.map(|user| user.name.clone()).collect();
-    let organisation = Organisation { standing: revoked, revision: before.revision + 1, last_users, ..before.clone() };
+    let organisation = Organisation {
+        standing: revoked,
+        revision: before.revision + 1,
+        last_users,
+        ..before.clone()
+    };
     let users = users.filter(|user| user.standing != revoked);
-    let users = users.map(|user| User { standing: revoked, revision: user.revision + 1, ..user.clone() });
+    let users =
+        users.map(|user| User { standing: revoked, revision: user.revision + 1, ..user.clone() });
     let members = nodes.map(Entry::Node).chain(users.map(Entry::User));
     Ok([Entry::Organisation(organisation)].into_iter().chain(members).collect())
 }
 
 /// It names entries instead of a revision, so that all organisations can accept at the same time.
-fn accept_record_type(accept: &AcceptRecordType, registry: &Registry) -> Result<Entry, ChangeRefused> {
+fn accept_record_type(
+    accept: &AcceptRecordType,
+    registry: &Registry,
+) -> Result<Entry, ChangeRefused> {
     let (name, key) = (&accept.name, || EntryKey::RecordType(accept.name.clone()));
     let before = registry.record_types.get(name).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (before.revision, before.revision))?;
     let mut after = before.clone();
-    if let Some(Privacy { holders, readers, accepted, .. }) = after.keyed.as_mut().and_then(|it| it.private.as_mut()) {
+    if let Some(Privacy { holders, readers, accepted, .. }) =
+        after.keyed.as_mut().and_then(|it| it.private.as_mut())
+    {
         let holders = accept.holders.iter().map(|entry| (entry.as_str(), holders.contains(entry)));
-        let readers = accept.readers.iter().map(|reader| (reader.as_str(), readers.contains(reader)));
+        let readers =
+            accept.readers.iter().map(|reader| (reader.as_str(), readers.contains(reader)));
         for (entry, is_listed) in holders.chain(readers) {
             let Some(by) = accepted.get_mut(entry).filter(|_| is_listed) else {
                 let reason = DefinitionError::NotAdded(minidlt_core::codec::clip(entry));

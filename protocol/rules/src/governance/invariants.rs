@@ -1,13 +1,14 @@
-//! What must hold after every change: each organisation has an active admin, there is a validator, every policy can be
-//! met, and no limit is exceeded.
+//! What must hold after every change: each organisation has an active admin, there is a validator,
+//! every policy can be met, and no limit is exceeded.
 //!
-//! Only entries that the change touched are checked, so its cost hardly grows with the network. The policies of
-//! contracts are not checked, so they cannot prevent anybody from leaving. A contract whose policy cannot be met any
-//! more is disabled at the end of the block.
+//! Only entries that the change touched are checked, so its cost hardly grows with the network. The
+//! policies of contracts are not checked, so they cannot prevent anybody from leaving. A contract
+//! whose policy cannot be met any more is disabled at the end of the block.
 
 use super::{Change, ChangeRefused};
 use crate::registry::{
-    Entry, EntryKey, MAX_BOOKS, MAX_TYPE_VERSIONS, MemberStatus, Node, Organisation, Registry, Role, User, policies,
+    Entry, EntryKey, MAX_BOOKS, MAX_TYPE_VERSIONS, MemberStatus, Node, Organisation, Registry,
+    Role, User, policies,
 };
 use minidlt_core::{
     limits::{
@@ -17,11 +18,13 @@ use minidlt_core::{
     types::{Identity, Name},
 };
 
-/// Limit: organisations, nodes and users without a vote, each. A host may admit them alone, and must leave room for others.
+/// Limit: organisations, nodes and users without a vote, each. A host may admit them alone, and
+/// must leave room for others.
 const MAX_NON_VOTING: usize = MAX_MEMBERS / 4 * 3;
 
-/// The record types whose policies need not be meetable after a change. A move changes the nodes that they may need, and
-/// no policy may prevent it. Afterwards, such a type must not prevent other changes either.
+/// The record types whose policies need not be meetable after a change. A move changes the nodes
+/// that they may need, and no policy may prevent it. Afterwards, such a type must not prevent other
+/// changes either.
 pub fn excused_types(change: &Change, registry: &Registry) -> Vec<Name> {
     let moves = matches!(change, Change::Join(join) if join.request.moves);
     let has_hosted = registry.organisations.values().any(|one| one.hosting.is_some());
@@ -45,8 +48,8 @@ pub fn check(
         non_voting_bounds(registry)?;
     }
     for (key, replaced) in keys.iter().zip(before) {
-        // A genesis may have more members of one organisation. They can still be changed, except by the first version of the
-        // rules.
+        // A genesis may have more members of one organisation. They can still be changed, except by
+        // the first version of the rules.
         let is_counted = replaced.is_none() || registry.rules.is_first();
         match key {
             EntryKey::User(user) => {
@@ -54,7 +57,11 @@ pub fn check(
                 let own_roles = registry.users.get(user).map_or(0, User::own_roles);
                 at_most("roles of the network's own for one user", own_roles, MAX_OWN_ROLES)?;
                 if is_counted {
-                    let of_it = registry.users.keys().filter(|other| other.organisation == user.organisation).count();
+                    let of_it = registry
+                        .users
+                        .keys()
+                        .filter(|other| other.organisation == user.organisation)
+                        .count();
                     at_most("users of this organisation", of_it, MAX_USERS_PER_ORGANISATION)?;
                 }
             }
@@ -62,7 +69,11 @@ pub fn check(
             EntryKey::Policy(name) => policy(registry, name.as_str())?,
             EntryKey::RecordType(name) => record_type(registry, name)?,
             EntryKey::Node(node) if is_counted => {
-                let of_it = registry.nodes.keys().filter(|other| other.organisation == node.organisation).count();
+                let of_it = registry
+                    .nodes
+                    .keys()
+                    .filter(|other| other.organisation == node.organisation)
+                    .count();
                 at_most("nodes of this organisation", of_it, MAX_NODES_PER_ORGANISATION)?;
             }
             EntryKey::Node(_)
@@ -72,13 +83,14 @@ pub fn check(
             | EntryKey::Rules => {}
         }
     }
-    let orderers = before.iter().flatten().any(|entry| matches!(entry, Entry::Node(node) if node.votes()));
+    let orderers =
+        before.iter().flatten().any(|entry| matches!(entry, Entry::Node(node) if node.votes()));
     if orderers && registry.orderers().as_slice().is_empty() {
         return Err(ChangeRefused::NoOrderer);
     }
     if keys.iter().zip(before).any(|(key, before)| may_lack(key, before.as_ref())) {
-        // Members may have stored policies that nothing uses. Only the first version of the rules lets these prevent others
-        // from leaving.
+        // Members may have stored policies that nothing uses. Only the first version of the rules
+        // lets these prevent others from leaving.
         let holds = |name: &&str| registry.rules.is_first() || policies::is_used(name);
         let all = registry.policies.keys().map(Name::as_str).filter(holds).chain(policies::ALL);
         all.into_iter().try_for_each(|name| policy(registry, name))?;
@@ -91,18 +103,23 @@ pub fn check(
     Ok(())
 }
 
-/// Whether this change may make a policy impossible to meet: it can take a signer away, or change what a majority is.
+/// Whether this change may make a policy impossible to meet: it can take a signer away, or change
+/// what a majority is.
 fn may_lack(key: &EntryKey, before: Option<&Entry>) -> bool {
     match key {
         EntryKey::Organisation(_) => true,
         EntryKey::User(_) | EntryKey::Node(_) => before.is_some(),
-        EntryKey::Policy(_) | EntryKey::RecordType(_) | EntryKey::Contract(_) | EntryKey::Book(_) => false,
+        EntryKey::Policy(_)
+        | EntryKey::RecordType(_)
+        | EntryKey::Contract(_)
+        | EntryKey::Book(_) => false,
         EntryKey::ValidatorSet(_) | EntryKey::Rules => false,
     }
 }
 
-/// Revoked members count only in the first version of the rules. There, a few organisations can use up all members that a
-/// network may have, for ever. Those of one organisation always count, so the registry stays limited.
+/// Revoked members count only in the first version of the rules. There, a few organisations can use
+/// up all members that a network may have, for ever. Those of one organisation always count, so the
+/// registry stays limited.
 fn bounds(registry: &Registry) -> Result<(), ChangeRefused> {
     let counts = |standing| registry.rules.is_first() || standing != MemberStatus::Revoked;
     let organisations = registry.organisations.values().filter(|one| counts(one.standing)).count();
@@ -116,14 +133,20 @@ fn bounds(registry: &Registry) -> Result<(), ChangeRefused> {
         ("record types", registry.record_types.len(), MAX_RECORD_TYPES),
         ("earlier versions of record types", registry.earlier_versions.count(), MAX_TYPE_VERSIONS),
         ("books", registry.books.len(), MAX_BOOKS),
-        ("orderers", registry.nodes.values().filter(|node| Node::votes(node)).count(), MAX_VALIDATORS),
+        (
+            "orderers",
+            registry.nodes.values().filter(|node| Node::votes(node)).count(),
+            MAX_VALIDATORS,
+        ),
     ];
     counts.into_iter().try_for_each(|(what, count, limit)| at_most(what, count, limit))
 }
 
 fn non_voting_bounds(registry: &Registry) -> Result<(), ChangeRefused> {
     let lacks_vote = |one: &Organisation| one.non_voting && one.standing.is_active();
-    let counts = |member: &&Identity| registry.organisations.get(&member.organisation).is_some_and(lacks_vote);
+    let counts = |member: &&Identity| {
+        registry.organisations.get(&member.organisation).is_some_and(lacks_vote)
+    };
     // Each organisation has a user.
     at_most("users", registry.users.keys().filter(counts).count(), MAX_NON_VOTING)?;
     at_most("nodes", registry.nodes.keys().filter(counts).count(), MAX_NON_VOTING)
@@ -141,12 +164,15 @@ fn admin_left(registry: &Registry, organisation: &Name) -> Result<(), ChangeRefu
 }
 
 fn policy(registry: &Registry, name: &str) -> Result<(), ChangeRefused> {
-    let Some((name, policy)) = name.parse::<Name>().ok().zip(registry.policy(name)) else { return Ok(()) };
+    let Some((name, policy)) = name.parse::<Name>().ok().zip(registry.policy(name)) else {
+        return Ok(());
+    };
     let checked = policy.check(false).and_then(|()| policy.check_meetable(registry));
     checked.map_err(|reason| ChangeRefused::BadPolicy { name, reason })
 }
 
 fn record_type(registry: &Registry, name: &Name) -> Result<(), ChangeRefused> {
-    let checked = registry.record_types.get(name).map_or(Ok(()), |found| found.check_policies(registry));
+    let checked =
+        registry.record_types.get(name).map_or(Ok(()), |found| found.check_policies(registry));
     checked.map_err(|reason| ChangeRefused::BadTypePolicy { name: name.clone(), reason })
 }

@@ -1,11 +1,13 @@
 //! Changes of the registry: who may make which, what each does, and what must hold afterwards.
 //!
-//! A change is an operation of a transaction. [`permit`] and [`apply`] check it twice. On arrival they use the current
-//! registry, so that the submitter learns the reason for a refusal at once. When the block is executed, they use the
-//! registry after the changes before it. A change that fails then is committed as failed. Of two conflicting changes,
-//! the first one wins, because each names the `revision` of the entry that it changes.
+//! A change is an operation of a transaction. [`permit`] and [`apply`] check it twice. On arrival
+//! they use the current registry, so that the submitter learns the reason for a refusal at once.
+//! When the block is executed, they use the registry after the changes before it. A change that
+//! fails then is committed as failed. Of two conflicting changes, the first one wins, because each
+//! names the `revision` of the entry that it changes.
 //!
-//! [`RULES`] lists who may author which operation; `node/docs/reference/permissions.md` is generated from it.
+//! [`RULES`] lists who may author which operation; `node/docs/reference/permissions.md` is
+//! generated from it.
 
 #[cfg(feature = "unstable-types")]
 mod books;
@@ -26,9 +28,9 @@ mod rules;
 
 pub use self::{
     change::{
-        AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, CloseBook, EnrolNode,
-        EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation, RevokeCertificates, SetBook, SetDefinitions,
-        SetPolicy, SetRecordType, SetVote,
+        AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser,
+        CloseBook, EnrolNode, EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation,
+        RevokeCertificates, SetBook, SetDefinitions, SetPolicy, SetRecordType, SetVote,
     },
     definition_set::{DefinitionRefusal, MAX_DEFINITIONS},
     effects::{apply, entries},

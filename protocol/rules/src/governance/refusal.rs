@@ -96,41 +96,51 @@ pub enum ChangeRefused {
 
 coded! { ChangeRefused:
     Author(author) => "author-inactive", "{author} is not a user in good standing";
-    Role { author, roles } => "role-missing", "{author} has none of the roles that this needs: {roles}",
+    Role { author, roles } => "role-missing",
+        "{author} has none of the roles that this needs: {roles}",
         roles = list(roles);
     OtherOrganisation { author, organisation } => "other-organisation",
         "{author} is of another organisation: only members of {organisation} may do this";
     Policy { name, missing } => "policy-not-met",
-        "policy '{name}' is not met; missing: {missing}. Have it endorsed and submit it with the endorsements";
-    Exists(key) => "entry-exists", "{key} is there already; a name is never given twice, not even after a revocation";
+        "policy '{name}' is not met; missing: {missing}. Have it endorsed and submit it with the \
+         endorsements";
+    Exists(key) => "entry-exists",
+        "{key} is there already; a name is never given twice, not even after a revocation";
     Missing(key) => "entry-missing", "{key} is not there";
     Stale { key, named, found } => "stale-entry",
-        "{key} has revision {found} by now, this is a change of revision {named}; look at it and sign anew";
+        "{key} has revision {found} by now, this is a change of revision {named}; look at it and \
+         sign anew";
     Revoked(key) => "entry-revoked", "{key} is revoked, which is for ever; enrol another";
     Nothing(key) => "entry-unchanged", "it changes nothing of {key}";
-    Organisation(organisation) => "unknown-organisation", "organisation {organisation} is not of this network";
+    Organisation(organisation) => "unknown-organisation",
+        "organisation {organisation} is not of this network";
     Gateway(gateway) => "unknown-gateway", "gateway {gateway} is not a node in good standing";
     KeyTaken(owner) => "key-taken", "this public key is {owner}'s; each member has its own";
     AddressTaken { address, owner } => "address-taken", "{address} is {owner}'s address";
     Address(address) => "bad-address", "{address:?} is no address: it reads host:port";
     NoRole => "no-role", "a user needs a role, a node too";
-    FormerKey => "bad-former-key", "'former_key' goes with a new public key, and ends later than this block";
+    FormerKey => "bad-former-key",
+        "'former_key' goes with a new public key, and ends later than this block";
     NoAdmin(organisation) => "no-admin-left",
         "{organisation} would be left without an admin who is active; enrol another first";
-    NoOrderer => "no-orderer-left", "nobody could decide a block any more: no node would be an active orderer";
+    NoOrderer => "no-orderer-left",
+        "nobody could decide a block any more: no node would be an active orderer";
     TooMany { what, count, limit } => "too-many", "{count} {what}, at most {limit} are possible";
     BadPolicy { name, reason } => "bad-policy", "policy '{name}': {reason}";
-    BadTypePolicy { name, reason } => "bad-type-policy", "the policy of record type '{name}': {reason}";
+    BadTypePolicy { name, reason } => "bad-type-policy",
+        "the policy of record type '{name}': {reason}";
     BadType { name, reason } => "bad-record-type", "record type '{name}': {reason}";
     Ca(reason) => "bad-certificate", "{reason}";
     BadCa { organisation, reason } => "bad-ca", "the CA that it gives {organisation} {reason}";
     KeyKind { kind, in_force } => "key-kind",
-        "members may have keys of {kind} from version {since} of the rules on, and version {in_force} is in force",
+        "members may have keys of {kind} from version {since} of the rules on, and version \
+         {in_force} is in force",
         since = kind.since();
     Schema(reason) => "bad-schema", "the schema: {reason}";
     BadCheck(reason) => "bad-check", "{reason}";
     Join(reason) => "bad-join", "{reason}";
-    FutureRevocation => "revocation-in-future", "it would revoke certificates that are not issued yet; check the time and your clock";
+    FutureRevocation => "revocation-in-future",
+        "it would revoke certificates that are not issued yet; check the time and your clock";
     Approval(reason) => "bad-approval", "{reason}";
     BadBook { name, reason } => "bad-book", "book '{name}': {reason}";
     BadIssuer { name, reason } => "bad-issuer", "'issue' of book '{name}': {reason}";
@@ -169,8 +179,14 @@ impl ChangeRefused {
             Self::NoAdmin(_) => "no-admin-left",
             Self::NoOrderer => "no-orderer-left",
             Self::TooMany { .. } => "too-many",
-            Self::BadPolicy { .. } | Self::BadIssuer { .. } | Self::BadTypePolicy { .. } => "bad-policy",
-            Self::BadBook { reason, .. } | Self::BadType { reason, .. } if needs_newer_rules(reason) => "rules-too-old",
+            Self::BadPolicy { .. } | Self::BadIssuer { .. } | Self::BadTypePolicy { .. } => {
+                "bad-policy"
+            }
+            Self::BadBook { reason, .. } | Self::BadType { reason, .. }
+                if needs_newer_rules(reason) =>
+            {
+                "rules-too-old"
+            }
             Self::BadBook { .. } => "bad-book",
             Self::BadType { .. } | Self::BadCheck(_) => "bad-record-type",
             Self::FutureRevocation => "far-future-transaction",

@@ -44,11 +44,13 @@ pub struct JoinRequest {
     /// Whether `majority` is to count it. A move does not change that.
     #[serde(default, skip_serializing_if = "is_false")]
     pub votes: bool,
-    /// Whether it is a hosted member already. Its other users are then suspended, because the host may have their keys.
+    /// Whether it is a hosted member already. Its other users are then suspended, because the host
+    /// may have their keys.
     #[serde(default, skip_serializing_if = "is_false")]
     pub moves: bool,
-    /// For a move: replaces the recovery key, which the old host's console may have seen. From version 5 of the
-    /// rules on, if it equals `recovery_key`, the request only replaces a lost key, and names the current host and admin.
+    /// For a move: replaces the recovery key, which the old host's console may have seen. From
+    /// version 5 of the rules on, if it equals `recovery_key`, the request only replaces a lost
+    /// key, and names the current host and admin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_recovery_key: Option<PublicKey>,
 }
@@ -70,15 +72,20 @@ pub struct FirstNode {
 impl JoinRequest {
     pub const SINCE: RulesVersion = RulesVersion::FOURTH;
 
-    /// From this version on, a replaced admin's certificates are revoked, and a lost recovery key can be replaced.
+    /// From this version on, a replaced admin's certificates are revoked, and a lost recovery key
+    /// can be replaced.
     pub const REPLACEMENT_SINCE: RulesVersion = RulesVersion::FIFTH;
 
-    /// Whether it only replaces a lost recovery key. It then has the form of a move, and the new key signs it.
+    /// Whether it only replaces a lost recovery key. It then has the form of a move, and the new
+    /// key signs it.
     pub fn replaces_recovery_key(&self, rules: RulesVersion) -> bool {
-        rules >= Self::REPLACEMENT_SINCE && self.moves && self.next_recovery_key == self.recovery_key
+        rules >= Self::REPLACEMENT_SINCE
+            && self.moves
+            && self.next_recovery_key == self.recovery_key
     }
 
-    /// It covers compact JSON with the fields in this order, so that a browser can sign it before it knows the ledger.
+    /// It covers compact JSON with the fields in this order, so that a browser can sign it before
+    /// it knows the ledger.
     pub fn statement(&self) -> Statement<'static> {
         Statement::new(Domain::Join, &self.network, [serde_json::to_vec(self).unwrap_or_default()])
     }
@@ -90,7 +97,8 @@ impl JoinRequest {
 
     /// What the members compare with the requester: 128 bits of [`Self::signer`].
     pub fn fingerprint(&self) -> String {
-        let digits = Vec::from_iter(self.signer().to_string().to_uppercase().chars().skip(2).take(32));
+        let digits =
+            Vec::from_iter(self.signer().to_string().to_uppercase().chars().skip(2).take(32));
         Vec::from_iter(digits.chunks(4).map(String::from_iter)).join(" ")
     }
 
@@ -102,9 +110,14 @@ impl JoinRequest {
 impl Join {
     /// Makes the checks that need no registry.
     pub fn check(&self, now: Timestamp) -> Result<(), JoinRefusal> {
-        let request @ JoinRequest { created, host, recovery_key, first_node, moves, .. } = &self.request;
-        request.signer().verify(&request.statement(), &self.signature).map_err(|_| JoinRefusal::Altered)?;
-        let is_admin = |node: &FirstNode| node.name == request.admin || node.public_key == request.admin_key;
+        let request @ JoinRequest { created, host, recovery_key, first_node, moves, .. } =
+            &self.request;
+        request
+            .signer()
+            .verify(&request.statement(), &self.signature)
+            .map_err(|_| JoinRefusal::Altered)?;
+        let is_admin =
+            |node: &FirstNode| node.name == request.admin || node.public_key == request.admin_key;
         if host.is_some() == first_node.is_some()
             || recovery_key.is_some() != (*moves || host.is_some())
             || *recovery_key == Some(request.admin_key)
@@ -117,7 +130,11 @@ impl Join {
         if *created > now.plus_millis(CLOCK_AHEAD_MILLIS) {
             return Err(JoinRefusal::Future);
         }
-        if created.plus_millis(REQUEST_DAYS * 86_400_000) < now { Err(JoinRefusal::Expired) } else { Ok(()) }
+        if created.plus_millis(REQUEST_DAYS * 86_400_000) < now {
+            Err(JoinRefusal::Expired)
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -139,20 +156,27 @@ pub enum JoinRefusal {
 
 coded! { JoinRefusal:
     Rules(in_force) => "joining-too-early",
-        "this needs version 4 of the rules, and version {in_force} is in force; see minidlt rules adopt";
+        "this needs version 4 of the rules, and version {in_force} is in force; see minidlt rules \
+         adopt";
     Altered => "request-altered", "the request was altered after it was signed; ask for it again";
     Form => "request-form",
-        "a request names either a host and a recovery key, or a node; its names and keys differ, and a move has no 'votes'";
-    Future => "request-in-future", "the request is dated in the future; correct the clock, and make a new one";
-    Expired => "request-expired", "the request is older than {limit} days; ask for a new one", limit = REQUEST_DAYS;
+        "a request names either a host and a recovery key, or a node; its names and keys differ, \
+         and a move has no 'votes'";
+    Future => "request-in-future",
+        "the request is dated in the future; correct the clock, and make a new one";
+    Expired => "request-expired",
+        "the request is older than {limit} days; ask for a new one", limit = REQUEST_DAYS;
     Superseded(organisation) => "request-superseded",
         "this request of {organisation}, or a later one, was approved before; ask for a new one";
     Lookalike { name, organisation } => "lookalike-name",
         "{name} could be mistaken for the member {organisation}; choose another name";
-    UnfitHost(organisation) => "unfit-host", "{organisation} cannot be a host: it has no active peer of its own";
-    NotHosted(organisation) => "not-hosted", "{organisation} has no host, so it cannot move; enrol a node instead";
+    UnfitHost(organisation) => "unfit-host",
+        "{organisation} cannot be a host: it has no active peer of its own";
+    NotHosted(organisation) => "not-hosted",
+        "{organisation} has no host, so it cannot move; enrol a node instead";
     Hosted(organisation) => "hosted",
-        "{organisation} is hosted, so it has no CA or nodes and keeps no books; it can move to its own node with minidlt join";
+        "{organisation} is hosted, so it has no CA or nodes and keeps no books; it can move to its \
+         own node with minidlt join";
     RecoveryKey(organisation) => "other-recovery-key",
         "this is not the recovery key that {organisation} saved when it joined or last moved";
 }

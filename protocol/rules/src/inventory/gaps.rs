@@ -12,7 +12,8 @@ pub const NAMED_GAPS: usize = 100;
 /// So many are named in a message.
 const PRINTED_GAPS: usize = 3;
 
-/// A private content that the ledger gives to the caller's organisation, and that the node does not have.
+/// A private content that the ledger gives to the caller's organisation, and that the node does not
+/// have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Gap {
@@ -23,7 +24,8 @@ pub struct Gap {
     pub written_off: bool,
 }
 
-/// The private records that could change an answer. It is complete if `missing` is 0 and `hidden` is false.
+/// The private records that could change an answer. It is complete if `missing` is 0 and `hidden`
+/// is false.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Gaps {
@@ -33,7 +35,8 @@ pub struct Gaps {
     /// Some of both kinds, the missing ones first.
     #[schemars(length(max = NAMED_GAPS))]
     pub records: Vec<Gap>,
-    /// Whether the node did not look at private records, although some might count. Usually it does not serve the caller.
+    /// Whether the node did not look at private records, although some might count. Usually it does
+    /// not serve the caller.
     pub hidden: bool,
 }
 
@@ -84,7 +87,8 @@ impl Gaps {
     pub fn merge(&mut self, page: Self) {
         let mut all = Self::from_iter(self.records.drain(..).chain(page.records));
         all.missing = all.awaited().count().max(self.missing).max(page.missing);
-        all.written_off = (all.records.len() - all.awaited().count()).max(self.written_off).max(page.written_off);
+        all.written_off =
+            (all.records.len() - all.awaited().count()).max(self.written_off).max(page.written_off);
         all.hidden = self.hidden || page.hidden;
         *self = all;
     }
@@ -103,17 +107,33 @@ impl fmt::Display for Gaps {
         let records = |count| if count == 1 { "private record is" } else { "private records are" };
         if self.hidden {
             return f.write_str(
-                "the answer may be incomplete: this node did not look at private records; ask a node of your \
-                 organisation, as a user who may read them",
+                "the answer may be incomplete: this node did not look at private records; ask a \
+                 node of your organisation, as a user who may read them",
             );
         }
         if self.missing == 0 {
-            return write!(f, "{} {} written off, and left out", self.written_off, records(self.written_off));
+            return write!(
+                f,
+                "{} {} written off, and left out",
+                self.written_off,
+                records(self.written_off)
+            );
         }
-        write!(f, "the answer may be incomplete: {} {} missing", self.missing, records(self.missing))?;
-        let ids = Vec::from_iter(self.awaited().take(PRINTED_GAPS).map(|gap| gap.private_id.to_string()));
+        write!(
+            f,
+            "the answer may be incomplete: {} {} missing",
+            self.missing,
+            records(self.missing)
+        )?;
+        let ids =
+            Vec::from_iter(self.awaited().take(PRINTED_GAPS).map(|gap| gap.private_id.to_string()));
         if !ids.is_empty() {
-            write!(f, " ({}{})", ids.join(", "), if ids.len() < self.missing { ", …" } else { "" })?;
+            write!(
+                f,
+                " ({}{})",
+                ids.join(", "),
+                if ids.len() < self.missing { ", …" } else { "" }
+            )?;
         }
         f.write_str("; try again later, or see minidlt private missing")
     }

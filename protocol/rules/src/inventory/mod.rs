@@ -1,5 +1,6 @@
-//! Which private contents an organisation must have, and which it must erase. This follows from the chain alone, so nodes,
-//! archives, mirrors, webhooks and clients all compare what they have with the same inventory.
+//! Which private contents an organisation must have, and which it must erase. This follows from the
+//! chain alone, so nodes, archives, mirrors, webhooks and clients all compare what they have with
+//! the same inventory.
 //!
 //! ```text
 //! committed transaction ─▶ InventoryChange ─┬─ gives_to(organisation) ─▶ Holding
@@ -25,8 +26,11 @@ use crate::{
 };
 use minidlt_core::types::{Hash, Name};
 
-/// What a private content is: a record or one of its revisions, the secret that hides keys, or a keeper's extract.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+/// What a private content is: a record or one of its revisions, the secret that hides keys, or a
+/// keeper's extract.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum ContentKind {
@@ -58,7 +62,8 @@ pub struct Holding {
 pub enum InventoryChange<'a> {
     /// Its holders and readers must have it.
     Store(Commitment<'a>),
-    /// A revision or extract whose transaction failed. No purge would find it, so its holders erase it at once.
+    /// A revision or extract whose transaction failed. No purge would find it, so its holders erase
+    /// it at once.
     Discard(Commitment<'a>),
     Share(&'a Share),
     /// [`Purges`] says who erases what.
@@ -79,11 +84,14 @@ impl Commitment<'_> {
 }
 
 impl<'a> InventoryChange<'a> {
-    /// Those of the transaction with this id, in the order of its records. `is_ok` says whether it took effect.
+    /// Those of the transaction with this id, in the order of its records. `is_ok` says whether it
+    /// took effect.
     pub fn of_body(id: Hash, body: &'a Body, is_ok: bool) -> Vec<Self> {
         match &body.operation {
             Operation::Custody(change) => Self::of_custody(change, is_ok),
-            Operation::Decide(decision) => Self::of_decision(id, decision, &body.author.organisation, is_ok),
+            Operation::Decide(decision) => {
+                Self::of_decision(id, decision, &body.author.organisation, is_ok)
+            }
             other => Self::of_records(other.private_ids(id), is_ok),
         }
     }
@@ -109,17 +117,25 @@ impl<'a> InventoryChange<'a> {
 
     fn of_decision(id: Hash, decision: &Decision, keeper: &Name, is_ok: bool) -> Vec<Self> {
         let change = |(id, record)| {
-            let commitment = Commitment { id, kind: ContentKind::Extract, record: Cow::Owned(record) };
+            let commitment =
+                Commitment { id, kind: ContentKind::Extract, record: Cow::Owned(record) };
             if is_ok { Self::Store(commitment) } else { Self::Discard(commitment) }
         };
         decision.records(id, keeper).map(change).collect()
     }
 
-    pub fn of_records(records: impl Iterator<Item = (Hash, &'a PrivateRecord)>, is_ok: bool) -> Vec<Self> {
+    pub fn of_records(
+        records: impl Iterator<Item = (Hash, &'a PrivateRecord)>,
+        is_ok: bool,
+    ) -> Vec<Self> {
         let change = |(id, record): (Hash, &'a PrivateRecord)| {
             let kind = if record.is_secret() { ContentKind::Secret } else { ContentKind::Record };
             let commitment = Commitment { id, kind, record: Cow::Borrowed(record) };
-            if is_ok || record.keyed.is_none() { Self::Store(commitment) } else { Self::Discard(commitment) }
+            if is_ok || record.keyed.is_none() {
+                Self::Store(commitment)
+            } else {
+                Self::Discard(commitment)
+            }
         };
         records.map(change).collect()
     }
@@ -127,10 +143,13 @@ impl<'a> InventoryChange<'a> {
     /// The content that it gives to its [recipients](Self::recipients).
     pub fn holding(&self) -> Option<Holding> {
         match self {
-            Self::Store(commitment) => Some(Holding { id: commitment.content(), kind: commitment.kind }),
-            Self::Share(share) => {
-                Some(Holding { id: ContentId { record: share.record, root: share.root }, kind: ContentKind::Record })
+            Self::Store(commitment) => {
+                Some(Holding { id: commitment.content(), kind: commitment.kind })
             }
+            Self::Share(share) => Some(Holding {
+                id: ContentId { record: share.record, root: share.root },
+                kind: ContentKind::Record,
+            }),
             Self::Discard(_) | Self::Purge(_) => None,
         }
     }

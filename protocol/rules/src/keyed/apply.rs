@@ -1,4 +1,5 @@
-//! Executes edits: all of a transaction, or none. The rule of blocks has checked them against their types.
+//! Executes edits: all of a transaction, or none. The rule of blocks has checked them against their
+//! types.
 //!
 //! ```text
 //! Plan ─▶ write the revisions ─▶ resolve their links ─▶ run the checks that read the ledger ─▶ post the transfers
@@ -45,8 +46,9 @@ impl From<EditRefused> for Failure {
     }
 }
 
-/// Adds what the edits write to `writes`, which has that of earlier transactions of the block. If they conflict with the
-/// state, `writes` and `books` stay as they were. `fuel` is for their checks.
+/// Adds what the edits write to `writes`, which has that of earlier transactions of the block. If
+/// they conflict with the state, `writes` and `books` stay as they were. `fuel` is for their
+/// checks.
 pub fn apply(
     edits: &[Edit],
     fuel: u64,
@@ -70,8 +72,10 @@ impl Plan {
         writes: &mut Writes,
         books: &mut Journal,
     ) -> Result<Result<(), EditRefused>, StateError> {
-        let reader = &Prefetch::of(reader, &Vec::from_iter(self.ids.iter().map(RecordId::state_key)))?;
-        let mut execution = Execution { origin, fuel, records: RecordWriter::new(reader, origin.head, writes) };
+        let reader =
+            &Prefetch::of(reader, &Vec::from_iter(self.ids.iter().map(RecordId::state_key)))?;
+        let mut execution =
+            Execution { origin, fuel, records: RecordWriter::new(reader, origin.head, writes) };
         match execution.run(self, &BookTable::at(reader, origin.head), books) {
             Ok(()) => Ok(Ok(())),
             Err(Failure::State(error)) => Err(error),
@@ -108,7 +112,12 @@ impl Row<'_> {
 }
 
 impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
-    fn run(&mut self, plan: &'a Plan, balances: &BookTable<'_, R>, books: &mut Journal) -> Result<(), Failure> {
+    fn run(
+        &mut self,
+        plan: &'a Plan,
+        balances: &BookTable<'_, R>,
+        books: &mut Journal,
+    ) -> Result<(), Failure> {
         let Origin { author, transaction, created, registry, .. } = *self.origin;
         let mut rows = Vec::with_capacity(plan.edits.len());
         for (position, (edit, id)) in plan.edits().enumerate() {
@@ -141,7 +150,12 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         Ok(books.post((transaction, transfers), balances, registry)??)
     }
 
-    fn write_revision(&mut self, position: usize, edit: &'a Edit, id: &'a RecordId) -> Result<Row<'a>, Failure> {
+    fn write_revision(
+        &mut self,
+        position: usize,
+        edit: &'a Edit,
+        id: &'a RecordId,
+    ) -> Result<Row<'a>, Failure> {
         let refuse = |cause: EditRefusal| cause.of(position, id);
         let versions = EditVersions::of(edit, self.origin.registry).map_err(refuse)?;
         let entry = self.records.table().entry(id)?;
@@ -153,8 +167,15 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         let next = self.origin.successor(edit, &versions, current).map_err(refuse)?;
 
         let version = versions.after;
-        let mut row =
-            Row { position, edit, id, version, old_links: next.links.clone(), new_links: vec![], unlinked: None };
+        let mut row = Row {
+            position,
+            edit,
+            id,
+            version,
+            old_links: next.links.clone(),
+            new_links: vec![],
+            unlinked: None,
+        };
         if next.cancelled || (version.rules.references.is_empty() && next.links.is_empty()) {
             self.records.put_current(id, &next);
         } else {
@@ -169,9 +190,11 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         let registry = self.origin.registry;
         let is_recent: &IsRecent<'_> = &|id, time| signing.may_miss(id, time);
         let is_recent = (registry.rules >= RulesVersion::FOURTH).then_some(is_recent);
-        let named = references(row.version.rules, &revision.content).map_err(|cause| row.refuse(cause))?;
+        let named =
+            references(row.version.rules, &revision.content).map_err(|cause| row.refuse(cause))?;
         let kept = EarlierLinks::before(row.edit, &row.old_links, registry);
-        let links = resolve(&self.records.table(), named, &revision.owner, &kept, is_recent, registry)?;
+        let links =
+            resolve(&self.records.table(), named, &revision.owner, &kept, is_recent, registry)?;
         revision.links = links.map_err(|cause| row.refuse(cause))?;
         self.records.put_current(row.id, &revision);
         row.new_links = revision.links;
@@ -181,34 +204,49 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
     /// `edit` is that of the row, or the cancellation that it implies.
     fn run_checks(&mut self, row: &Row<'_>, edit: &Edit) -> Result<(), Failure> {
         let Origin { author, block, registry, .. } = *self.origin;
-        let derivation =
-            Derivation::new(edit, row.id, &author.organisation, registry).map_err(|cause| row.refuse(cause))?;
+        let derivation = Derivation::new(edit, row.id, &author.organisation, registry)
+            .map_err(|cause| row.refuse(cause))?;
         let Some(candidate) = Candidate::of_edit(&derivation) else { return Ok(()) };
         let named = candidate.named(derivation.versions.after.rules);
         let owner = edit.owner(&author.organisation);
-        let targets =
-            Targets::public(&self.records.table(), &named, edit, (owner, &row.old_links), registry, &mut self.fuel)?;
+        let targets = Targets::public(
+            &self.records.table(),
+            &named,
+            edit,
+            (owner, &row.old_links),
+            registry,
+            &mut self.fuel,
+        )?;
         let held = candidate.run(needs_ledger, &targets, block.created, &mut self.fuel);
         held.map_err(|mismatch| row.refuse(EditRefusal::Schema(mismatch)))?;
         Ok(())
     }
 
-    /// Refuses a new asset that is written without its owner, and means the record of the edit's owner although others
-    /// have that key, too. A counterparty would take it for one of theirs.
+    /// Refuses a new asset that is written without its owner, and means the record of the edit's
+    /// owner although others have that key, too. A counterparty would take it for one of theirs.
     fn check_new_assets(&self, row: &Row<'_>) -> Result<(), Failure> {
         let owner = row.edit.owner(&self.origin.author.organisation);
-        let is_own_and_new = |link: &&RecordId| link.owner.as_ref() == Some(owner) && !row.old_links.contains(link);
+        let is_own_and_new =
+            |link: &&RecordId| link.owner.as_ref() == Some(owner) && !row.old_links.contains(link);
         let links = Vec::from_iter(row.new_links.iter().filter(is_own_and_new));
-        let Some(content) = row.edit.content.as_ref().filter(|_| !links.is_empty()) else { return Ok(()) };
+        let Some(content) = row.edit.content.as_ref().filter(|_| !links.is_empty()) else {
+            return Ok(());
+        };
         let moves = Moves::of(row.version.rules, row.id, content).unwrap_or_default();
         if moves.parties().iter().all(|party| party == owner) {
             return Ok(());
         }
         let asset_type = |book| self.origin.registry.books.get(book)?.assets.as_ref();
-        let assets = moves.transfers.iter().filter_map(|transfer| Some((asset_type(&transfer.book)?, &transfer.asset)));
+        let assets = moves
+            .transfers
+            .iter()
+            .filter_map(|transfer| Some((asset_type(&transfer.book)?, &transfer.asset)));
         let assets = BTreeSet::from_iter(assets);
-        for link in links.into_iter().filter(|link| assets.contains(&(&link.record_type, &link.key))) {
-            let namesakes = self.records.table().entries_of(&RecordId { owner: None, ..link.clone() })?;
+        for link in
+            links.into_iter().filter(|link| assets.contains(&(&link.record_type, &link.key)))
+        {
+            let namesakes =
+                self.records.table().entries_of(&RecordId { owner: None, ..link.clone() })?;
             if namesakes.keys().any(|other| other != link) {
                 return Err(row.refuse(EditRefusal::UnclearAsset(link.key.clone())).into());
             }
@@ -218,8 +256,13 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
 
     fn linked_transfers(&self, row: &mut Row<'_>) -> Result<RecordTransfers, EditRefused> {
         let links = [&mut row.old_links, &mut row.new_links].map(mem::take);
-        RecordTransfers::of((row.position, row.edit), (row.id, row.version.rules), &links, self.origin.registry)
-            .map_err(|cause| row.refuse(cause))
+        RecordTransfers::of(
+            (row.position, row.edit),
+            (row.id, row.version.rules),
+            &links,
+            self.origin.registry,
+        )
+        .map_err(|cause| row.refuse(cause))
     }
 }
 

@@ -6,8 +6,9 @@
 //! | amends a record | those with `oldSelf`, those without `refs` and `now`, and all that read a changed field |
 //! | takes a *pure step*: only the state and the step's fields change | those with `oldSelf`, and all that read a changed field |
 //!
-//! A step's own checks run whenever it is taken. From version 5 of the rules on, an edit that counts as new
-//! passes all of the type's checks, and those with `always` run on each edit, even a cancellation.
+//! A step's own checks run whenever it is taken. From version 5 of the rules on, an edit that
+//! counts as new passes all of the type's checks, and those with `always` run on each edit, even a
+//! cancellation.
 
 use std::{cell::OnceCell, collections::BTreeSet, slice};
 
@@ -23,7 +24,9 @@ use super::{
 };
 use crate::{
     detail::pointer,
-    registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step, VERSIONS_SINCE},
+    registry::{
+        Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step, VERSIONS_SINCE,
+    },
     schema::SchemaMismatch,
 };
 use minidlt_core::{
@@ -34,8 +37,9 @@ use minidlt_core::{
 /// The deadline of checks that hold at any later time.
 pub const NO_DEADLINE: Timestamp = Timestamp::from_millis(u64::MAX);
 
-/// From these rules on, a content that fits its whole schema needs no look at the one that it replaces. Earlier rules ask
-/// [`Candidate::step_fit`] first, whose engine differs from that of basic schemas for numbers above 2^53.
+/// From these rules on, a content that fits its whole schema needs no look at the one that it
+/// replaces. Earlier rules ask [`Candidate::step_fit`] first, whose engine differs from that of
+/// basic schemas for numbers above 2^53.
 pub(super) const WHOLE_FIT_SINCE: RulesVersion = RulesVersion::FIFTH;
 
 /// Whether a check needs more than the edit itself.
@@ -97,7 +101,8 @@ impl<'a> Candidate<'a> {
         {
             self.step = Some(step);
             if self.changed.iter().all(|field| states.may_change(step, field)) {
-                self.step_fields = step.fields.iter().chain([&states.field]).map(String::as_str).collect();
+                self.step_fields =
+                    step.fields.iter().chain([&states.field]).map(String::as_str).collect();
             }
         }
         self
@@ -118,25 +123,31 @@ impl<'a> Candidate<'a> {
         };
         let usual = new.replacing(replaced, &derivation.difference);
         let skips_checks = usual.step_fields.is_empty() && of.has_check(needs_ledger);
-        let needs_all =
-            versions.is_upgrade() || (registry.rules >= VERSIONS_SINCE && skips_checks && derivation.counts_as_new());
-        Some(if needs_all { Self { scope: Scope::All, step_fields: vec![], ..usual } } else { usual })
+        let needs_all = versions.is_upgrade()
+            || (registry.rules >= VERSIONS_SINCE && skips_checks && derivation.counts_as_new());
+        Some(if needs_all {
+            Self { scope: Scope::All, step_fields: vec![], ..usual }
+        } else {
+            usual
+        })
     }
 
     pub fn record_type(&self) -> &'a RecordType {
         self.of
     }
 
-    /// For a joining holder, which lacks the old content. It counts as new, unless an old record can have got its
-    /// holder by a pure step.
+    /// For a joining holder, which lacks the old content. It counts as new, unless an old record
+    /// can have got its holder by a pure step.
     pub fn joining(of: &'a RecordType, content: &'a Content) -> Self {
         let mut new = Self::new(of, content);
         let Some(states) = of.states().filter(|_| of.revision > 0) else { return new };
         let state = content.in_place().ok().and_then(|json| json.member(&states.field)?.scalar());
-        let names_holder =
-            |field: &String| of.privacy().into_iter().flat_map(Privacy::pointers).any(|at| is_within(at, field));
+        let names_holder = |field: &String| {
+            of.privacy().into_iter().flat_map(Privacy::pointers).any(|at| is_within(at, field))
+        };
         let may_be_taken = |step: &Step| {
-            state.as_ref().and_then(Value::as_str) == Some(step.to.as_str()) && step.fields.iter().any(names_holder)
+            state.as_ref().and_then(Value::as_str) == Some(step.to.as_str())
+                && step.fields.iter().any(names_holder)
         };
         if states.steps.iter().any(may_be_taken) {
             new.changed = vec![&states.field];
@@ -145,10 +156,13 @@ impl<'a> Candidate<'a> {
         new
     }
 
-    /// If it is a pure step of a record that no longer fits the schema: whether the step's fields fit.
+    /// If it is a pure step of a record that no longer fits the schema: whether the step's fields
+    /// fit.
     pub fn step_fit(&self) -> Option<&Result<(), SchemaMismatch>> {
         let fields = Some(&self.step_fields).filter(|fields| !fields.is_empty())?;
-        self.step_fit.get_or_init(|| self.of.schema.check_outdated(self.before, self.content, fields)).as_ref()
+        self.step_fit
+            .get_or_init(|| self.of.schema.check_outdated(self.before, self.content, fields))
+            .as_ref()
     }
 
     pub fn check_schema(&self, rules: RulesVersion) -> Result<(), SchemaMismatch> {
@@ -168,16 +182,26 @@ impl<'a> Candidate<'a> {
     fn due(&self) -> impl Iterator<Item = &'a CompiledCheck> {
         let reads_change = move |uses: &Uses| match uses.all_fields {
             true => !self.changed.is_empty(),
-            false => uses.fields.iter().any(|field| self.changed.binary_search(&field.as_str()).is_ok()),
+            false => {
+                uses.fields.iter().any(|field| self.changed.binary_search(&field.as_str()).is_ok())
+            }
         };
         let step = OnceCell::new();
-        self.of.compiled_checks().unwrap_or_default().iter().filter(move |check| match check.rule.uses() {
-            _ if check.step.is_some() => check.step == *step.get_or_init(|| self.step.map(Step::name)),
-            _ if self.scope == Scope::OnlyAlways => check.check.is_always(),
-            uses if uses.old => self.before.is_some(),
-            _ if self.scope == Scope::All || check.check.is_always() => true,
-            uses if !self.step_fields.is_empty() || (self.before.is_some() && needs_ledger(uses)) => reads_change(uses),
-            _ => true,
+        self.of.compiled_checks().unwrap_or_default().iter().filter(move |check| {
+            match check.rule.uses() {
+                _ if check.step.is_some() => {
+                    check.step == *step.get_or_init(|| self.step.map(Step::name))
+                }
+                _ if self.scope == Scope::OnlyAlways => check.check.is_always(),
+                uses if uses.old => self.before.is_some(),
+                _ if self.scope == Scope::All || check.check.is_always() => true,
+                uses if !self.step_fields.is_empty()
+                    || (self.before.is_some() && needs_ledger(uses)) =>
+                {
+                    reads_change(uses)
+                }
+                _ => true,
+            }
         })
     }
 
@@ -188,7 +212,8 @@ impl<'a> Candidate<'a> {
         all.into_iter().flatten().filter(|(field, ..)| fields.contains(field)).collect()
     }
 
-    /// Runs the `wanted` checks that are due, except those whose targets are missing. Returns until when they hold.
+    /// Runs the `wanted` checks that are due, except those whose targets are missing. Returns until
+    /// when they hold.
     pub fn run(
         &self,
         wanted: fn(&Uses) -> bool,
@@ -203,20 +228,30 @@ impl<'a> Candidate<'a> {
         }
         targets.check_standing()?;
         let content = self.content.in_place().map_err(SchemaMismatch::unreadable)?;
-        let old = self.before.map(Content::in_place).transpose().map_err(SchemaMismatch::unreadable)?;
+        let old =
+            self.before.map(Content::in_place).transpose().map_err(SchemaMismatch::unreadable)?;
         let (mut refs, mut missing, mut deadline) = (Vec::new(), BTreeSet::new(), NO_DEADLINE);
         for field in due.iter().flat_map(|check| &check.rule.uses().refs).collect::<BTreeSet<_>>() {
             match targets.of_field(content, field) {
-                Some(records) => refs.extend(referenced(content, field, records).map(|found| (field.as_str(), found))),
+                Some(records) => refs.extend(
+                    referenced(content, field, records).map(|found| (field.as_str(), found)),
+                ),
                 // It was not read for lack of fuel, so its check must fail.
                 None if *fuel == 0 => {}
                 None => missing.extend([field.clone()]),
             }
         }
-        let input = Input { record: Record { content, shape: self.of.schema.shape() }, old, refs: &refs, now };
+        let input = Input {
+            record: Record { content, shape: self.of.schema.shape() },
+            old,
+            refs: &refs,
+            now,
+        };
         for check in due.iter().filter(|check| check.rule.uses().refs.is_disjoint(&missing)) {
             let outcome = check.rule.evaluate(&input, fuel);
-            if let Some(failure) = outcome.result.err().filter(|failure| !self.is_exempt(check, failure, input, fuel)) {
+            if let Some(failure) =
+                outcome.result.err().filter(|failure| !self.is_exempt(check, failure, input, fuel))
+            {
                 return Err(SchemaMismatch::Check(check.error(*failure).into()));
             }
             deadline = deadline.min(*outcome.stable.end());
@@ -224,12 +259,24 @@ impl<'a> Candidate<'a> {
         Ok(deadline)
     }
 
-    /// Whether a pure step fails a check only because its record is older than that, and lacks a value that the step
-    /// cannot set. It is older if it no longer fits the schema, or would fail in the same way without any change.
-    fn is_exempt(&self, check: &CompiledCheck, failure: &Failure, input: Input<'_>, fuel: &mut u64) -> bool {
+    /// Whether a pure step fails a check only because its record is older than that, and lacks a
+    /// value that the step cannot set. It is older if it no longer fits the schema, or would fail
+    /// in the same way without any change.
+    fn is_exempt(
+        &self,
+        check: &CompiledCheck,
+        failure: &Failure,
+        input: Input<'_>,
+        fuel: &mut u64,
+    ) -> bool {
         let is_cause = |field: &&str| {
             failure.field.iter().chain(&failure.literal_path).any(|at| is_within(at, field))
-                || check.rule.uses().refs.iter().any(|name| name == *field || name.split('.').next() == Some(*field))
+                || check
+                    .rule
+                    .uses()
+                    .refs
+                    .iter()
+                    .any(|name| name == *field || name.split('.').next() == Some(*field))
         };
         match failure.kind {
             _ if check.check.is_always() => false,
@@ -237,11 +284,18 @@ impl<'a> Candidate<'a> {
             // The step may have chosen where to look, as in `self.prices[self.method]`.
             FailureKind::MissingValue if failure.literal_path.is_none() => false,
             FailureKind::MissingValue if self.step_fit().is_some() => true,
-            // Checks with `oldSelf` never ran on a new record, so their failure says nothing about its age.
-            FailureKind::MissingValue | FailureKind::WrongType if check.step.is_none() && !check.rule.uses().old => {
+            // Checks with `oldSelf` never ran on a new record, so their failure says nothing about
+            // its age.
+            FailureKind::MissingValue | FailureKind::WrongType
+                if check.step.is_none() && !check.rule.uses().old =>
+            {
                 input.old.is_none_or(|content| {
                     let unchanged = Input { record: Record { content, ..input.record }, ..input };
-                    check.rule.evaluate(&unchanged, fuel).result.is_err_and(|same| *same == *failure)
+                    check
+                        .rule
+                        .evaluate(&unchanged, fuel)
+                        .result
+                        .is_err_and(|same| *same == *failure)
                 })
             }
             _ => false,
@@ -251,12 +305,13 @@ impl<'a> Candidate<'a> {
 
 /// Whether a JSON pointer leads to or into a field at the top level.
 fn is_within(at: &str, field: &str) -> bool {
-    at.strip_prefix(&pointer("", field)).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    at.strip_prefix(&pointer("", field))
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 impl RecordType {
-    /// Checks a content without a ledger: the schema, then the checks that are due, except those with `refs`. `before`
-    /// is the content that it amends. Returns until when the checks hold.
+    /// Checks a content without a ledger: the schema, then the checks that are due, except those
+    /// with `refs`. `before` is the content that it amends. Returns until when the checks hold.
     pub fn check_content(
         &self,
         before: Option<&Content>,

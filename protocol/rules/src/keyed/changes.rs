@@ -1,4 +1,5 @@
-//! What differs between two contents. Contents are compared as JSON, because each client encodes in its own way.
+//! What differs between two contents. Contents are compared as JSON, because each client encodes in
+//! its own way.
 
 use std::{cmp::Ordering, iter};
 
@@ -13,10 +14,18 @@ use minidlt_core::{codec::Json, content::Content};
 pub struct FieldChange {
     pub field: String,
     /// Left out if the field is new.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     pub from: Option<Value>,
     /// Left out if the field is removed.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     pub to: Option<Value>,
 }
 
@@ -24,13 +33,19 @@ pub struct FieldChange {
 pub fn changes(before: &Value, after: &Value) -> Vec<FieldChange> {
     fn sorted(value: &Value) -> Vec<(&str, &Value)> {
         let mut members = Vec::with_capacity(value.as_object().map_or(0, Map::len));
-        members.extend(value.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value)));
+        members.extend(
+            value.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value)),
+        );
         members.sort_unstable_by_key(|(name, _)| *name);
         members
     }
     side_by_side(sorted(before), sorted(after))
         .filter(|(_, from, to)| !from.zip(*to).is_some_and(|(from, to)| is_same(from, to)))
-        .map(|(field, from, to)| FieldChange { field: field.into(), from: from.cloned(), to: to.cloned() })
+        .map(|(field, from, to)| FieldChange {
+            field: field.into(),
+            from: from.cloned(),
+            to: to.cloned(),
+        })
         .collect()
 }
 
@@ -39,15 +54,17 @@ pub fn changes(before: &Value, after: &Value) -> Vec<FieldChange> {
 pub(crate) struct Difference<'a> {
     /// Sorted.
     pub changed: Vec<&'a str>,
-    /// Whether another field is only encoded differently. That can matter: `7.0` equals `7`, but is no key.
+    /// Whether another field is only encoded differently. That can matter: `7.0` equals `7`, but is
+    /// no key.
     is_recoded: bool,
 }
 
 impl<'a> Difference<'a> {
     /// Empty unless there are two contents.
     pub fn between(before: Option<&'a Content>, after: Option<&'a Content>) -> Self {
-        let members =
-            |content: &'a Content| content.in_place().and_then(Json::members).ok().flatten().unwrap_or_default();
+        let members = |content: &'a Content| {
+            content.in_place().and_then(Json::members).ok().flatten().unwrap_or_default()
+        };
         let mut difference = Self::default();
         let Some((before, after)) = before.zip(after) else { return difference };
         for (field, from, to) in side_by_side(members(before), members(after)) {
@@ -60,7 +77,8 @@ impl<'a> Difference<'a> {
         difference
     }
 
-    /// Whether a top-level field surely has the same bytes in both contents. Always true without two contents.
+    /// Whether a top-level field surely has the same bytes in both contents. Always true without
+    /// two contents.
     pub fn keeps(&self, field: &str) -> bool {
         !self.is_recoded && self.changed.binary_search(&field).is_err()
     }
@@ -74,7 +92,8 @@ fn side_by_side<'a, T>(
     let mut old = old.into_iter().peekable();
     let mut new = new.into_iter().peekable();
     iter::from_fn(move || {
-        let order = old.peek().zip(new.peek()).map_or(Ordering::Equal, |((old, _), (new, _))| old.cmp(new));
+        let order =
+            old.peek().zip(new.peek()).map_or(Ordering::Equal, |((old, _), (new, _))| old.cmp(new));
         let (old_name, from) = old.next_if(|_| order.is_le()).unzip();
         let (new_name, to) = new.next_if(|_| order.is_ge()).unzip();
         Some((old_name.or(new_name)?, from, to))
@@ -83,11 +102,19 @@ fn side_by_side<'a, T>(
 
 /// Whether different bytes are the same value. A text has only one encoding.
 fn decode_alike(left: Json<'_>, right: Json<'_>) -> bool {
-    left.text().is_none() && matches!((left.decode(), right.decode()), (Ok(left), Ok(right)) if is_same(&left, &right))
+    left.text().is_none()
+        && matches!(
+            (left.decode(), right.decode()),
+            (Ok(left), Ok(right)) if is_same(&left, &right)
+        )
 }
 
 pub(crate) fn are_same(left: &Content, right: &Content) -> bool {
-    left == right || matches!((left.in_place(), right.in_place()), (Ok(left), Ok(right)) if decode_alike(left, right))
+    left == right
+        || matches!(
+            (left.in_place(), right.in_place()),
+            (Ok(left), Ok(right)) if decode_alike(left, right)
+        )
 }
 
 /// Whether two values are equal, with 5 equal to 5.0.
@@ -97,10 +124,13 @@ pub fn is_same(one: &Value, other: &Value) -> bool {
             one == other || whole(one).is_some_and(|n| Some(n) == whole(other))
         }
         (Value::Array(one), Value::Array(other)) => {
-            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| is_same(one, other))
+            one.len() == other.len()
+                && one.iter().zip(other).all(|(one, other)| is_same(one, other))
         }
         (Value::Object(one), Value::Object(other)) => {
-            let is_there = |(name, value)| other.get::<String>(name).is_some_and(|found| is_same(value, found));
+            let is_there = |(name, value)| {
+                other.get::<String>(name).is_some_and(|found| is_same(value, found))
+            };
             one.len() == other.len() && one.iter().all(is_there)
         }
         _ => one == other,
@@ -127,7 +157,8 @@ mod tests {
 
     fn object() -> impl Strategy<Value = Value> {
         let values = vec![json!(7), json!(7.0), json!("7"), json!(null), json!([7]), json!([7.0])];
-        collection::btree_map("[a-d]", sample::select(values), 0..4).prop_map(|members| json!(members))
+        collection::btree_map("[a-d]", sample::select(values), 0..4)
+            .prop_map(|members| json!(members))
     }
 
     proptest! {

@@ -1,5 +1,5 @@
-//! What would become of the rows of a sheet. Nodes answer this for all clients, so that loading is the same everywhere.
-//! It is advice, and no rule of blocks.
+//! What would become of the rows of a sheet. Nodes answer this for all clients, so that loading is
+//! the same everywhere. It is advice, and no rule of blocks.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +24,8 @@ use super::{
 };
 use minidlt_core::content::Content;
 
-/// Limit: bytes of a record's revisions with which a row is compared, to see whether it would bring one back. If it has
-/// more, the row must name its revision, or insist.
+/// Limit: bytes of a record's revisions with which a row is compared, to see whether it would bring
+/// one back. If it has more, the row must name its revision, or insist.
 pub const MAX_COMPARED_BYTES: usize = 4 << 20;
 
 /// A row beside its record, each decoded once.
@@ -58,7 +58,14 @@ impl<T: Revisions> Sheet<'_, T> {
         let Some(current) = current else { return self.compare_new(row, id, open) };
         let given = &json(&row.content);
         let before = &json(&current.content);
-        let mut outcome = self.compare_existing(&RowAndRecord { row, id, current: &current, given, before, open })?;
+        let mut outcome = self.compare_existing(&RowAndRecord {
+            row,
+            id,
+            current: &current,
+            given,
+            before,
+            open,
+        })?;
         outcome.comparison.current = Some(current);
         Ok(outcome)
     }
@@ -70,7 +77,10 @@ impl<T: Revisions> Sheet<'_, T> {
         open: &[&Formula],
     ) -> Result<RowOutcome, T::Error> {
         let mut edit = self.creation_of(row);
-        let mut outcome = RowOutcome::from(Comparison { id: Some(id.clone()), ..Comparison::new(Verdict::Unchanged) });
+        let mut outcome = RowOutcome::from(Comparison {
+            id: Some(id.clone()),
+            ..Comparison::new(Verdict::Unchanged)
+        });
         let checked = if self.record_type.2.private.is_some() && !self.table.has_private() {
             Err(EditRefusal::PrivateType)
         } else if row.revision.is_some() || self.cancel {
@@ -82,7 +92,9 @@ impl<T: Revisions> Sheet<'_, T> {
         };
         outcome.comparison.verdict = match checked {
             Ok(demands) => Verdict::New(demands),
-            Err(reason) if row.owner.is_none() => Verdict::Refused(reason.with_owners(&self.table.other_owners(id)?)),
+            Err(reason) if row.owner.is_none() => {
+                Verdict::Refused(reason.with_owners(&self.table.other_owners(id)?))
+            }
             Err(reason) => Verdict::Refused(reason),
         };
         self.add_awaited(row, &mut outcome.comparison)?;
@@ -92,10 +104,16 @@ impl<T: Revisions> Sheet<'_, T> {
     /// The caller sets the comparison's `current`.
     pub(super) fn compare_existing(&self, pair: &RowAndRecord<'_>) -> Result<RowOutcome, T::Error> {
         let read = stored_size(pair.current);
-        let mut outcome =
-            RowOutcome::from(Comparison { id: Some(pair.id.clone()), read, ..Comparison::new(Verdict::Unchanged) });
-        outcome.comparison.verdict =
-            if self.cancel { self.cancellation(pair, &mut outcome)? } else { self.amendment(pair, &mut outcome)? };
+        let mut outcome = RowOutcome::from(Comparison {
+            id: Some(pair.id.clone()),
+            read,
+            ..Comparison::new(Verdict::Unchanged)
+        });
+        outcome.comparison.verdict = if self.cancel {
+            self.cancellation(pair, &mut outcome)?
+        } else {
+            self.amendment(pair, &mut outcome)?
+        };
         self.add_awaited(pair.row, &mut outcome.comparison)?;
         Ok(outcome)
     }
@@ -103,7 +121,10 @@ impl<T: Revisions> Sheet<'_, T> {
     /// Sets the `awaits` and `follows` of a row.
     fn add_awaited(&self, row: &RowToCompare, compared: &mut Comparison) -> Result<(), T::Error> {
         let (own_type, _, rules) = self.record_type;
-        if self.cancel || !compared.is_open() || rules.references.values().all(|target| target != own_type) {
+        if self.cancel
+            || !compared.is_open()
+            || rules.references.values().all(|target| target != own_type)
+        {
             return Ok(());
         }
         let edit = &self.creation_of(row);
@@ -111,12 +132,17 @@ impl<T: Revisions> Sheet<'_, T> {
         let named = references(rules, &row.content).unwrap_or_default();
         for (field, _, name) in named.into_iter().filter(|(_, target, _)| *target == own_type) {
             let is_missing = |name| {
-                let found =
-                    self.table.check_references(vec![(field, own_type, name)], edit, (owner, &[]), self.registry);
+                let found = self.table.check_references(
+                    vec![(field, own_type, name)],
+                    edit,
+                    (owner, &[]),
+                    self.registry,
+                );
                 found.map(|found| matches!(found, Err(EditRefusal::NoTarget { .. })))
             };
             let (key, named_owner) = split_name(&name, rules, self.registry);
-            let id = RecordId::new(own_type, rules, key.into(), named_owner.as_ref().unwrap_or(owner));
+            let id =
+                RecordId::new(own_type, rules, key.into(), named_owner.as_ref().unwrap_or(owner));
             if is_missing(id.name())? {
                 if is_missing(name)? { compared.awaits.push(id) } else { compared.follows.push(id) }
             }
@@ -126,14 +152,21 @@ impl<T: Revisions> Sheet<'_, T> {
 
     /// Gives a row the verdict on an amendment that repeats its record's content.
     pub(crate) fn amend_unchanged(&self, compared: &mut Comparison) -> Result<(), T::Error> {
-        let Some((id, current)) = compared.id.clone().zip(compared.current.clone()) else { return Ok(()) };
+        let Some((id, current)) = compared.id.clone().zip(compared.current.clone()) else {
+            return Ok(());
+        };
         let edit = self.replacement_of(&current, Some(current.content.clone()));
-        compared.verdict =
-            self.check(&edit, &id, &current.links, compared)?.map_or_else(Verdict::Refused, Verdict::Changed);
+        compared.verdict = self
+            .check(&edit, &id, &current.links, compared)?
+            .map_or_else(Verdict::Refused, Verdict::Changed);
         Ok(())
     }
 
-    fn cancellation(&self, pair: &RowAndRecord<'_>, outcome: &mut RowOutcome) -> Result<Verdict, T::Error> {
+    fn cancellation(
+        &self,
+        pair: &RowAndRecord<'_>,
+        outcome: &mut RowOutcome,
+    ) -> Result<Verdict, T::Error> {
         let RowAndRecord { row, id, current, .. } = *pair;
         if current.cancelled {
             return Ok(Verdict::Cancelled);
@@ -147,7 +180,11 @@ impl<T: Revisions> Sheet<'_, T> {
             .map_or_else(Verdict::Refused, Verdict::Changed))
     }
 
-    fn amendment(&self, pair: &RowAndRecord<'_>, outcome: &mut RowOutcome) -> Result<Verdict, T::Error> {
+    fn amendment(
+        &self,
+        pair: &RowAndRecord<'_>,
+        outcome: &mut RowOutcome,
+    ) -> Result<Verdict, T::Error> {
         let RowAndRecord { row, id, current, before, .. } = *pair;
         let compared = &mut outcome.comparison;
         let Amendment { content, changes, kept } = self.merge(pair, before);
@@ -156,11 +193,16 @@ impl<T: Revisions> Sheet<'_, T> {
         match row.revision.filter(|named| *named != current.revision) {
             _ if is_equal && current.cancelled => return Ok(Verdict::Cancelled),
             _ if is_equal && !self.upgrades(current) => return Ok(Verdict::Unchanged),
-            Some(named) if (1..current.revision).contains(&named) && self.equals_revision(pair, named, compared)? => {
+            Some(named)
+                if (1..current.revision).contains(&named)
+                    && self.equals_revision(pair, named, compared)? =>
+            {
                 return Ok(Verdict::Outdated);
             }
             _ if current.cancelled => return Ok(Verdict::Refused(EditRefusal::Cancelled)),
-            Some(named) => return Ok(Verdict::Refused(EditRefusal::Stale { named, found: current.revision })),
+            Some(named) => {
+                return Ok(Verdict::Refused(EditRefusal::Stale { named, found: current.revision }));
+            }
             None => {}
         }
         // Before the checks, whose fuel would count as history.
@@ -185,7 +227,11 @@ impl<T: Revisions> Sheet<'_, T> {
     }
 
     /// Refuses a row that would bring an earlier revision back.
-    fn undoing(&self, pair: &RowAndRecord<'_>, compared: &mut Comparison) -> Result<Option<EditRefusal>, T::Error> {
+    fn undoing(
+        &self,
+        pair: &RowAndRecord<'_>,
+        compared: &mut Comparison,
+    ) -> Result<Option<EditRefusal>, T::Error> {
         for earlier in (1..pair.current.revision).rev() {
             if compared.read > MAX_COMPARED_BYTES {
                 return Ok(pair.row.revision.is_none().then_some(EditRefusal::LongHistory));
@@ -205,19 +251,25 @@ impl<T: Revisions> Sheet<'_, T> {
     ) -> Result<bool, T::Error> {
         let earlier = self.table.earlier(pair.id, revision)?;
         compared.read += earlier.as_ref().map_or(REVISION_BYTES, stored_size);
-        Ok(earlier.is_some_and(|earlier| self.merge(pair, &json(&earlier.content)).changes.is_empty()))
+        Ok(earlier
+            .is_some_and(|earlier| self.merge(pair, &json(&earlier.content)).changes.is_empty()))
     }
 
-    /// Applies a row to a content. Open fields, and amounts and times that it only spells differently, stay.
+    /// Applies a row to a content. Open fields, and amounts and times that it only spells
+    /// differently, stay.
     fn merge(&self, pair: &RowAndRecord<'_>, before: &Value) -> Amendment {
         let mut content = merged(self.fields.as_ref(), before, pair.given);
         pair.open.iter().for_each(|formula| formula.value_in(before).apply(&mut content));
         let mut changes = changes(before, &content);
-        // This is how clients ask about a finished edit. Its signers must see all that the rules count as changed.
+        // This is how clients ask about a finished edit. Its signers must see all that the rules
+        // count as changed.
         let is_exact = self.insist && self.fields.is_none() && pair.row.revision.is_some();
         let is_respelled = |FieldChange { field, from, to }: &mut FieldChange| {
             !is_exact
-                && from.as_ref().zip(to.as_ref()).is_some_and(|(old, new)| self.formats.are_equal(field, old, new))
+                && from
+                    .as_ref()
+                    .zip(to.as_ref())
+                    .is_some_and(|(old, new)| self.formats.are_equal(field, old, new))
         };
         let kept = Vec::from_iter(changes.extract_if(.., is_respelled).map(|change| change.field));
         for field in &kept {
@@ -226,8 +278,8 @@ impl<T: Revisions> Sheet<'_, T> {
         Amendment { content, changes, kept }
     }
 
-    /// Makes the checks of the rules, except for references to the sheet's own type: other rows may bring those records.
-    /// Updates the comparison's `read` and `deadline`.
+    /// Makes the checks of the rules, except for references to the sheet's own type: other rows may
+    /// bring those records. Updates the comparison's `read` and `deadline`.
     fn check(
         &self,
         edit: &Edit,
@@ -276,15 +328,21 @@ impl<T: Revisions> Sheet<'_, T> {
         let (name, _, rules) = self.record_type;
         let of = (edit.owner(self.author), links);
         let is_foreign = |(_, target, _): &Reference<'_>| *target != name;
-        let named = match edit.content.as_ref().map(|content| references(rules, content)).transpose() {
-            Ok(named) => named.into_iter().flatten().filter(is_foreign).collect(),
-            Err(refusal) => return Ok(Err(refusal)),
-        };
+        let named =
+            match edit.content.as_ref().map(|content| references(rules, content)).transpose() {
+                Ok(named) => named.into_iter().flatten().filter(is_foreign).collect(),
+                Err(refusal) => return Ok(Err(refusal)),
+            };
         if let Err(refusal) = self.table.check_references(named, edit, of, self.registry)? {
             return Ok(Err(refusal));
         }
         // A cancellation may be under another version than the sheet.
-        let rules = candidate.record_type().keyed.as_ref().filter(|_| edit.content.is_none()).unwrap_or(rules);
+        let rules = candidate
+            .record_type()
+            .keyed
+            .as_ref()
+            .filter(|_| edit.content.is_none())
+            .unwrap_or(rules);
         let mut named = candidate.named(rules);
         let full = candidate.fuel();
         let mut fuel = full;
@@ -310,7 +368,8 @@ struct Amendment {
 
 /// The content that a row gives a record, if its sheet has columns for these fields.
 pub fn merged(fields: Option<&BTreeSet<String>>, before: &Value, given: &Value) -> Value {
-    let (Some(fields), Value::Object(before), Value::Object(given)) = (fields, before, given) else {
+    let (Some(fields), Value::Object(before), Value::Object(given)) = (fields, before, given)
+    else {
         return given.clone();
     };
     // An empty cell may stand for an empty text.

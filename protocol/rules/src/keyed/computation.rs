@@ -24,7 +24,8 @@ use super::{
 use minidlt_core::content::Content;
 
 impl<T: Revisions> Sheet<'_, T> {
-    /// Completes an edit in which the `open` fields still have the values of the `current` revision.
+    /// Completes an edit in which the `open` fields still have the values of the `current`
+    /// revision.
     pub(super) fn compute(
         &self,
         open: &[&Formula],
@@ -32,7 +33,9 @@ impl<T: Revisions> Sheet<'_, T> {
         current: Option<&Revision>,
         outcome: &mut RowOutcome,
     ) -> Result<Result<(), EditRefusal>, T::Error> {
-        let Some(content) = edit.content.as_ref().filter(|_| !open.is_empty()) else { return Ok(Ok(())) };
+        let Some(content) = edit.content.as_ref().filter(|_| !open.is_empty()) else {
+            return Ok(Ok(()));
+        };
         let full = Candidate::new(self.record_type.1, content).fuel();
         let mut fuel = full;
         let mut record = json(content);
@@ -40,7 +43,9 @@ impl<T: Revisions> Sheet<'_, T> {
         let is_upgrade = current.is_some_and(|current| self.upgrades(current));
         let mut result = Ok(());
         for formula in open {
-            if !is_upgrade && before.as_ref().is_some_and(|before| self.keeps(formula, before, &record)) {
+            if !is_upgrade
+                && before.as_ref().is_some_and(|before| self.keeps(formula, before, &record))
+            {
                 continue;
             }
             result = self.evaluate(formula, edit, current, &mut fuel)?.and_then(|value| {
@@ -59,19 +64,26 @@ impl<T: Revisions> Sheet<'_, T> {
             }
         }
         outcome.comparison.read += (full - fuel) as usize;
-        outcome.comparison.changes = before.map(|before| changes(&before, &record)).unwrap_or_default();
+        outcome.comparison.changes =
+            before.map(|before| changes(&before, &record)).unwrap_or_default();
         outcome.computed = open.iter().map(|formula| formula.value_in(&record)).collect();
         Ok(result)
     }
 
     fn keeps(&self, formula: &Formula, before: &Value, record: &Value) -> bool {
-        let takes_step =
-            self.record_type.1.states().is_some_and(|states| before[&states.field] != record[&states.field]);
-        let has_new_input = changes(before, record).iter().any(|change| formula.inputs.fields.contains(&change.field));
+        let takes_step = self
+            .record_type
+            .1
+            .states()
+            .is_some_and(|states| before[&states.field] != record[&states.field]);
+        let has_new_input = changes(before, record)
+            .iter()
+            .any(|change| formula.inputs.fields.contains(&change.field));
         !has_new_input && (takes_step || !formula.inputs.refs.is_empty())
     }
 
-    /// It reads referenced records as the edit's checks do, so it shows the caller nothing more than these.
+    /// It reads referenced records as the edit's checks do, so it shows the caller nothing more
+    /// than these.
     fn evaluate(
         &self,
         formula: &Formula,
@@ -82,13 +94,17 @@ impl<T: Revisions> Sheet<'_, T> {
         let (_, record_type, rules) = self.record_type;
         let Some(content) = &edit.content else { return Ok(Err(EditRefusal::Nothing)) };
         let named = match references(rules, content) {
-            Ok(all) => Vec::from_iter(all.into_iter().filter(|(field, ..)| formula.inputs.refs.contains(*field))),
+            Ok(all) => Vec::from_iter(
+                all.into_iter().filter(|(field, ..)| formula.inputs.refs.contains(*field)),
+            ),
             Err(refusal) => return Ok(Err(refusal)),
         };
         let mut targets = Targets::default();
         if !named.is_empty() {
             let of = (edit.owner(self.author), current.map_or(&[][..], |current| &current.links));
-            if let Err(refusal) = self.table.check_references(named.clone(), edit, of, self.registry)? {
+            if let Err(refusal) =
+                self.table.check_references(named.clone(), edit, of, self.registry)?
+            {
                 return Ok(Err(refusal));
             }
             targets = self.table.targets(&named, edit, of, self.registry, fuel)?;

@@ -12,8 +12,8 @@ use super::{
 use crate::registry::Registry;
 use minidlt_core::types::{Name, RulesVersion};
 
-/// Limit: most different policies that one transaction with keyed records must meet. A policy counts once for each set
-/// of organisations that the records name.
+/// Limit: most different policies that one transaction with keyed records must meet. A policy
+/// counts once for each set of organisations that the records name.
 pub const MAX_DEMANDS: usize = 256;
 
 /// What the edits of a transaction need, by the types as they were when this was made.
@@ -27,11 +27,23 @@ pub struct Consent {
 
 impl Consent {
     /// Checks edits against their types, which must be there.
-    pub fn of(edits: &[Edit], sizes: &Edits, author: &Name, registry: &Registry) -> Result<Self, EditRefused> {
-        Self::of_plan(&Plan::new(edits.to_vec(), author, registry)?, sizes, author, registry, |_, _| Ok(()))
+    pub fn of(
+        edits: &[Edit],
+        sizes: &Edits,
+        author: &Name,
+        registry: &Registry,
+    ) -> Result<Self, EditRefused> {
+        Self::of_plan(
+            &Plan::new(edits.to_vec(), author, registry)?,
+            sizes,
+            author,
+            registry,
+            |_, _| Ok(()),
+        )
     }
 
-    /// The same. `each` gets the position and the derivation of each edit, up to the first refused one.
+    /// The same. `each` gets the position and the derivation of each edit, up to the first refused
+    /// one.
     pub(super) fn of_plan<'a>(
         plan: &'a Plan,
         sizes: &Edits,
@@ -42,23 +54,31 @@ impl Consent {
         let mut demands = BTreeSet::new();
         let mut ids = BTreeSet::new();
         for (at, (edit, id)) in plan.edits().enumerate() {
-            let derivation = Derivation::new(edit, id, author, registry).map_err(|error| error.of(at, id))?;
+            let derivation =
+                Derivation::new(edit, id, author, registry).map_err(|error| error.of(at, id))?;
             each(at, &derivation).map_err(|error| error.of(at, id))?;
             demands.extend(derivation.signatures().map_err(|error| error.of(at, id))?);
             if demands.len() > MAX_DEMANDS {
-                return Err(EditRefused::TooMany("its records need the consent of too many different parties"));
+                return Err(EditRefused::TooMany(
+                    "its records need the consent of too many different parties",
+                ));
             }
             // Keys differ most often, so they are compared first.
             if !ids.insert((&id.key, id)) {
                 return Err(EditRefusal::Repeated.of(at, id));
             }
         }
-        Ok(Self { demands, revisions: revisions(sizes, registry).collect(), version: registry.rules })
+        Ok(Self {
+            demands,
+            revisions: revisions(sizes, registry).collect(),
+            version: registry.rules,
+        })
     }
 
     /// Whether the types and the rules are still the same.
     pub fn holds_for(&self, sizes: &Edits, registry: &Registry) -> bool {
-        self.version == registry.rules && self.revisions.iter().copied().eq(revisions(sizes, registry))
+        self.version == registry.rules
+            && self.revisions.iter().copied().eq(revisions(sizes, registry))
     }
 }
 
@@ -69,6 +89,10 @@ fn revisions(sizes: &Edits, registry: &Registry) -> impl Iterator<Item = Option<
         let books = registry.books_moved_by(name, found.terms).into_iter();
         let books = books.filter_map(|book| registry.books.get(book)).map(|book| book.revision);
         let members = registry.organisations.values().take_while(|_| !found.moves().is_empty());
-        Some(found.revision + found.terms + books.chain(members.map(|one| one.revision + 1)).sum::<u64>())
+        Some(
+            found.revision
+                + found.terms
+                + books.chain(members.map(|one| one.revision + 1)).sum::<u64>(),
+        )
     })
 }

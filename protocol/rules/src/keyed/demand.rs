@@ -31,7 +31,10 @@ impl Demand {
     /// Checks that it would be met if every member signed.
     pub fn check_meetable(&self, registry: &Registry) -> Result<(), EditRefused> {
         let unmeetable = |why| EditRefused::Unmeetable { policy: self.name(), why };
-        let named = self.policy.without_pointers().ok_or_else(|| unmeetable(self.explain(&[], registry).missing()))?;
+        let named = self
+            .policy
+            .without_pointers()
+            .ok_or_else(|| unmeetable(self.explain(&[], registry).missing()))?;
         named.check_meetable(registry).map_err(|error| unmeetable(error.to_string()))
     }
 

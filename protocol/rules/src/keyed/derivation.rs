@@ -1,5 +1,5 @@
-//! What follows from an edit and the definitions, without the state. Validators, holders, the audit and the comparison of
-//! rows all ask a [`Derivation`], which works out each answer once.
+//! What follows from an edit and the definitions, without the state. Validators, holders, the audit
+//! and the comparison of rows all ask a [`Derivation`], which works out each answer once.
 //!
 //! ```text
 //! Edit ─▶ id, versions, changed fields, step ─▶ the checks that are due
@@ -20,7 +20,8 @@ use super::{
 use crate::registry::{Move, Registry, Step};
 use minidlt_core::types::{Name, Timestamp};
 
-/// An edit with what follows from it. Its moves can take a thousand times its size, so keep one at a time.
+/// An edit with what follows from it. Its moves can take a thousand times its size, so keep one at
+/// a time.
 pub struct Derivation<'a> {
     pub(crate) edit: &'a Edit,
     pub(crate) id: &'a RecordId,
@@ -66,12 +67,16 @@ impl<'a> Derivation<'a> {
 
     /// Whether it is an amendment that changes no field.
     pub(crate) fn repeats_content(&self) -> bool {
-        self.edit.before.is_some() && self.edit.content.is_some() && self.difference.changed.is_empty()
+        self.edit.before.is_some()
+            && self.edit.content.is_some()
+            && self.difference.changed.is_empty()
     }
 
     /// Whether it changes only the state and the fields of its step.
     pub(crate) fn is_pure_step(&self) -> bool {
-        let Some((states, step)) = self.versions.after.rules.states.as_ref().zip(self.step) else { return false };
+        let Some((states, step)) = self.versions.after.rules.states.as_ref().zip(self.step) else {
+            return false;
+        };
         self.difference.changed.iter().all(|field| states.may_change(step, field))
     }
 
@@ -79,7 +84,8 @@ impl<'a> Derivation<'a> {
     pub(crate) fn is_agreed_step(&self) -> bool {
         let Some(step) = self.step.filter(|_| !self.versions.is_upgrade()) else { return false };
         let rules = self.versions.after.rules;
-        let keeps_moves = || self.moves().is_ok_and(|[before, after]| before.transfers == after.transfers);
+        let keeps_moves =
+            || self.moves().is_ok_and(|[before, after]| before.transfers == after.transfers);
         !self.difference.changed.iter().any(|field| rules.is_term(field, step))
             && (!rules.has_conditions() || keeps_moves())
     }
@@ -87,9 +93,14 @@ impl<'a> Derivation<'a> {
     /// Whether it is a creation, an upgrade, or an amendment that increases or redirects a move.
     pub(crate) fn counts_as_new(&self) -> bool {
         // What an incomplete move will pay is not known yet.
-        let is_read = |field: &&str| self.versions.after.rules.moves.iter().any(|stated| stated.reads(field));
-        let may_move_more = |after: &Moves| !after.missing.is_empty() && self.difference.changed.iter().any(is_read);
-        let moves_more = || self.moves().is_ok_and(|[before, after]| after.exceed(before) || may_move_more(after));
+        let is_read =
+            |field: &&str| self.versions.after.rules.moves.iter().any(|stated| stated.reads(field));
+        let may_move_more = |after: &Moves| {
+            !after.missing.is_empty() && self.difference.changed.iter().any(is_read)
+        };
+        let moves_more = || {
+            self.moves().is_ok_and(|[before, after]| after.exceed(before) || may_move_more(after))
+        };
         self.edit.before.is_none()
             || self.versions.is_upgrade()
             || (self.has_moves() && !self.is_pure_step() && moves_more())
@@ -106,7 +117,11 @@ impl<'a> Derivation<'a> {
         if let Some((before, content)) = self.edit.before.as_ref().zip(self.edit.content.as_ref())
             && !self.versions.is_upgrade()
             && !rules.has_conditions()
-            && rules.moves.iter().flat_map(Move::read_fields).all(|field| self.difference.keeps(&field))
+            && rules
+                .moves
+                .iter()
+                .flat_map(Move::read_fields)
+                .all(|field| self.difference.keeps(&field))
         {
             let before = Moves::of(rules, self.id, before)?;
             if before.missing.is_empty() {
@@ -124,7 +139,10 @@ impl<'a> Derivation<'a> {
     }
 
     /// The same for execution. `None` if an asset is another record: only the state tells which.
-    pub(crate) fn record_transfers(&self, index: usize) -> Result<Option<RecordTransfers>, EditRefusal> {
+    pub(crate) fn record_transfers(
+        &self,
+        index: usize,
+    ) -> Result<Option<RecordTransfers>, EditRefusal> {
         if self.moves()?.iter().any(|moves| moves.need_links(self.id, self.registry)) {
             return Ok(None);
         }
@@ -134,9 +152,11 @@ impl<'a> Derivation<'a> {
         Ok(Some(RecordTransfers { index, record: self.id.clone(), revision, transfers }))
     }
 
-    /// Refuses a value date that lies after the day after this time, or is closed. An agreed step is deferred instead.
+    /// Refuses a value date that lies after the day after this time, or is closed. An agreed step
+    /// is deferred instead.
     pub(crate) fn check_dates(&self, created: Timestamp) -> Result<(), EditRefusal> {
-        let mut moves = self.versions.before.rules.moves.iter().chain(&self.versions.after.rules.moves);
+        let mut moves =
+            self.versions.before.rules.moves.iter().chain(&self.versions.after.rules.moves);
         if moves.all(|stated| stated.date().is_none()) {
             return Ok(());
         }

@@ -23,8 +23,8 @@ pub const SINCE: RulesVersion = RulesVersion::THIRD;
 /// Limit: largest record with a key, in encoded bytes.
 pub const MAX_KEYED_RECORD_BYTES: usize = 64 << 10;
 
-/// Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and
-/// `before`).
+/// Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one
+/// (`replaces` and `before`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Edit {
@@ -43,10 +43,19 @@ pub struct Edit {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<Content>,
     /// Files that it adds to the record, which all members get.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled"
+    )]
     pub documents: Vec<Attachment>,
-    /// Required in a type with moves, and for a record of an earlier version. Comparing a row gives it.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    /// Required in a type with moves, and for a record of an earlier version. Comparing a row gives
+    /// it.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "EditConsent")]
     pub consent: Option<Box<EditConsent>>,
 }
@@ -73,7 +82,15 @@ pub struct EditConsent {
 impl Edit {
     pub fn create(record_type: Name, content: Content) -> Self {
         let (content, documents) = (Some(content), vec![]);
-        Self { record_type, owner: None, replaces: None, before: None, content, documents, consent: None }
+        Self {
+            record_type,
+            owner: None,
+            replaces: None,
+            before: None,
+            content,
+            documents,
+            consent: None,
+        }
     }
 
     /// The owner, if the author is of this organisation.
@@ -84,7 +101,12 @@ impl Edit {
     /// The record that it is about, if the author is of this organisation.
     pub fn id(&self, rules: &KeyRules, author: &Name) -> Result<RecordId, EditRefusal> {
         let content = self.before.as_ref().or(self.content.as_ref()).ok_or(EditRefusal::Nothing)?;
-        Ok(RecordId::new(&self.record_type, rules, key(rules, in_place(content)?)?, self.owner(author)))
+        Ok(RecordId::new(
+            &self.record_type,
+            rules,
+            key(rules, in_place(content)?)?,
+            self.owner(author),
+        ))
     }
 
     fn check_form(&self) -> Result<(), &'static str> {
@@ -97,13 +119,16 @@ impl Edit {
 }
 
 pub(super) fn key(rules: &KeyRules, content: Json<'_>) -> Result<String, EditRefusal> {
-    key_of(rules, content).map_err(|(field, reason)| EditRefusal::Key { field: field.into(), reason })
+    key_of(rules, content)
+        .map_err(|(field, reason)| EditRefusal::Key { field: field.into(), reason })
 }
 
 pub(crate) fn check_size(content: &Content) -> Result<(), EditRefusal> {
     match content.as_bytes().len() {
         ..=MAX_KEYED_RECORD_BYTES => Ok(()),
-        size => Err(EditRefusal::Misfit(format!("it has {size} bytes, and may have {MAX_KEYED_RECORD_BYTES}"))),
+        size => Err(EditRefusal::Misfit(format!(
+            "it has {size} bytes, and may have {MAX_KEYED_RECORD_BYTES}"
+        ))),
     }
 }
 
@@ -112,8 +137,12 @@ pub(super) fn in_place(content: &Content) -> Result<Json<'_>, EditRefusal> {
 }
 
 /// A type that has a key, with its rules for that.
-pub fn keyed_type<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), EditRefused> {
-    let found = registry.record_types.get(name).and_then(|found| Some((found, found.keyed.as_ref()?)));
+pub fn keyed_type<'a>(
+    name: &Name,
+    registry: &'a Registry,
+) -> Result<(&'a RecordType, &'a KeyRules), EditRefused> {
+    let found =
+        registry.record_types.get(name).and_then(|found| Some((found, found.keyed.as_ref()?)));
     found.ok_or_else(|| EditRefused::NoKey(name.clone()))
 }
 
@@ -125,7 +154,10 @@ impl Edits {
     /// Checks the form of edits, and measures them.
     pub fn of(edits: &[Edit]) -> Result<Self, String> {
         if !(1..=MAX_RECORDS).contains(&edits.len()) {
-            return Err(format!("it holds {} records; from 1 to {MAX_RECORDS} are possible", edits.len()));
+            return Err(format!(
+                "it holds {} records; from 1 to {MAX_RECORDS} are possible",
+                edits.len()
+            ));
         }
         let mut sizes: BTreeMap<&Name, Records> = BTreeMap::new();
         for (at, edit) in edits.iter().enumerate() {
@@ -136,11 +168,13 @@ impl Edits {
                 if bytes.len() > MAX_KEYED_RECORD_BYTES {
                     let size = bytes.len();
                     return Err(format!(
-                        "record {at} has {size} bytes; one with a key may have {MAX_KEYED_RECORD_BYTES}"
+                        "record {at} has {size} bytes; one with a key may have \
+                         {MAX_KEYED_RECORD_BYTES}"
                     ));
                 }
                 let values = codec::scan(bytes, Profile::Json);
-                size.values += values.map_err(|error| format!("record {at} is not JSON in CBOR: {error}"))?;
+                size.values +=
+                    values.map_err(|error| format!("record {at} is not JSON in CBOR: {error}"))?;
                 size.bytes += bytes.len();
             }
         }
@@ -157,7 +191,9 @@ impl Edits {
 
     /// The looks for checking and executing them.
     pub fn cost(&self, registry: &Registry) -> u64 {
-        let of_type = |(name, size): &(Name, Records)| Some(registry.record_types.get(name)?.revision_cost(size));
+        let of_type = |(name, size): &(Name, Records)| {
+            Some(registry.record_types.get(name)?.revision_cost(size))
+        };
         self.0.iter().filter_map(of_type).fold(0, u64::saturating_add)
     }
 }

@@ -1,7 +1,8 @@
 //! What the state has under a record's key.
 //!
-//! A reference, or an edit that comes too late, needs to know only a record's standing, and pays only for that. So a large
-//! revision lies under its number from the start, and a stub stands in its place.
+//! A reference, or an edit that comes too late, needs to know only a record's standing, and pays
+//! only for that. So a large revision lies under its number from the start, and a stub stands in
+//! its place.
 
 use std::borrow::Cow;
 
@@ -53,19 +54,23 @@ impl Entry {
     }
 
     pub fn is_cancelled(&self) -> bool {
-        matches!(self, Self::Whole(Revision { cancelled: true, .. }) | Self::Stub(Stub { cancelled: true, .. }))
+        matches!(
+            self,
+            Self::Whole(Revision { cancelled: true, .. })
+                | Self::Stub(Stub { cancelled: true, .. })
+        )
     }
 
     pub fn moment(&self) -> Moment {
         match *self {
-            Self::Whole(Revision { created, height, .. }) | Self::Stub(Stub { created, height, .. }) => {
-                Moment { created, height }
-            }
+            Self::Whole(Revision { created, height, .. })
+            | Self::Stub(Stub { created, height, .. }) => Moment { created, height },
         }
     }
 }
 
-/// What stands under the record's key while this revision is current: its encoding, borrowed, or a stub.
+/// What stands under the record's key while this revision is current: its encoding, borrowed, or a
+/// stub.
 pub fn entry_of<'a>(revision: &Revision, encoded: &'a [u8]) -> Cow<'a, [u8]> {
     if encoded.len() <= INLINE_BYTES {
         return encoded.into();

@@ -17,8 +17,8 @@ use crate::{
 };
 use minidlt_core::{content::Content, types::Timestamp};
 
-/// Which computed fields a row leaves open. `empty`: those that are missing, null or empty text. `unchanged`: also those
-/// that repeat the record's value.
+/// Which computed fields a row leaves open. `empty`: those that are missing, null or empty text.
+/// `unchanged`: also those that repeat the record's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
@@ -31,7 +31,9 @@ pub enum Compute {
 impl Compute {
     pub fn is_open(self, field: &str, row: &Value, record: &Value) -> bool {
         let given = &row[field];
-        given.is_null() || given == "" || (self == Self::Unchanged && is_same(given, &record[field]))
+        given.is_null()
+            || given == ""
+            || (self == Self::Unchanged && is_same(given, &record[field]))
     }
 }
 
@@ -41,7 +43,11 @@ impl Compute {
 pub struct ComputedValue {
     pub field: String,
     /// Left out if the record must lack the field.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     pub value: Option<Value>,
 }
 
@@ -81,8 +87,17 @@ impl Formula {
         let schema = json(of.schema.content());
         let formula = |(position, check)| {
             let computed = ComputedField::of(check)?;
-            let is_required = schema["required"].as_array().into_iter().flatten().any(|name| name == computed.name);
-            Some(Self { field: computed.name.into(), inputs: computed.inputs().ok()?, check: position, is_required })
+            let is_required = schema["required"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|name| name == computed.name);
+            Some(Self {
+                field: computed.name.into(),
+                inputs: computed.inputs().ok()?,
+                check: position,
+                is_required,
+            })
         };
         of.checks.iter().enumerate().filter_map(formula).collect()
     }
@@ -104,11 +119,15 @@ impl Formula {
         let mut refs = Vec::new();
         for field in &rule.uses().refs {
             match targets.of_field(content, field) {
-                Some(records) => refs.extend(referenced(content, field, records).map(|found| (field.as_str(), found))),
+                Some(records) => refs.extend(
+                    referenced(content, field, records).map(|found| (field.as_str(), found)),
+                ),
                 // The evaluation reports that.
                 None if *fuel == 0 => {}
                 None => {
-                    let cause = format!("the record in {field} cannot be read; load it first, or give the value");
+                    let cause = format!(
+                        "the record in {field} cannot be read; load it first, or give the value"
+                    );
                     return Err(self.error(FailureKind::MissingValue, &cause, None));
                 }
             }
@@ -116,16 +135,28 @@ impl Formula {
         let record = Record { content, shape: of.schema.shape() };
         let input = Input { record, old: None, refs: &refs, now: Timestamp::from_millis(0) };
         let value = rule.solve(&self.field, &input, fuel).map_err(|error| match &error {
-            FormulaError::Failure(failure) => self.error(failure.kind, &error, failure.field.clone()),
+            FormulaError::Failure(failure) => {
+                self.error(failure.kind, &error, failure.field.clone())
+            }
             _ => self.error(FailureKind::WrongType, &error, None),
         })?;
-        Ok(ComputedValue { field: self.field.clone(), value: value.or(self.is_required.then_some(Value::Null)) })
+        Ok(ComputedValue {
+            field: self.field.clone(),
+            value: value.or(self.is_required.then_some(Value::Null)),
+        })
     }
 
-    fn error(&self, kind: FailureKind, cause: &dyn ToString, input: Option<String>) -> SchemaMismatch {
+    fn error(
+        &self,
+        kind: FailureKind,
+        cause: &dyn ToString,
+        input: Option<String>,
+    ) -> SchemaMismatch {
         let message = format!("{} cannot be computed: {}", self.field, cause.to_string());
         let place = input.unwrap_or_else(|| pointer("", &self.field));
-        let error = ErrorDetail::new(kind.code(), &message).with("check", &(self.check + 1)).with("pointer", &place);
+        let error = ErrorDetail::new(kind.code(), &message)
+            .with("check", &(self.check + 1))
+            .with("pointer", &place);
         SchemaMismatch::Check(error.into())
     }
 }
@@ -148,7 +179,8 @@ impl Calculator {
     pub fn unknown_fields(&self, record: &Value) -> Vec<&String> {
         let mut unknown = Vec::new();
         for Formula { field, inputs, .. } in self.open(record) {
-            if !inputs.refs.is_empty() || inputs.fields.iter().any(|input| unknown.contains(&input)) {
+            if !inputs.refs.is_empty() || inputs.fields.iter().any(|input| unknown.contains(&input))
+            {
                 unknown.push(field);
             }
         }
@@ -161,9 +193,12 @@ impl Calculator {
         let mut values = Vec::new();
         let mut fuel = None;
         let mut filled = record.clone();
-        for formula in self.open(record).into_iter().filter(|formula| !unknown.contains(&&formula.field)) {
+        for formula in
+            self.open(record).into_iter().filter(|formula| !unknown.contains(&&formula.field))
+        {
             let content = Content::from_json(&filled);
-            let fuel = fuel.get_or_insert_with(|| Candidate::new(&self.record_type, &content).fuel());
+            let fuel =
+                fuel.get_or_insert_with(|| Candidate::new(&self.record_type, &content).fuel());
             let value = formula.evaluate(&self.record_type, &content, &Targets::default(), fuel)?;
             value.apply(&mut filled);
             values.push(value);
@@ -173,6 +208,9 @@ impl Calculator {
     }
 
     fn open(&self, record: &Value) -> Vec<&Formula> {
-        self.formulas.iter().filter(|formula| Compute::Empty.is_open(&formula.field, record, &Value::Null)).collect()
+        self.formulas
+            .iter()
+            .filter(|formula| Compute::Empty.is_open(&formula.field, record, &Value::Null))
+            .collect()
     }
 }

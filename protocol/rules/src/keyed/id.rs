@@ -1,7 +1,8 @@
 //! Keys, and the names of records.
 //!
-//! A key is text: the value of its field, or the values of several with `/` between them. Unless the type's keys are
-//! common, each organisation has its own, and a record's whole name is `KEY@OWNER`.
+//! A key is text: the value of its field, or the values of several with `/` between them. Unless
+//! the type's keys are common, each organisation has its own, and a record's whole name is
+//! `KEY@OWNER`.
 
 use std::{borrow::Cow, fmt};
 
@@ -20,7 +21,8 @@ use minidlt_state::{RECORDS, REVISIONS};
 pub const MAX_RECORD_KEY_BYTES: usize = 200;
 const USUAL_KEY_BYTES: usize = 48;
 
-/// What the keys of private records in the state begin with. They are in the tree of records, and no type has such a name.
+/// What the keys of private records in the state begin with. They are in the tree of records, and
+/// no type has such a name.
 pub(crate) const TAGS: &str = "record/~";
 
 /// What tells a record from all others.
@@ -50,16 +52,23 @@ pub enum KeyError {
 
 impl RecordId {
     pub fn new(record_type: &Name, rules: &KeyRules, key: String, owner: &Name) -> Self {
-        Self { record_type: record_type.clone(), key, owner: (!rules.common).then(|| owner.clone()) }
+        Self {
+            record_type: record_type.clone(),
+            key,
+            owner: (!rules.common).then(|| owner.clone()),
+        }
     }
 
-    /// The text that names it among the records of its type: `KEY@OWNER`, or the key if that is common.
+    /// The text that names it among the records of its type: `KEY@OWNER`, or the key if that is
+    /// common.
     pub fn name(&self) -> String {
-        self.owner.as_ref().map_or_else(|| self.key.clone(), |owner| format!("{}@{owner}", self.key))
+        self.owner
+            .as_ref()
+            .map_or_else(|| self.key.clone(), |owner| format!("{}@{owner}", self.key))
     }
 
-    /// The key in the state under which its current revision is. No key has a zero byte, so records are in the order
-    /// of their keys, and those of several owners lie together.
+    /// The key in the state under which its current revision is. No key has a zero byte, so records
+    /// are in the order of their keys, and those of several owners lie together.
     pub fn state_key(&self) -> Vec<u8> {
         self.under(RECORDS)
     }
@@ -76,7 +85,8 @@ impl RecordId {
 
     /// The inverse of [`Self::state_key`].
     pub fn of_state_key(key: &[u8]) -> Option<Self> {
-        let (record_type, rest) = std::str::from_utf8(key).ok()?.strip_prefix(RECORDS)?.split_once('/')?;
+        let (record_type, rest) =
+            std::str::from_utf8(key).ok()?.strip_prefix(RECORDS)?.split_once('/')?;
         let (key, owner) = rest.split_once('\0')?;
         let owner = if owner.is_empty() { None } else { Some(owner.parse().ok()?) };
         Some(Self { record_type: record_type.parse().ok()?, key: key.into(), owner })
@@ -122,10 +132,15 @@ fn only_value<'a>(content: Json<'a>, field: &str) -> Result<Json<'a>, KeyError> 
 
 /// One of several fields of a key.
 pub(super) fn escaped(part: &str) -> Cow<'_, str> {
-    if part.contains(['%', '/']) { part.replace('%', "%25").replace('/', "%2F").into() } else { part.into() }
+    if part.contains(['%', '/']) {
+        part.replace('%', "%25").replace('/', "%2F").into()
+    } else {
+        part.into()
+    }
 }
 
-/// A value as a key has it. The number 42 and the text `"42"` are the same: sheets do not keep them apart.
+/// A value as a key has it. The number 42 and the text `"42"` are the same: sheets do not keep them
+/// apart.
 pub(super) fn text_of(value: Json<'_>) -> Result<String, KeyError> {
     borrowed_text(value).map(Cow::into_owned)
 }
@@ -140,14 +155,17 @@ pub(super) fn borrowed_text(value: Json<'_>) -> Result<Cow<'_, str>, KeyError> {
     }
 }
 
-/// Refuses keys that people could not tell apart or show safely, and those that cannot be a part of a URL.
+/// Refuses keys that people could not tell apart or show safely, and those that cannot be a part of
+/// a URL.
 pub fn check_key(key: &str) -> Result<(), KeyError> {
     match key {
         "" => Err(KeyError::Missing),
         _ if key.len() > MAX_RECORD_KEY_BYTES => Err(KeyError::Long(key.len())),
         "." | ".." => Err(KeyError::Characters),
         _ if key.bytes().all(|byte| byte.is_ascii_graphic()) => Ok(()),
-        _ if key.trim_matches(' ') != key || key.contains(char::is_control) => Err(KeyError::Characters),
+        _ if key.trim_matches(' ') != key || key.contains(char::is_control) => {
+            Err(KeyError::Characters)
+        }
         _ => Ok(()),
     }
 }

@@ -25,14 +25,19 @@ pub const MAX_LINKS: usize = 5_000;
 pub type Reference<'a> = (&'a String, &'a Name, String);
 
 /// The names in a content's references. An empty field names nothing.
-pub fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
+pub fn references<'a>(
+    rules: &'a KeyRules,
+    content: &Content,
+) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
     let (content, mut named) = (in_place(content)?, BTreeSet::new());
     for (field, target) in &rules.references {
         for value in content.at(field).into_iter().flat_map(Json::flattened) {
             match text_of(value) {
                 Ok(name) => drop(named.insert((field, target, name))),
                 Err(KeyError::Missing) => {}
-                Err(reason) => return Err(EditRefusal::ReferenceKey { field: field.clone(), reason }),
+                Err(reason) => {
+                    return Err(EditRefusal::ReferenceKey { field: field.clone(), reason });
+                }
             }
             if named.len() > MAX_LINKS {
                 return Err(EditRefusal::Links(MAX_LINKS));
@@ -58,7 +63,10 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
     for (field, record_type, name) in named {
         let (field, target) = (|| field.clone(), || format!("{record_type} {name}"));
         let Ok((_, rules)) = keyed_type(record_type, registry) else {
-            return Ok(Err(EditRefusal::NoTarget { field: field(), target: record_type.to_string() }));
+            return Ok(Err(EditRefusal::NoTarget {
+                field: field(),
+                target: record_type.to_string(),
+            }));
         };
         let (key, named_owner) = split_name(&name, rules, registry);
         if let Err(reason) = check_key(key) {
@@ -74,15 +82,27 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
                 if is_recent.is_some_and(|is_recent| is_recent(&id, found.moment().created))
                     && has_rival(table, &id, &found)?
                 {
-                    return Ok(Err(EditRefusal::RecentTarget { field: field(), target: target(), name: id.name() }));
+                    return Ok(Err(EditRefusal::RecentTarget {
+                        field: field(),
+                        target: target(),
+                        name: id.name(),
+                    }));
                 }
                 links.insert(id)
             }
-            Lookup::Found(..) => return Ok(Err(EditRefusal::CancelledTarget { field: field(), target: target() })),
-            Lookup::Missing => return Ok(Err(EditRefusal::NoTarget { field: field(), target: target() })),
+            Lookup::Found(..) => {
+                return Ok(Err(EditRefusal::CancelledTarget { field: field(), target: target() }));
+            }
+            Lookup::Missing => {
+                return Ok(Err(EditRefusal::NoTarget { field: field(), target: target() }));
+            }
             Lookup::Ambiguous(ids) => {
                 let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
-                return Ok(Err(EditRefusal::AmbiguousTarget { field: field(), target: target(), names }));
+                return Ok(Err(EditRefusal::AmbiguousTarget {
+                    field: field(),
+                    target: target(),
+                    names,
+                }));
             }
         };
     }
@@ -96,11 +116,13 @@ fn has_rival<R: StateReader + ?Sized>(
     entry: &Entry,
 ) -> Result<bool, StateError> {
     let all = table.entries_of(&RecordId { owner: None, ..id.clone() })?;
-    Ok(all.iter().any(|(other, rival)| other != id && (rival.revision() > 1 || rival.moment() <= entry.moment())))
+    Ok(all.iter().any(|(other, rival)| {
+        other != id && (rival.revision() > 1 || rival.moment() <= entry.moment())
+    }))
 }
 
-/// What an amended record named before. These links stay what they were, even if their records have been cancelled since,
-/// or their keys have become ambiguous.
+/// What an amended record named before. These links stay what they were, even if their records have
+/// been cancelled since, or their keys have become ambiguous.
 #[derive(Default)]
 pub struct EarlierLinks<'a> {
     /// Sorted.
@@ -111,7 +133,8 @@ pub struct EarlierLinks<'a> {
 impl<'a> EarlierLinks<'a> {
     /// `links` are those of the revision that the edit replaces.
     pub fn of(rules: &'a KeyRules, edit: &Edit, links: &'a [RecordId]) -> Self {
-        let named = edit.before.iter().flat_map(|before| references(rules, before).unwrap_or_default());
+        let named =
+            edit.before.iter().flat_map(|before| references(rules, before).unwrap_or_default());
         Self { links, names: named.map(|(_, target, name)| (target, name)).collect() }
     }
 
@@ -122,9 +145,16 @@ impl<'a> EarlierLinks<'a> {
             .unwrap_or_default()
     }
 
-    /// The record that a name goes on to mean. The last argument is what [`split_name`] makes of it.
-    pub fn link(&self, record_type: &Name, name: &str, (key, owner): (&str, Option<Name>)) -> Option<&'a RecordId> {
-        let place = |link: &RecordId| (&link.record_type, link.key.as_str()).cmp(&(record_type, key));
+    /// The record that a name goes on to mean. The last argument is what [`split_name`] makes of
+    /// it.
+    pub fn link(
+        &self,
+        record_type: &Name,
+        name: &str,
+        (key, owner): (&str, Option<Name>),
+    ) -> Option<&'a RecordId> {
+        let place =
+            |link: &RecordId| (&link.record_type, link.key.as_str()).cmp(&(record_type, key));
         let from = self.links.partition_point(|link| place(link).is_lt());
         let same = &self.links[from..self.links.partition_point(|link| place(link).is_le())];
         let was_named = |name: String| self.names.contains(&(record_type, name));

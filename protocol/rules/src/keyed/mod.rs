@@ -1,12 +1,14 @@
-//! Records with a key. Each is created once, and then amended or cancelled by [`Edit`]s, which make its [`Revision`]s.
+//! Records with a key. Each is created once, and then amended or cancelled by [`Edit`]s, which make
+//! its [`Revision`]s.
 //!
 //! ```text
 //! Edit {before, content} ─ by the registry ─▶ key, fixed fields, states, who must sign      a rule of blocks
 //!                        ─ by the state ────▶ is the key free, is `before` current, links   on execution
 //! ```
 //!
-//! An edit repeats the content that it replaces. So all that depends on signatures is decided without the state, and
-//! stripping an endorsement makes a block invalid instead of a transaction fail. And whoever signs sees what changes.
+//! An edit repeats the content that it replaces. So all that depends on signatures is decided
+//! without the state, and stripping an endorsement makes a block invalid instead of a transaction
+//! fail. And whoever signs sees what changes.
 //!
 //! | module | holds |
 //! |---|---|

@@ -1,5 +1,6 @@
-//! What execution needs of a transaction's public edits, and can be known without the state. Verification derives it on
-//! any core, and the transaction keeps it for the one thread that executes blocks.
+//! What execution needs of a transaction's public edits, and can be known without the state.
+//! Verification derives it on any core, and the transaction keeps it for the one thread that
+//! executes blocks.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
@@ -12,8 +13,8 @@ use super::{
 use crate::registry::Registry;
 use minidlt_core::types::Name;
 
-/// Limit: memory for the decoded edits and the moves of verified transactions. Further ones derive these again when they
-/// are executed.
+/// Limit: memory for the decoded edits and the moves of verified transactions. Further ones derive
+/// these again when they are executed.
 const KEPT_PLAN_BYTES: usize = 64 << 20;
 /// What a decoded name takes besides its text.
 const NAME_BYTES: usize = 40;
@@ -25,20 +26,26 @@ pub struct Plan {
     pub(crate) edits: Vec<Edit>,
     /// The record of each edit.
     pub(crate) ids: Vec<RecordId>,
-    /// Of the edits that have moves. `None` leaves them to execution, which alone can name assets that are records.
+    /// Of the edits that have moves. `None` leaves them to execution, which alone can name assets
+    /// that are records.
     pub(crate) transfers: Option<Vec<RecordTransfers>>,
 }
 
 impl Plan {
     /// A plan that leaves the transfers to execution.
-    pub(crate) fn new(edits: Vec<Edit>, author: &Name, registry: &Registry) -> Result<Self, EditRefused> {
+    pub(crate) fn new(
+        edits: Vec<Edit>,
+        author: &Name,
+        registry: &Registry,
+    ) -> Result<Self, EditRefused> {
         let mut ids = Vec::with_capacity(edits.len());
         for (at, edit) in edits.iter().enumerate() {
             let (record_type, rules) = keyed_type(&edit.record_type, registry)?;
             // A schema describes a missing or wrong field better.
             let misfit = || record_type.schema.check_exactly(edit.content.as_slice()).err();
-            let id =
-                edit.id(rules, author).map_err(|error| misfit().map_or(error, |(_, cause)| EditRefusal::Schema(cause)));
+            let id = edit
+                .id(rules, author)
+                .map_err(|error| misfit().map_or(error, |(_, cause)| EditRefusal::Schema(cause)));
             ids.push(id.map_err(|error| error.of(at, &edit.record_type))?);
         }
         Ok(Self { edits, ids, transfers: None })
@@ -52,12 +59,19 @@ impl Plan {
     /// About how much memory it takes, if its transaction has this size.
     fn bytes(&self, encoded: usize) -> usize {
         let of_edit = |(edit, id): (&Edit, &RecordId)| {
-            let consents = edit.consent.iter().flat_map(|consent| consent.before.iter().chain([&consent.after]));
+            let consents = edit
+                .consent
+                .iter()
+                .flat_map(|consent| consent.before.iter().chain([&consent.after]));
             let parties: usize = consents.map(|consent| consent.parties.len()).sum();
-            size_of::<(Edit, RecordId, RecordTransfers)>() + 2 * id.key.len() + (4 + parties) * NAME_BYTES
+            size_of::<(Edit, RecordId, RecordTransfers)>()
+                + 2 * id.key.len()
+                + (4 + parties) * NAME_BYTES
         };
         let of_transfer = |Transfer { asset, from, to, .. }: &Transfer| {
-            size_of::<Transfer>() + asset.len() + from.iter().chain(to).map(String::len).sum::<usize>()
+            size_of::<Transfer>()
+                + asset.len()
+                + from.iter().chain(to).map(String::len).sum::<usize>()
         };
         let transfers = self.transfers.iter().flatten().flat_map(|record| &record.transfers);
         encoded + self.edits().map(of_edit).chain(transfers.map(of_transfer)).sum::<usize>()

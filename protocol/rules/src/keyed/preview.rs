@@ -1,11 +1,13 @@
-//! What a compared row would do to balances, and the consent that its edit should state. It is advice, and no rule of
-//! blocks.
+//! What a compared row would do to balances, and the consent that its edit should state. It is
+//! advice, and no rule of blocks.
 
 use std::collections::BTreeMap;
 
 use super::{
     apply::Failure,
-    books::{Balance, BalanceId, BookTable, Controls, Funds, OUTSTANDING, RecordTransfers, Transfer},
+    books::{
+        Balance, BalanceId, BookTable, Controls, Funds, OUTSTANDING, RecordTransfers, Transfer,
+    },
     derivation::Derivation,
     edit::{EditConsent, keyed_type},
     id::RecordId,
@@ -39,7 +41,10 @@ pub struct Preview {
 impl Preview {
     /// Why the row would fail if no other row funded it.
     pub fn shortfall(&self) -> Option<EditRefusal> {
-        let short = self.funds.iter().find(|funds| funds.change < Decimal::ZERO && funds.available < -funds.change)?;
+        let short = self
+            .funds
+            .iter()
+            .find(|funds| funds.change < Decimal::ZERO && funds.available < -funds.change)?;
         Some(short.shortfall(short.available))
     }
 
@@ -54,8 +59,10 @@ impl Preview {
         let Derivation { edit, registry, .. } = *derivation;
         if !derivation.has_moves() {
             compared.consent = derivation.versions.after.bare_consent();
-            // Libraries of 0.4.0 take a consent for a sign of moves, and the current version needs none.
-            let current = registry.record_types.get(&edit.record_type).map(|current| [current.terms; 2]);
+            // Libraries of 0.4.0 take a consent for a sign of moves, and the current version needs
+            // none.
+            let current =
+                registry.record_types.get(&edit.record_type).map(|current| [current.terms; 2]);
             return Ok(Self {
                 consent: edit.consent.clone().filter(|_| edit.stated_terms() != current),
                 ..Self::default()
@@ -99,16 +106,25 @@ impl<T> Sheet<'_, T> {
         author: &Identity,
         (reader, moment, private): (&R, Moment, &PrivateBalances<'_>),
     ) -> Result<Preview, StateError> {
-        let Some(id) = compared.id.clone().filter(|_| compared.is_open()) else { return Ok(Preview::default()) };
+        let Some(id) = compared.id.clone().filter(|_| compared.is_open()) else {
+            return Ok(Preview::default());
+        };
         let edit = self.edit_of(row, compared);
-        let Ok(derivation) = Derivation::new(&edit, &id, &author.organisation, self.registry) else {
+        let Ok(derivation) = Derivation::new(&edit, &id, &author.organisation, self.registry)
+        else {
             return Ok(Preview::default());
         };
         let mut balance_of = |id: &BalanceId| match self.record_type.2.private {
             Some(_) => private(id),
             None => BookTable::at(reader, moment).balance(id).map(Some),
         };
-        Preview::of(&derivation, compared, author, &RecordTable::at(reader, moment), &mut balance_of)
+        Preview::of(
+            &derivation,
+            compared,
+            author,
+            &RecordTable::at(reader, moment),
+            &mut balance_of,
+        )
     }
 }
 
@@ -124,7 +140,14 @@ fn linked_transfers<R: StateReader + ?Sized>(
     let old = current.map(|current| current.links.clone()).unwrap_or_default();
     let new = links(derivation, &old, records)?;
     let moves = derivation.moves()?.clone();
-    Ok(RecordTransfers::between(moves, (0, edit), (id, versions.after.rules), &[old, new], registry)?.transfers)
+    Ok(RecordTransfers::between(
+        moves,
+        (0, edit),
+        (id, versions.after.rules),
+        &[old, new],
+        registry,
+    )?
+    .transfers)
 }
 
 impl From<EditRefusal> for Failure<EditRefusal> {
@@ -161,7 +184,9 @@ fn funds(
         if registry.has_authority(&id.book) {
             controls = Controls::read(&id, |memo| {
                 let before = balance_of(memo)?.unwrap_or_default();
-                Ok::<_, StateError>(otherwise.get(memo).and_then(|change| before.plus(*change)).unwrap_or(before))
+                Ok::<_, StateError>(
+                    otherwise.get(memo).and_then(|change| before.plus(*change)).unwrap_or(before),
+                )
             })?;
             available = if is_forced { available } else { controls.available(balance) };
         }
@@ -193,19 +218,26 @@ fn net_changes<'a>(transfers: impl Iterator<Item = &'a Transfer>) -> BTreeMap<Ba
 }
 
 /// The `change` of each entry of [`Funds`].
-fn available_changes(transfers: &[Transfer], registry: &Registry) -> Result<Vec<(BalanceId, Decimal)>, EditRefusal> {
+fn available_changes(
+    transfers: &[Transfer],
+    registry: &Registry,
+) -> Result<Vec<(BalanceId, Decimal)>, EditRefusal> {
     #[derive(Default)]
     struct RunningSum {
         lowest: Decimal,
         total: Decimal,
     }
     let overflow = |id: &BalanceId| EditRefusal::Overflow(id.book.clone());
-    let mut sides = Vec::from_iter(transfers.iter().flat_map(|transfer| transfer.posted_sides(registry.rules)));
+    let mut sides =
+        Vec::from_iter(transfers.iter().flat_map(|transfer| transfer.posted_sides(registry.rules)));
     sides.sort_by_key(|side| side.turn);
     let mut sums = BTreeMap::<BalanceId, RunningSum>::new();
-    for side in sides.iter().filter(|side| side.id.account != OUTSTANDING && side.id.control().is_none()) {
+    for side in
+        sides.iter().filter(|side| side.id.account != OUTSTANDING && side.id.control().is_none())
+    {
         let sum = sums.entry(side.id.clone()).or_default();
-        sum.total = sum.total.checked_add(side.change.available()).map_err(|_| overflow(&side.id))?;
+        sum.total =
+            sum.total.checked_add(side.change.available()).map_err(|_| overflow(&side.id))?;
         sum.lowest = sum.lowest.min(sum.total);
     }
     let mut changes = Vec::new();
@@ -220,7 +252,8 @@ fn available_changes(transfers: &[Transfer], registry: &Registry) -> Result<Vec<
     Ok(changes)
 }
 
-/// The links after an edit. A record that is not there yet is taken to be the owner's: another row may bring it.
+/// The links after an edit. A record that is not there yet is taken to be the owner's: another row
+/// may bring it.
 fn links<R: StateReader + ?Sized>(
     derivation: &Derivation<'_>,
     old: &[RecordId],
@@ -231,12 +264,17 @@ fn links<R: StateReader + ?Sized>(
     let owner = edit.owner(author);
     let kept = EarlierLinks::before(edit, old, registry);
     let mut links = Vec::new();
-    for (field, target, name) in edit.content.iter().flat_map(|content| references(rules, content).unwrap_or_default())
+    for (field, target, name) in
+        edit.content.iter().flat_map(|content| references(rules, content).unwrap_or_default())
     {
         let Ok((_, of_target)) = keyed_type(target, registry) else { continue };
         let (key, named_owner) = split_name(&name, of_target, registry);
-        let awaited = RecordId::new(target, of_target, key.into(), named_owner.as_ref().unwrap_or(owner));
-        links.extend(resolve(table, [(field, target, name)], owner, &kept, None, registry)?.unwrap_or(vec![awaited]));
+        let awaited =
+            RecordId::new(target, of_target, key.into(), named_owner.as_ref().unwrap_or(owner));
+        links.extend(
+            resolve(table, [(field, target, name)], owner, &kept, None, registry)?
+                .unwrap_or(vec![awaited]),
+        );
     }
     links.sort_unstable();
     links.dedup();

@@ -19,56 +19,89 @@ use minidlt_core::{
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EditRefused {
     #[error(
-        "records and types with a key, indexes or a tally are possible from version 3 of the rules on, and version {0} \
-         is in force; the members can agree on newer ones (minidlt rules adopt 3)"
+        "records and types with a key, indexes or a tally are possible from version 3 of the rules \
+         on, and version {0} is in force; the members can agree on newer ones (minidlt rules adopt \
+         3)"
     )]
     Rules(RulesVersion),
     #[error(
-        "'documents' in a step is possible from version 4 of the rules on, and version {0} is in force; leave it out, or \
-         have the members agree on newer rules (minidlt rules adopt 4)"
+        "'documents' in a step is possible from version 4 of the rules on, and version {0} is in \
+         force; leave it out, or have the members agree on newer rules (minidlt rules adopt 4)"
     )]
     StepDocuments(RulesVersion),
     #[error(
-        "private types, their readers and changing holders, and batches are possible from version 4 of the rules on, and \
-         version {0} is in force; the members can agree on newer ones (minidlt rules adopt 4)"
+        "private types, their readers and changing holders, and batches are possible from version \
+         4 of the rules on, and version {0} is in force; the members can agree on newer ones \
+         (minidlt rules adopt 4)"
     )]
     PrivateTypes(RulesVersion),
     #[error(
-        "checks and their deadlines need version 4 of the rules, and version {0} is in force; leave them out, or have the \
-         members agree on newer rules (minidlt rules adopt 4)"
+        "checks and their deadlines need version 4 of the rules, and version {0} is in force; \
+         leave them out, or have the members agree on newer rules (minidlt rules adopt 4)"
     )]
     Checks(RulesVersion),
-    #[error("books and moves need version 4 of the rules, and version {0} is in force; run `minidlt rules adopt 4`")]
+    #[error(
+        "books and moves need version 4 of the rules, and version {0} is in force; run `minidlt \
+         rules adopt 4`"
+    )]
     Books(RulesVersion),
-    #[error("records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt submit` does")]
+    #[error(
+        "records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt \
+         submit` does"
+    )]
     HasKey(Name),
-    #[error("records of type '{0}' have no key, so they cannot be amended or cancelled; submit them as plain records")]
+    #[error(
+        "records of type '{0}' have no key, so they cannot be amended or cancelled; submit them as \
+         plain records"
+    )]
     NoKey(Name),
     #[error("{0}; put fewer records into one transaction")]
     TooMany(&'static str),
-    #[error("nobody can sign as the policy of {policy} asks: {why}. Check the organisations that the record names")]
+    #[error(
+        "nobody can sign as the policy of {policy} asks: {why}. Check the organisations that the \
+         record names"
+    )]
     Unmeetable { policy: String, why: String },
     /// `at` is the edit's place in its transaction, `record` its type and, if it has one, its name.
     #[error("record {at} ({record}): {reason}")]
     Edit { at: usize, record: String, reason: Box<EditRefusal> },
 }
 
-/// What is wrong with one edit. The texts of conflicts are in results, which all nodes certify: do not change them.
+/// What is wrong with one edit. The texts of conflicts are in results, which all nodes certify: do
+/// not change them.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EditRefusal {
-    Key { field: String, reason: KeyError },
+    Key {
+        field: String,
+        reason: KeyError,
+    },
     OtherKey(String),
     Repeated,
     OtherOwner(Name),
     Misfit(String),
     Schema(SchemaMismatch),
     Shadowed(String),
-    Stranger { pointer: String, name: String },
+    Stranger {
+        pointer: String,
+        name: String,
+    },
     Nothing,
     Fixed(String),
-    FirstState { field: String, found: String, allowed: String },
-    Step { field: String, from: String, to: String, allowed: String },
-    ReferenceKey { field: String, reason: KeyError },
+    FirstState {
+        field: String,
+        found: String,
+        allowed: String,
+    },
+    Step {
+        field: String,
+        from: String,
+        to: String,
+        allowed: String,
+    },
+    ReferenceKey {
+        field: String,
+        reason: KeyError,
+    },
     Links(usize),
     PrivateType,
 
@@ -76,14 +109,34 @@ pub enum EditRefusal {
     Missing,
     Cancelled,
     Purged,
-    Stale { named: u64, found: u64 },
+    Stale {
+        named: u64,
+        found: u64,
+    },
     OtherContent(u64),
     OtherHolders,
-    NoTarget { field: String, target: String },
-    CancelledTarget { field: String, target: String },
-    AmbiguousTarget { field: String, target: String, names: String },
-    RecentTarget { field: String, target: String, name: String },
-    UnreadableTarget { field: String, target: String },
+    NoTarget {
+        field: String,
+        target: String,
+    },
+    CancelledTarget {
+        field: String,
+        target: String,
+    },
+    AmbiguousTarget {
+        field: String,
+        target: String,
+        names: String,
+    },
+    RecentTarget {
+        field: String,
+        target: String,
+        name: String,
+    },
+    UnreadableTarget {
+        field: String,
+        target: String,
+    },
 
     MoveField(String),
     MoveList(String),
@@ -92,7 +145,11 @@ pub enum EditRefusal {
     Asset(String),
     UnclearAsset(String),
     CircularAsset(String),
-    Decimals { amount: String, book: Name, limit: u32 },
+    Decimals {
+        amount: String,
+        book: Name,
+        limit: u32,
+    },
     Overflow(Name),
     TooManyMoves(usize),
     PrivateMoves,
@@ -104,27 +161,48 @@ pub enum EditRefusal {
     ConsentForm,
     ConsentMissing(Name),
     NotAParty(Name),
-    StaleTerms { named: u64, found: u64 },
-    Shortfall { book: Name, account: Box<str>, asset: Box<str>, available: Box<str>, needed: Box<str> },
+    StaleTerms {
+        named: u64,
+        found: u64,
+    },
+    Shortfall {
+        book: Name,
+        account: Box<str>,
+        asset: Box<str>,
+        available: Box<str>,
+        needed: Box<str>,
+    },
 
-    Earlier { earlier: u64 },
-    Irreversible { earlier: u64, reason: Box<Self> },
-    Namesake { owners: String, reason: Box<Self> },
+    Earlier {
+        earlier: u64,
+    },
+    Irreversible {
+        earlier: u64,
+        reason: Box<Self>,
+    },
+    Namesake {
+        owners: String,
+        reason: Box<Self>,
+    },
     LongHistory,
 }
 
 coded! { EditRefusal:
     Key { field, reason } => "bad-key", "its key '{field}' {reason}";
     OtherKey(key) => "key-changed",
-        "its key would become {key:?}, and a key never changes; cancel the record and make a new one";
+        "its key would become {key:?}, and a key never changes; cancel the record and make a new \
+         one";
     Repeated => "record-repeated", "it stands twice in the transaction";
-    OtherOwner(owner) => "other-owner", "a new record belongs to its author's organisation, and not to {owner}";
+    OtherOwner(owner) => "other-owner",
+        "a new record belongs to its author's organisation, and not to {owner}";
     Misfit(reason) => "unfit-record", "{reason}";
     Schema(reason) => "schema", "{reason}";
     Shadowed(field) => "shadowed-field",
-        "it has both '{field}' and a field named like its first part, so it is not clear which counts; leave one out";
+        "it has both '{field}' and a field named like its first part, so it is not clear which \
+         counts; leave one out";
     Stranger { pointer, name } => "not-an-organisation",
-        "{pointer} is {name:?}, which is no organisation, so nobody could sign for it later; write the exact name";
+        "{pointer} is {name:?}, which is no organisation, so nobody could sign for it later; write \
+         the exact name";
     Nothing => "record-unchanged", "it changes nothing";
     Fixed(field) => "fixed-field", "'{field}' is fixed, and no amendment changes it";
     FirstState { field, found, allowed } => "bad-first-state",
@@ -134,9 +212,11 @@ coded! { EditRefusal:
     ReferenceKey { field, reason } => "bad-reference-key", "a reference in '{field}' {reason}";
     Links(limit) => "too-many-links", "it names more than {limit} records";
     PrivateType => "type-is-private",
-        "its type is private, so it cannot be public; submit it with a current client, at a node of your organisation";
+        "its type is private, so it cannot be public; submit it with a current client, at a node \
+         of your organisation";
     Taken(revision) => "record-exists",
-        "the key is taken, by a record that has revision {revision}; amend that, or use another key";
+        "the key is taken, by a record that has revision {revision}; amend that, or use another \
+         key";
     Missing => "record-missing", "there is no such record";
     Cancelled => "record-cancelled", "it was cancelled, which is for ever; its key stays taken";
     Purged => "record-purged", "its holders have destroyed it; its key stays taken";
@@ -145,66 +225,86 @@ coded! { EditRefusal:
     OtherContent(revision) => "other-content",
         "`before` or `owner` is not that of revision {revision}; read the record and sign anew";
     OtherHolders => "stale-holders", "it has other holders now, and only they can change it";
-    NoTarget { field, target } => "target-missing", "'{field}' names {target}, which does not exist";
-    CancelledTarget { field, target } => "target-cancelled", "'{field}' names {target}, which is cancelled";
+    NoTarget { field, target } => "target-missing",
+        "'{field}' names {target}, which does not exist";
+    CancelledTarget { field, target } => "target-cancelled",
+        "'{field}' names {target}, which is cancelled";
     AmbiguousTarget { field, target, names } => "target-ambiguous",
         "'{field}' names {target}, which several organisations have; write one of {names}";
     RecentTarget { field, target, name } => "target-recent",
-        "'{field}' names {target}, which several organisations have, and {name} is too recent to be sure that the signers \
-         meant it; write the key with its owner, or sign anew in a minute";
+        "'{field}' names {target}, which several organisations have, and {name} is too recent to \
+         be sure that the signers meant it; write the key with its owner, or sign anew in a minute";
     UnreadableTarget { field, target } => "target-not-held",
-        "a check reads {target}, which '{field}' names, and your organisation does not hold it; have a holder submit this";
-    MoveField(pointer) => "move-field-missing", "a move needs {pointer}, which is missing or empty; fill it in";
-    MoveList(pointer) => "bad-move-list", "{pointer} must be a list of objects, each of which makes a move";
+        "a check reads {target}, which '{field}' names, and your organisation does not hold it; \
+         have a holder submit this";
+    MoveField(pointer) => "move-field-missing",
+        "a move needs {pointer}, which is missing or empty; fill it in";
+    MoveList(pointer) => "bad-move-list",
+        "{pointer} must be a list of objects, each of which makes a move";
     Amount(pointer) => "bad-amount",
-        "{pointer} must be an exact amount of zero or more, written as text beyond 15 digits; record a return as a move \
-         in the opposite direction, or from rules version 5 on give the move 'signed: true'";
-    Account(pointer) => "bad-account", "{pointer} is not an account; write ORGANISATION or ORGANISATION/NAME";
-    Asset(pointer) => "bad-asset", "{pointer} is not an asset; write a short text without spaces around it";
+        "{pointer} must be an exact amount of zero or more, written as text beyond 15 digits; \
+         record a return as a move in the opposite direction, or from rules version 5 on give the \
+         move 'signed: true'";
+    Account(pointer) => "bad-account",
+        "{pointer} is not an account; write ORGANISATION or ORGANISATION/NAME";
+    Asset(pointer) => "bad-asset",
+        "{pointer} is not an asset; write a short text without spaces around it";
     UnclearAsset(asset) => "unclear-asset",
         "the asset {asset} needs its owner, to tell which record is meant; write it as KEY@OWNER";
-    CircularAsset(asset) => "circular-asset", "{asset} would be made of itself; name other records as its inputs";
+    CircularAsset(asset) => "circular-asset",
+        "{asset} would be made of itself; name other records as its inputs";
     Decimals { amount, book, limit } => "too-many-decimals",
         "book '{book}' allows {limit} decimals, and {amount} has more; round it";
-    Overflow(book) => "amount-overflow", "an amount would be too large for book '{book}'; use a smaller one";
+    Overflow(book) => "amount-overflow",
+        "an amount would be too large for book '{book}'; use a smaller one";
     TooManyMoves(limit) => "too-many-moves", "it makes more than {limit} moves; split it";
-    PrivateMoves => "private-moves", "its type moves public books, so it cannot be private; leave the holders out";
+    PrivateMoves => "private-moves",
+        "its type moves public books, so it cannot be private; leave the holders out";
     NoKeeper(keeper) => "keeper-no-holder",
         "{keeper} keeps the books that it moves, so it must be a member, and hold every revision";
     MixedKeepers(keeper) => "mixed-keepers",
-        "{keeper} must decide it, so it cannot share a transaction with records that move none of its books; submit \
-         them separately";
+        "{keeper} must decide it, so it cannot share a transaction with records that move none of \
+         its books; submit them separately";
     NotAHolder(account) => "account-not-holder",
-        "it moves the account {account}, whose organisation would not hold it; list that field among the type's holders";
+        "it moves the account {account}, whose organisation would not hold it; list that field \
+         among the type's holders";
     KeeperRefused(keeper) => "refused-by-keeper",
-        "{keeper}, the keeper of its books, refused it: an account has too little, is frozen or would exceed its credit \
-         limit, its value date is closed, its key or asset exists already, or what its checks read has changed; check \
-         your balances, ask the other party to check theirs, and try again";
+        "{keeper}, the keeper of its books, refused it: an account has too little, is frozen or \
+         would exceed its credit limit, its value date is closed, its key or asset exists already, \
+         or what its checks read has changed; check your balances, ask the other party to check \
+         theirs, and try again";
     NotAMember(account) => "account-not-member",
-        "the account {account} belongs to no current member of the network; correct the name, or if that organisation \
-         was removed, cancel its unsettled records";
-    ConsentForm => "bad-consent", "its `consent` does not fit its moves; submit it with a current client";
-    ConsentMissing(party) => "consent-missing", "its `consent` must include {party}; compare it and sign again";
-    NotAParty(author) => "not-a-party", "only a party can create it, and it names no account of {author}";
+        "the account {account} belongs to no current member of the network; correct the name, or \
+         if that organisation was removed, cancel its unsettled records";
+    ConsentForm => "bad-consent",
+        "its `consent` does not fit its moves; submit it with a current client";
+    ConsentMissing(party) => "consent-missing",
+        "its `consent` must include {party}; compare it and sign again";
+    NotAParty(author) => "not-a-party",
+        "only a party can create it, and it names no account of {author}";
     StaleTerms { named, found } => "stale-terms",
-        "it was signed under terms {named} of its type, which now has terms {found}; review the type and sign again";
+        "it was signed under terms {named} of its type, which now has terms {found}; review the \
+         type and sign again";
     Shortfall { book, account, asset, available, needed } => "shortfall",
-        "{account} has {available} of {asset} available in book '{book}', and needs {needed}; lower the amount, or \
-         fund the account first";
+        "{account} has {available} of {asset} available in book '{book}', and needs {needed}; \
+         lower the amount, or fund the account first";
     Earlier { earlier } => "earlier-revision",
-        "it would bring back revision {earlier}, which revision {next} replaced; insist if you mean that",
+        "it would bring back revision {earlier}, which revision {next} replaced; insist if you \
+         mean that",
         next = earlier + 1;
     Irreversible { earlier, reason } => "irreversible",
-        "it is as revision {earlier} was, which cannot come back: {reason}. Leave the row out, or give it the record's \
-         present values";
+        "it is as revision {earlier} was, which cannot come back: {reason}. Leave the row out, or \
+         give it the record's present values";
     Namesake { owners, reason } => "namesake",
-        "{reason}. The row is about your own record; if it means that of {owners}, give it a column _owner";
+        "{reason}. The row is about your own record; if it means that of {owners}, give it a \
+         column _owner";
     LongHistory => "long-history",
-        "its record has too many revisions to tell whether it would bring one back; load an export, or insist";
+        "its record has too many revisions to tell whether it would bring one back; load an \
+         export, or insist";
 }
 
-/// What is wrong with the version of a record. Programs match all variants of [`EditRefusal`], so it reaches them as a
-/// failed check with its own code.
+/// What is wrong with the version of a record. Programs match all variants of [`EditRefusal`], so
+/// it reaches them as a failed check with its own code.
 pub(crate) enum VersionRefusal {
     OtherVersion(u64),
     HolderAbsent,
@@ -217,24 +317,27 @@ pub(crate) enum VersionRefusal {
 
 coded! { VersionRefusal:
     OtherVersion(version) => "other-version",
-        "it has version {version} of its type, and this edit is for another; compare it with a current client, and sign again";
+        "it has version {version} of its type, and this edit is for another; compare it with a \
+         current client, and sign again";
     HolderAbsent => "holder-absent",
-        "it needs a peer of each holder, because it is new, changes its version or an absent holder's consent, or its \
-         record is from before rules version 5; compare it, and sign again";
+        "it needs a peer of each holder, because it is new, changes its version or an absent \
+         holder's consent, or its record is from before rules version 5; compare it, and sign \
+         again";
     NeedsUpgrade { version, current } => "needs-upgrade",
-        "it has version {version} of its type, and a higher or redirected amount needs version {current}; upgrade it \
-         (minidlt record upgrade), or make a new record";
+        "it has version {version} of its type, and a higher or redirected amount needs version \
+         {current}; upgrade it (minidlt record upgrade), or make a new record";
     Inactive(standing) => "type-inactive",
-        "its type is {standing}: open records can take their steps or be cancelled, but none can be created, upgraded \
-         or made to move more";
+        "its type is {standing}: open records can take their steps or be cancelled, but none can \
+         be created, upgraded or made to move more";
     UnknownState { field, found } => "state-dropped",
-        "it has {found} in '{field}', which is no state in the current version of its type; finish it under its own version";
+        "it has {found} in '{field}', which is no state in the current version of its type; finish \
+         it under its own version";
     NewerTarget { field, target, pinned } => "target-upgraded",
-        "'{field}' names {target}, whose version is newer than the agreed version {pinned}; upgrade this record, too \
-         (minidlt record upgrade)";
+        "'{field}' names {target}, whose version is newer than the agreed version {pinned}; \
+         upgrade this record, too (minidlt record upgrade)";
     OtherTarget { field, target, pinned } => "target-version",
-        "'{field}' names {target}, which has not always had the agreed version {pinned} of its type; name a record that \
-         was created under that version";
+        "'{field}' names {target}, which has not always had the agreed version {pinned} of its \
+         type; name a record that was created under that version";
 }
 
 impl From<VersionRefusal> for EditRefusal {
@@ -243,36 +346,66 @@ impl From<VersionRefusal> for EditRefusal {
     }
 }
 
-/// What an authority, a value date or a condition forbids. It reaches programs as a [`VersionRefusal`] does.
+/// What an authority, a value date or a condition forbids. It reaches programs as a
+/// [`VersionRefusal`] does.
 pub(crate) enum BookRefusal {
-    Frozen { book: Name, account: String },
-    OverLimit { book: Name, account: String, asset: String, available: Decimal, needed: Decimal, limit: Decimal },
-    ForcedShortfall { book: Name, account: String, asset: String, available: Decimal, needed: Decimal },
+    Frozen {
+        book: Name,
+        account: String,
+    },
+    OverLimit {
+        book: Name,
+        account: String,
+        asset: String,
+        available: Decimal,
+        needed: Decimal,
+        limit: Decimal,
+    },
+    ForcedShortfall {
+        book: Name,
+        account: String,
+        asset: String,
+        available: Decimal,
+        needed: Decimal,
+    },
     ControlWithPayment,
     Date(String),
-    ClosedDate { book: Name, date: Day, through: Day },
+    ClosedDate {
+        book: Name,
+        date: Day,
+        through: Day,
+    },
     FutureDate(Day),
-    Condition { when: String, cause: String },
+    Condition {
+        when: String,
+        cause: String,
+    },
 }
 
 coded! { BookRefusal:
     Frozen { book, account } => "account-frozen",
-        "the account {account} is frozen in book '{book}', so it cannot pay; ask the book's authority";
+        "the account {account} is frozen in book '{book}', so it cannot pay; ask the book's \
+         authority";
     OverLimit { book, account, asset, available, needed, limit } => "limit-exceeded",
-        "{account} would exceed its credit limit of {limit} in book '{book}': it has {available} of {asset} available, \
-         and needs {needed}; lower the amount, fund the account, or ask the book's authority for a higher limit";
+        "{account} would exceed its credit limit of {limit} in book '{book}': it has {available} \
+         of {asset} available, and needs {needed}; lower the amount, fund the account, or ask the \
+         book's authority for a higher limit";
     ForcedShortfall { book, account, asset, available, needed } => "forced-shortfall",
-        "a forced move takes neither credit nor reserved amounts, and without them {account} has {available} of {asset} \
-         in book '{book}', and needs {needed}; take no more than it has, or first cancel any records that reserve it";
+        "a forced move takes neither credit nor reserved amounts, and without them {account} has \
+         {available} of {asset} in book '{book}', and needs {needed}; take no more than it has, or \
+         first cancel any records that reserve it";
     ControlWithPayment => "control-with-payment",
-        "a record with a limit or a freeze cannot also move an amount; make two records, with 'when' or another type";
-    Date(pointer) => "bad-value-date", "{pointer} must be a date from 1970 on, without a time, such as 2026-11-30";
+        "a record with a limit or a freeze cannot also move an amount; make two records, with \
+         'when' or another type";
+    Date(pointer) => "bad-value-date",
+        "{pointer} must be a date from 1970 on, without a time, such as 2026-11-30";
     ClosedDate { book, date, through } => "date-closed",
-        "it would change the balances of {date}, and book '{book}' is closed through {through}; make a new record with a \
-         later date";
+        "it would change the balances of {date}, and book '{book}' is closed through {through}; \
+         make a new record with a later date";
     FutureDate(date) => "date-in-future",
         "its value date {date} is after tomorrow in UTC; correct the date, or post it later";
-    Condition { when, cause } => "condition-undecided", "a move depends on `{when}`, which cannot be decided: {cause}";
+    Condition { when, cause } => "condition-undecided",
+        "a move depends on `{when}`, which cannot be decided: {cause}";
 }
 
 impl From<BookRefusal> for EditRefusal {
@@ -288,9 +421,11 @@ fn kind_of_check(error: &ErrorDetail) -> &'static str {
         "type-inactive" => "record-type-suspended",
         "state-dropped" => "bad-step",
         "account-frozen" | "limit-exceeded" | "forced-shortfall" => "shortfall",
-        "control-with-payment" | "bad-value-date" | "date-closed" | "date-in-future" | "condition-undecided" => {
-            "bad-move"
-        }
+        "control-with-payment"
+        | "bad-value-date"
+        | "date-closed"
+        | "date-in-future"
+        | "condition-undecided" => "bad-move",
         "target-upgraded" | "target-version" | "target-cancelled" => "bad-reference",
         _ => "record-does-not-fit",
     }
@@ -299,20 +434,30 @@ fn kind_of_check(error: &ErrorDetail) -> &'static str {
 impl EditRefused {
     /// This error as data. Never empty.
     pub fn details(&self) -> Vec<ErrorDetail> {
-        let Self::Edit { at, record, reason } = self else { return vec![ErrorDetail::new(self.kind(), self)] };
-        reason.details().into_iter().map(|error| error.with("index", at).with("record", record)).collect()
+        let Self::Edit { at, record, reason } = self else {
+            return vec![ErrorDetail::new(self.kind(), self)];
+        };
+        reason
+            .details()
+            .into_iter()
+            .map(|error| error.with("index", at).with("record", record))
+            .collect()
     }
 
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Rules(_) | Self::StepDocuments(_) | Self::PrivateTypes(_) | Self::Checks(_) | Self::Books(_) => {
-                "rules-too-old"
-            }
+            Self::Rules(_)
+            | Self::StepDocuments(_)
+            | Self::PrivateTypes(_)
+            | Self::Checks(_)
+            | Self::Books(_) => "rules-too-old",
             Self::HasKey(_) | Self::NoKey(_) => "wrong-operation",
             Self::TooMany(_) => "oversized-transaction",
             Self::Unmeetable { .. } => "unknown-organisation",
-            Self::Edit { at: 1.., reason, .. } if reason.is_out_of_fuel() => "oversized-transaction",
+            Self::Edit { at: 1.., reason, .. } if reason.is_out_of_fuel() => {
+                "oversized-transaction"
+            }
             Self::Edit { reason, .. } => reason.kind(),
         }
     }
@@ -355,9 +500,10 @@ impl EditRefusal {
             Self::Taken(_) => "record-exists",
             Self::Missing => "not-there",
             Self::Cancelled | Self::Purged => "record-cancelled",
-            Self::Stale { .. } | Self::StaleTerms { .. } | Self::OtherContent(_) | Self::OtherHolders => {
-                "stale-revision"
-            }
+            Self::Stale { .. }
+            | Self::StaleTerms { .. }
+            | Self::OtherContent(_)
+            | Self::OtherHolders => "stale-revision",
             Self::Earlier { .. } | Self::LongHistory => "earlier-revision",
             Self::Irreversible { reason, .. } | Self::Namesake { reason, .. } => reason.kind(),
             Self::ReferenceKey { .. }
@@ -370,9 +516,14 @@ impl EditRefusal {
         }
     }
 
-    /// Whether the fuel of checks ran out. Earlier rows may have used it, so clients then send fewer at once.
+    /// Whether the fuel of checks ran out. Earlier rows may have used it, so clients then send
+    /// fewer at once.
     pub(crate) fn is_out_of_fuel(&self) -> bool {
-        matches!(self, Self::Schema(SchemaMismatch::Check(error)) if error.code == FailureKind::Cost.code())
+        matches!(
+            self,
+            Self::Schema(SchemaMismatch::Check(error))
+                if error.code == FailureKind::Cost.code()
+        )
     }
 
     /// Adds that the row of a sheet may mean the record of one of these organisations.

@@ -46,7 +46,8 @@ pub struct Revision {
     /// The records that its references name, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<RecordId>,
-    /// Those that it and earlier revisions have added, the oldest first: the last 64. Their transactions name all.
+    /// Those that it and earlier revisions have added, the oldest first: the last 64. Their
+    /// transactions name all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub documents: Vec<Document>,
     pub author: Identity,
@@ -54,7 +55,8 @@ pub struct Revision {
     pub height: Height,
     /// The time of its block.
     pub created: Timestamp,
-    /// The SHA-256 of the encoded revision before it. So the current one vouches for the whole history.
+    /// The SHA-256 of the encoded revision before it. So the current one vouches for the whole
+    /// history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<Hash>,
     /// Only in a type with moves.
@@ -70,7 +72,8 @@ pub struct Document {
     /// Its size.
     pub bytes: u64,
     pub sha256: Hash,
-    /// The transaction that added it, by which it is fetched. For a private record, that revision's `private_id`.
+    /// The transaction that added it, by which it is fetched. For a private record, that revision's
+    /// `private_id`.
     pub transaction: Hash,
 }
 
@@ -93,6 +96,14 @@ impl Revision {
     /// The edit that replaces it by this content, or cancels the record.
     pub fn edit(&self, record_type: Name, content: Option<Content>) -> Edit {
         let (owner, before) = (Some(self.owner.clone()), Some(self.content.clone()));
-        Edit { record_type, owner, replaces: Some(self.revision), before, content, documents: vec![], consent: None }
+        Edit {
+            record_type,
+            owner,
+            replaces: Some(self.revision),
+            before,
+            content,
+            documents: vec![],
+            consent: None,
+        }
     }
 }

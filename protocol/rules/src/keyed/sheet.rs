@@ -34,8 +34,8 @@ pub struct Sheet<'a, T> {
     pub formats: Formats,
     /// The organisation of whoever loads it.
     pub author: &'a Name,
-    /// Its columns. Of the fields that a row lacks, its record keeps those that are not among these, and empty texts.
-    /// `None`: rows are whole.
+    /// Its columns. Of the fields that a row lacks, its record keeps those that are not among
+    /// these, and empty texts. `None`: rows are whole.
     pub fields: Option<BTreeSet<String>>,
     /// Whether a row may bring an earlier revision back.
     pub insist: bool,
@@ -67,8 +67,9 @@ pub enum Verdict {
     Refused(EditRefusal),
 }
 
-/// `match`: the row has the record's terms, and takes the match step. `break`: it has other terms, and takes the step if
-/// the other parties sign. `unmatched`: the record waits for another party's row.
+/// `match`: the row has the record's terms, and takes the match step. `break`: it has other terms,
+/// and takes the step if the other parties sign. `unmatched`: the record waits for another party's
+/// row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
@@ -87,7 +88,8 @@ pub struct Comparison {
     /// The fields that a changed row only spells differently. They keep the record's spelling.
     pub kept: Vec<String>,
     pub verdict: Verdict,
-    /// The records of its own type that it names, and that are not there. Other rows must bring them.
+    /// The records of its own type that it names, and that are not there. Other rows must bring
+    /// them.
     pub awaits: Vec<RecordId>,
     /// Like `awaits`, but other organisations have these keys, so no row need bring them.
     pub follows: Vec<RecordId>,
@@ -95,7 +97,8 @@ pub struct Comparison {
     pub read: usize,
     /// Until when its checks hold.
     pub deadline: Timestamp,
-    /// Who would then have agreed to its terms. [`Sheet::preview`] sets this, if its type has moves.
+    /// Who would then have agreed to its terms. [`Sheet::preview`] sets this, if its type has
+    /// moves.
     pub consent: Option<RecordConsent>,
 }
 
@@ -166,16 +169,24 @@ impl<T> Sheet<'_, T> {
         self.with_versions(current.edit(self.record_type.0.clone(), content), Some(current))
     }
 
-    /// An edit of the `current` revision, with the versions that judge it. Its consent has no parties yet.
+    /// An edit of the `current` revision, with the versions that judge it. Its consent has no
+    /// parties yet.
     fn with_versions(&self, mut edit: Edit, current: Option<&Revision>) -> Edit {
         let (_, RecordType { terms, .. }, rules) = self.record_type;
-        let after = (*terms > 0 || !rules.moves.is_empty()).then(|| RecordConsent { terms: *terms, parties: vec![] });
-        edit.state_consent(current.and_then(|current| current.consent.as_deref()), after, self.registry);
+        let after = (*terms > 0 || !rules.moves.is_empty())
+            .then(|| RecordConsent { terms: *terms, parties: vec![] });
+        edit.state_consent(
+            current.and_then(|current| current.consent.as_deref()),
+            after,
+            self.registry,
+        );
         edit
     }
 
     pub(super) fn upgrades(&self, current: &Revision) -> bool {
         let (name, RecordType { terms, .. }, _) = self.record_type;
-        self.registry.type_of(name, current.consent.as_deref()).is_some_and(|own| own.terms != *terms)
+        self.registry
+            .type_of(name, current.consent.as_deref())
+            .is_some_and(|own| own.terms != *terms)
     }
 }

@@ -19,7 +19,8 @@ pub trait Revisions {
 
     /// `None` if there is no such record.
     fn current(&self, id: &RecordId) -> Result<Option<Revision>, Self::Error>;
-    /// A revision that a later one has replaced. `None` if it is private, and was not for this organisation.
+    /// A revision that a later one has replaced. `None` if it is private, and was not for this
+    /// organisation.
     fn earlier(&self, id: &RecordId, revision: u64) -> Result<Option<Revision>, Self::Error>;
     /// Whether private records are among them.
     fn has_private(&self) -> bool {
@@ -27,7 +28,8 @@ pub trait Revisions {
     }
     /// The other organisations that have a record with the key of this one, which need not exist.
     fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, Self::Error>;
-    /// Checks that an edit may name these records. `of` has the owner of its record, and the links so far.
+    /// Checks that an edit may name these records. `of` has the owner of its record, and the links
+    /// so far.
     fn check_references(
         &self,
         named: Vec<Reference<'_>>,

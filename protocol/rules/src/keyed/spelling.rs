@@ -1,4 +1,5 @@
-//! Keys that no record of a type can have. That `2026/01` is absent would be taken for a word about `2026/1`.
+//! Keys that no record of a type can have. That `2026/01` is absent would be taken for a word about
+//! `2026/1`.
 
 use std::{collections::BTreeSet, ptr};
 
@@ -13,7 +14,8 @@ use minidlt_core::content::Content;
 #[error("no record of this type can have a key that is written so; write {0}")]
 pub struct Misspelling(String);
 
-/// Checks that a key is written as that of a record would be. Of the schema, only what always applies is looked at.
+/// Checks that a key is written as that of a record would be. Of the schema, only what always
+/// applies is looked at.
 pub fn check_spelling(key: &str, rules: &KeyRules, schema: &Content) -> Result<(), Misspelling> {
     let (schema, is_joined) = (schema.to_json().unwrap_or_default(), rules.key.len() > 1);
     let parts: Vec<&str> = if is_joined { key.split('/').collect() } else { vec![key] };
@@ -22,12 +24,17 @@ pub fn check_spelling(key: &str, rules: &KeyRules, schema: &Content) -> Result<(
         check_key(&text).is_ok() && escaped(&text) == **part
     };
     if is_joined && !(parts.len() == rules.key.len() && parts.iter().all(is_part)) {
-        return Err(Misspelling(format!("{}, with %2F for a / and %25 for a % within a field", rules.key.join("/"))));
+        return Err(Misspelling(format!(
+            "{}, with %2F for a / and %25 for a % within a field",
+            rules.key.join("/")
+        )));
     }
     for (field, part) in rules.key.iter().zip(parts) {
         let schemas = of_field(&schema, field);
         if !schemas.iter().all(|schema| takes_text(schema)) && !is_number(part) {
-            return Err(Misspelling(format!("'{field}' as a whole number, without zeros before it")));
+            return Err(Misspelling(format!(
+                "'{field}' as a whole number, without zeros before it"
+            )));
         }
         if schemas.iter().any(|schema| schema["format"] == "date") && !is_date(part) {
             return Err(Misspelling(format!("'{field}' as a date such as 2026-01-31")));
@@ -54,7 +61,10 @@ fn is_date(text: &str) -> bool {
 /// The schemas that a field must fit.
 fn of_field<'a>(root: &'a Value, field: &str) -> Vec<&'a Value> {
     let member = |object: Vec<&'a Value>, name: &str| {
-        with_parts(root, object.into_iter().filter_map(|schema| schema["properties"].get(name)).collect())
+        with_parts(
+            root,
+            object.into_iter().filter_map(|schema| schema["properties"].get(name)).collect(),
+        )
     };
     let record = with_parts(root, vec![root]);
     let whole = member(record.clone(), field);
@@ -84,17 +94,29 @@ mod tests {
     fn key_is_written_as_its_fields_are() {
         let schema = Content::from_json(&json!({
             "allOf": [{"$ref": "#"}, {"properties": {"n": {"$ref": "#/$defs/n"}}}],
-            "properties": {"on": {"properties": {"day": {"format": "date"}}}, "any": {"type": ["integer", "string"]}},
+            "properties": {
+                "on": {"properties": {"day": {"format": "date"}}},
+                "any": {"type": ["integer", "string"]},
+            },
             "$defs": {"n": {"type": "integer"}},
         }));
         for (fields, good, bad) in [
             (["n"].as_slice(), ["-1", "0"], ["01", "+1", "1.0", "-0"]),
             (&["any", "n"], ["01/1", "a%2Fb%252F/1"], ["2026/01", "2026", "a%2fb/1", "a /1"]),
-            (&["on.day", "any"], ["2026-01-31/1", "2026-02-01/a"], ["31.01.2026/1", "2026-1-31/1", "/1", "1/2/3"]),
+            (
+                &["on.day", "any"],
+                ["2026-01-31/1", "2026-02-01/a"],
+                ["31.01.2026/1", "2026-1-31/1", "/1", "1/2/3"],
+            ),
         ] {
-            let rules = KeyRules { key: fields.iter().map(ToString::to_string).collect(), ..KeyRules::default() };
-            good.iter().for_each(|key| assert_eq!(check_spelling(key, &rules, &schema), Ok(()), "{key}"));
-            bad.iter().for_each(|key| assert!(check_spelling(key, &rules, &schema).is_err(), "{key}"));
+            let rules = KeyRules {
+                key: fields.iter().map(ToString::to_string).collect(),
+                ..KeyRules::default()
+            };
+            good.iter()
+                .for_each(|key| assert_eq!(check_spelling(key, &rules, &schema), Ok(()), "{key}"));
+            bad.iter()
+                .for_each(|key| assert!(check_spelling(key, &rules, &schema).is_err(), "{key}"));
         }
     }
 }

@@ -35,7 +35,8 @@ pub struct Origin<'a> {
     pub registry: &'a Registry,
 }
 
-/// Makes the checks that need no content. So an edit has a large revision read only if it is about as large itself.
+/// Makes the checks that need no content. So an edit has a large revision read only if it is about
+/// as large itself.
 pub(super) fn check_standing(edit: &Edit, current: Option<&Entry>) -> Result<(), EditRefusal> {
     match (current, edit.replaces.zip(edit.before.as_ref())) {
         (None, None) => Ok(()),
@@ -55,11 +56,14 @@ pub(super) fn check_standing(edit: &Edit, current: Option<&Entry>) -> Result<(),
 }
 
 fn hides_moves(rules: &KeyRules, id: &RecordId, before: &Content, current: &Content) -> bool {
-    rules.has_conditions() && before != current && Moves::of(rules, id, before) != Moves::of(rules, id, current)
+    rules.has_conditions()
+        && before != current
+        && Moves::of(rules, id, before) != Moves::of(rules, id, current)
 }
 
 impl Origin<'_> {
-    /// Checks that a revision is what the edit says of it, since its signatures were judged by that.
+    /// Checks that a revision is what the edit says of it, since its signatures were judged by
+    /// that.
     pub(super) fn check_replaced(
         &self,
         id: &RecordId,
@@ -82,7 +86,8 @@ impl Origin<'_> {
         if is_as_stated { Ok(()) } else { Err(EditRefusal::OtherContent(current.revision)) }
     }
 
-    /// `7.0` equals `7`, but is no key. With it in `before`, all references would count as new, and be resolved again.
+    /// `7.0` equals `7`, but is no key. With it in `before`, all references would count as new, and
+    /// be resolved again.
     fn hides_links(&self, rules: &KeyRules, before: &Content, current: &Content) -> bool {
         self.registry.rules >= RulesVersion::FOURTH
             && before != current

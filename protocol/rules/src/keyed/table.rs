@@ -1,7 +1,7 @@
 //! Reads records from the state, as they are or as they were.
 //!
-//! A store has only the current revision under a record's key, and each replaced one under its number. An earlier
-//! moment is found among these, so it needs no earlier version of the tree.
+//! A store has only the current revision under a record's key, and each replaced one under its
+//! number. An earlier moment is found among these, so it needs no earlier version of the tree.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,10 @@ pub enum Lookup<T = Revision> {
 
 impl<T> Lookup<T> {
     /// Reads more of what was found.
-    pub fn try_map<U, E>(self, read: impl FnOnce(&RecordId, T) -> Result<U, E>) -> Result<Lookup<U>, E> {
+    pub fn try_map<U, E>(
+        self,
+        read: impl FnOnce(&RecordId, T) -> Result<U, E>,
+    ) -> Result<Lookup<U>, E> {
         Ok(match self {
             Self::Found(id, found) => {
                 let found = read(&id, *found)?;
@@ -74,7 +77,8 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         let key = id.state_key();
         match self.written(&key) {
             Some(bytes) => decode(id, bytes).map(Some),
-            None => state::value(self.reader, u64::MAX, &key)?.map_or(Ok(None), |bytes| self.back_from(id, &bytes)),
+            None => state::value(self.reader, u64::MAX, &key)?
+                .map_or(Ok(None), |bytes| self.back_from(id, &bytes)),
         }
     }
 
@@ -94,7 +98,9 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         let key = id.revision_key(revision);
         let found = match self.written(&key) {
             Some(bytes) => Some(decode(id, bytes)?),
-            None => state::value(self.reader, u64::MAX, &key)?.map(|bytes| decode(id, &bytes)).transpose()?,
+            None => state::value(self.reader, u64::MAX, &key)?
+                .map(|bytes| decode(id, &bytes))
+                .transpose()?,
         };
         match found {
             Some(Entry::Whole(found)) => Ok(found),
@@ -121,8 +127,8 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         Ok(found)
     }
 
-    /// The first records that were ever made whose keys in the state are in `from..to`: at most `limit`, each with its
-    /// current revision, or `None` if it was made later.
+    /// The first records that were ever made whose keys in the state are in `from..to`: at most
+    /// `limit`, each with its current revision, or `None` if it was made later.
     pub fn between(
         &self,
         from: &[u8],
@@ -136,18 +142,25 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         self.rows(from, to, limit)?.into_iter().map(whole).collect()
     }
 
-    fn rows(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(RecordId, Option<Entry>)>, StateError> {
+    fn rows(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<(RecordId, Option<Entry>)>, StateError> {
         let rows = state::range(self.reader, u64::MAX, from, to, limit)?;
         let row = |(key, bytes): (Vec<u8>, Option<Vec<u8>>)| {
-            let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
+            let id = RecordId::of_state_key(&key)
+                .ok_or_else(|| StateError("a record has no proper key".into()))?;
             let revision = bytes.map_or(Ok(None), |bytes| self.back_from(&id, &bytes))?;
             Ok((id, revision))
         };
         rows.into_iter().map(row).collect()
     }
 
-    /// Finds a record by its name. `KEY@OWNER` is that organisation's record. A key alone is the record of `own` if that
-    /// has one, or else that of the only organisation that has one; cancelled ones count only if all are.
+    /// Finds a record by its name. `KEY@OWNER` is that organisation's record. A key alone is the
+    /// record of `own` if that has one, or else that of the only organisation that has one;
+    /// cancelled ones count only if all are.
     pub fn find(
         &self,
         of_type: (&Name, &KeyRules),
@@ -180,16 +193,24 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         Ok(match all.pop_first() {
             None => Lookup::Missing,
             Some((id, only)) if all.is_empty() => Lookup::Found(id, only.into()),
-            Some((id, _)) => Lookup::Ambiguous([id].into_iter().chain(all.into_keys()).take(OWNERS_NAMED).collect()),
+            Some((id, _)) => Lookup::Ambiguous(
+                [id].into_iter().chain(all.into_keys()).take(OWNERS_NAMED).collect(),
+            ),
         })
     }
 
     /// The records of all organisations with the key of `bare`. Each organisation has at most one.
     pub fn namesakes(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Revision>, StateError> {
-        self.entries_of(bare)?.into_iter().map(|(id, entry)| Ok((id.clone(), self.whole(&id, entry)?))).collect()
+        self.entries_of(bare)?
+            .into_iter()
+            .map(|(id, entry)| Ok((id.clone(), self.whole(&id, entry)?)))
+            .collect()
     }
 
-    pub(super) fn entries_of(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Entry>, StateError> {
+    pub(super) fn entries_of(
+        &self,
+        bare: &RecordId,
+    ) -> Result<BTreeMap<RecordId, Entry>, StateError> {
         let (prefix, mut all, mut after) = (bare.state_key(), BTreeMap::new(), None);
         loop {
             let (from, to) = bounds(&prefix, after.as_ref());
@@ -220,8 +241,13 @@ fn bounds(prefix: &[u8], after: Option<&RecordId>) -> (Vec<u8>, Vec<u8>) {
     )
 }
 
-/// Divides a name into key and owner. A key may have an `@` of its own, so only an organisation's name counts as owner.
-pub fn split_name<'a>(name: &'a str, rules: &KeyRules, registry: &Registry) -> (&'a str, Option<Name>) {
+/// Divides a name into key and owner. A key may have an `@` of its own, so only an organisation's
+/// name counts as owner.
+pub fn split_name<'a>(
+    name: &'a str,
+    rules: &KeyRules,
+    registry: &Registry,
+) -> (&'a str, Option<Name>) {
     let parts = name.rsplit_once('@').filter(|_| !rules.common);
     let parts = parts.and_then(|(key, owner)| Some((key, owner.parse::<Name>().ok()?)));
     let parts = parts.filter(|(_, owner)| registry.organisations.contains_key(owner));
@@ -229,5 +255,6 @@ pub fn split_name<'a>(name: &'a str, rules: &KeyRules, registry: &Registry) -> (
 }
 
 fn decode(id: &RecordId, bytes: &[u8]) -> Result<Entry, StateError> {
-    Entry::decode(bytes).map_err(|error| StateError(format!("a record of type {}: {error}", id.record_type)))
+    Entry::decode(bytes)
+        .map_err(|error| StateError(format!("a record of type {}: {error}", id.record_type)))
 }

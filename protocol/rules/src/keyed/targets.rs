@@ -33,7 +33,9 @@ const READ_BYTES_PER_LOOK: usize = 8;
 
 /// About how many bytes are read for a revision.
 pub(crate) fn stored_size(revision: &Revision) -> usize {
-    REVISION_BYTES + revision.content.as_bytes().len() + (revision.links.len() + revision.documents.len()) * LINK_BYTES
+    REVISION_BYTES
+        + revision.content.as_bytes().len()
+        + (revision.links.len() + revision.documents.len()) * LINK_BYTES
 }
 
 pub(crate) fn pay_for_reading(bytes: usize, fuel: &mut u64) {
@@ -60,8 +62,8 @@ impl Target {
     ) -> Result<Option<Self>, StateError> {
         let Some(current) = table.get(id)? else { return Ok(None) };
         let terms = terms_of(current.consent.as_deref());
-        let may_be_upgraded =
-            current.revision > 1 && registry.type_versions(&id.record_type).any(|first| first < terms);
+        let may_be_upgraded = current.revision > 1
+            && registry.type_versions(&id.record_type).any(|first| first < terms);
         let first = may_be_upgraded.then(|| table.replaced(id, 1)).transpose()?;
         Ok(Some(Self {
             id: id.clone(),
@@ -74,7 +76,12 @@ impl Target {
     }
 
     /// Why it satisfies no check of `reader`, whatever its content is.
-    fn objection(&self, field: &str, reader: TypeVersion<'_>, registry: &Registry) -> Option<ErrorDetail> {
+    fn objection(
+        &self,
+        field: &str,
+        reader: TypeVersion<'_>,
+        registry: &Registry,
+    ) -> Option<ErrorDetail> {
         let name = &self.id.record_type;
         let pinned = registry.pinned_version(reader.name, reader.number(), name)?;
         let first = registry.type_versions(name).find(|number| *number >= self.first_terms)?;
@@ -82,10 +89,19 @@ impl Target {
         if self.is_cancelled {
             Some(EditRefusal::CancelledTarget { field: field.into(), target: target() }.detail())
         } else if self.terms > pinned {
-            Some(VersionRefusal::NewerTarget { field: field.into(), target: target(), pinned }.detail())
-        } else if first < pinned && reader.record_type.is_set_by_step(field) && registry.is_versioned(reader.name) {
+            Some(
+                VersionRefusal::NewerTarget { field: field.into(), target: target(), pinned }
+                    .detail(),
+            )
+        } else if first < pinned
+            && reader.record_type.is_set_by_step(field)
+            && registry.is_versioned(reader.name)
+        {
             // The parties have not seen this link, and an older version may have been more lenient.
-            Some(VersionRefusal::OtherTarget { field: field.into(), target: target(), pinned }.detail())
+            Some(
+                VersionRefusal::OtherTarget { field: field.into(), target: target(), pinned }
+                    .detail(),
+            )
         } else {
             None
         }
@@ -111,7 +127,8 @@ impl Targets {
         fuel: &mut u64,
         find: impl Fn(usize) -> Result<Option<Target>, E>,
     ) -> Result<Self, E> {
-        let versions = EditVersions::of(edit, registry).ok().filter(|_| registry.rules >= VERSIONS_SINCE);
+        let versions =
+            EditVersions::of(edit, registry).ok().filter(|_| registry.rules >= VERSIONS_SINCE);
         let mut all = Self::default();
         for (at, (field, record_type, name)) in named.iter().enumerate() {
             if *fuel > 0
@@ -120,9 +137,11 @@ impl Targets {
             {
                 pay_for_reading(target.bytes, fuel);
                 let key = ((*field).clone(), name.clone());
-                let objection = versions.and_then(|versions| target.objection(field, versions.after, registry));
+                let objection =
+                    versions.and_then(|versions| target.objection(field, versions.after, registry));
                 // Otherwise whoever cancels or upgrades the target would keep the amount reserved.
-                if objection.is_some() && versions.is_some_and(|versions| cancels_unposted(edit, versions.after.rules))
+                if objection.is_some()
+                    && versions.is_some_and(|versions| cancels_unposted(edit, versions.after.rules))
                 {
                     all.skipped.insert(key);
                     continue;
@@ -146,7 +165,10 @@ impl Targets {
         let kept = EarlierLinks::before(edit, links, registry);
         Self::read(edit, named, registry, fuel, |at| {
             let links = resolve(table, [named[at].clone()], owner, &kept, None, registry)?;
-            links.unwrap_or_default().pop().map_or(Ok(None), |id| Target::public(table, &id, registry))
+            links
+                .unwrap_or_default()
+                .pop()
+                .map_or(Ok(None), |id| Target::public(table, &id, registry))
         })
     }
 
@@ -168,13 +190,22 @@ impl Targets {
     pub(crate) fn require(&self, named: &[Reference<'_>]) -> Result<(), EditRefusal> {
         let missing = named.iter().find(|reference| !self.has(reference));
         let Some((field, record_type, name)) = missing else { return Ok(()) };
-        Err(EditRefusal::UnreadableTarget { field: (*field).clone(), target: format!("{record_type} {name}") })
+        Err(EditRefusal::UnreadableTarget {
+            field: (*field).clone(),
+            target: format!("{record_type} {name}"),
+        })
     }
 
-    /// The records that a field names, each once so that none is summed twice. `None` if one was not found.
+    /// The records that a field names, each once so that none is summed twice. `None` if one was
+    /// not found.
     pub(super) fn of_field(&self, content: Json<'_>, field: &str) -> Option<Vec<Record<'_>>> {
         let (mut seen, mut records) = (BTreeSet::new(), Vec::new());
-        for name in content.at(field).into_iter().flat_map(Json::flattened).filter_map(|value| text_of(value).ok()) {
+        for name in content
+            .at(field)
+            .into_iter()
+            .flat_map(Json::flattened)
+            .filter_map(|value| text_of(value).ok())
+        {
             let (id, content, schema) = self.found.get(&(field.to_owned(), name))?;
             if seen.insert(id) {
                 records.push(Record { content: content.in_place().ok()?, shape: schema.shape() });
@@ -189,11 +220,17 @@ pub(crate) fn cancels_unposted(edit: &Edit, rules: &KeyRules) -> bool {
     last.is_some_and(|last| Moves::phase_of(rules, last).is_ok_and(|phase| phase != Phase::Posted))
 }
 
-/// The value of `refs.FIELD`: a list if the field is one, or lies in one. `None` if it is empty otherwise.
-pub(super) fn referenced<'a>(content: Json<'_>, field: &str, mut records: Vec<Record<'a>>) -> Option<Referenced<'a>> {
+/// The value of `refs.FIELD`: a list if the field is one, or lies in one. `None` if it is empty
+/// otherwise.
+pub(super) fn referenced<'a>(
+    content: Json<'_>,
+    field: &str,
+    mut records: Vec<Record<'a>>,
+) -> Option<Referenced<'a>> {
     let mut steps = field.split('.');
-    let last =
-        content.member(field).or_else(|| successors(Some(content), |value| value.member(steps.next()?)).last())?;
+    let last = content
+        .member(field)
+        .or_else(|| successors(Some(content), |value| value.member(steps.next()?)).last())?;
     let is_list = last.scalar().is_none() && matches!(last.members(), Ok(None));
     if is_list { Some(Referenced::Many(records)) } else { records.pop().map(Referenced::One) }
 }

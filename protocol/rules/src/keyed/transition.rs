@@ -31,7 +31,8 @@ pub fn step_of<'a>(rules: &'a KeyRules, edit: &Edit) -> Option<&'a Step> {
 
 /// Whether a step changes nothing that parties consent to.
 pub fn keeps_terms(rules: &KeyRules, step: &Step, edit: &Edit) -> bool {
-    let Difference { changed, .. } = Difference::between(edit.before.as_ref(), edit.content.as_ref());
+    let Difference { changed, .. } =
+        Difference::between(edit.before.as_ref(), edit.content.as_ref());
     !changed.iter().any(|field| rules.is_term(field, step))
 }
 
@@ -40,8 +41,8 @@ pub(super) fn state_value(states: &States, content: &Content) -> Option<Value> {
     content.in_place().ok()?.member(&states.field)?.decode().ok()
 }
 
-/// The steps behind a record whose policies name other organisations in its new content, each with that policy. None if
-/// it starts over.
+/// The steps behind a record whose policies name other organisations in its new content, each with
+/// that policy. None if it starts over.
 pub(super) fn steps_with_other_parties(
     states: &States,
     before: &Value,
@@ -55,26 +56,33 @@ pub(super) fn steps_with_other_parties(
     let changed = |step: &Step| {
         let policy = step.policy.as_ref().filter(|policy| policy.looks_into_records())?;
         let new = policy.with_parties(content, has_moves);
-        (new != policy.with_parties(before, has_moves)).then(|| (format!("a new party to {}", step.name()), new))
+        (new != policy.with_parties(before, has_moves))
+            .then(|| (format!("a new party to {}", step.name()), new))
     };
     states.steps_to(state).into_iter().filter_map(changed).collect()
 }
 
-/// Checks that a content names only members where later edits look for who must sign. With a mistyped receiver, nobody
-/// could ever amend or cancel it. This is a check on arrival only.
-pub fn check_parties(rules: &KeyRules, content: &Content, registry: &Registry) -> Result<(), EditRefusal> {
+/// Checks that a content names only members where later edits look for who must sign. With a
+/// mistyped receiver, nobody could ever amend or cancel it. This is a check on arrival only.
+pub fn check_parties(
+    rules: &KeyRules,
+    content: &Content,
+    registry: &Registry,
+) -> Result<(), EditRefusal> {
     let mut pointers = rules.policies().flat_map(Policy::pointers).peekable();
     let Some(content) = pointers.peek().and_then(|_| content.to_json().ok()) else { return Ok(()) };
     let stranger = |pointer: &str| {
         let party = party_at(&content, pointer, !rules.moves.is_empty());
         let is_member = party.is_some_and(|name| registry.organisations.contains_key(&name));
-        let name = content.pointer(pointer)?.as_str().filter(|name| !name.is_empty() && !is_member)?;
+        let name =
+            content.pointer(pointer)?.as_str().filter(|name| !name.is_empty() && !is_member)?;
         Some(EditRefusal::Stranger { pointer: clip(pointer), name: clip(name) })
     };
     pointers.find_map(stranger).map_or(Ok(()), Err)
 }
 
-/// A member named `terms.price` goes before the `price` in `terms`. Beside that, it would hide it from the rules.
+/// A member named `terms.price` goes before the `price` in `terms`. Beside that, it would hide it
+/// from the rules.
 pub(super) fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), EditRefusal> {
     let fields = rules.key.iter().chain(&rules.fixed).chain(rules.references.keys());
     let mut paths = fields.filter_map(|field| Some((field, field.split_once('.')?.0))).peekable();
@@ -82,11 +90,16 @@ pub(super) fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), Edi
         return Ok(());
     }
     let content = in_place(content)?;
-    let shadowed = paths.find(|(field, first)| content.member(field).is_some() && content.member(first).is_some());
+    let shadowed = paths
+        .find(|(field, first)| content.member(field).is_some() && content.member(first).is_some());
     shadowed.map_or(Ok(()), |(field, _)| Err(EditRefusal::Shadowed(field.clone())))
 }
 
-pub(super) fn check_fixed(rules: &KeyRules, before: &Content, content: &Content) -> Result<(), EditRefusal> {
+pub(super) fn check_fixed(
+    rules: &KeyRules,
+    before: &Content,
+    content: &Content,
+) -> Result<(), EditRefusal> {
     let (before, content) = (in_place(before)?, in_place(content)?);
     let new_key = key(rules, content)?;
     if new_key != key(rules, before)? {
@@ -97,19 +110,27 @@ pub(super) fn check_fixed(rules: &KeyRules, before: &Content, content: &Content)
     rules.fixed.iter().find(differs).map_or(Ok(()), |field| Err(EditRefusal::Fixed(field.clone())))
 }
 
-pub(super) fn check_first(States { field, first, .. }: &States, state: Option<&Value>) -> Result<(), EditRefusal> {
+pub(super) fn check_first(
+    States { field, first, .. }: &States,
+    state: Option<&Value>,
+) -> Result<(), EditRefusal> {
     match state {
         Some(Value::String(state)) if first.contains(state) => Ok(()),
-        found => {
-            Err(EditRefusal::FirstState { field: field.clone(), found: shown(found), allowed: list(first.iter()) })
-        }
+        found => Err(EditRefusal::FirstState {
+            field: field.clone(),
+            found: shown(found),
+            allowed: list(first.iter()),
+        }),
     }
 }
 
 pub(super) fn check_known_state(states: &States, content: &Content) -> Result<(), EditRefusal> {
     match state_value(states, content).as_ref() {
         Some(Value::String(state)) if states.names().any(|known| known == state) => Ok(()),
-        found => Err(VersionRefusal::UnknownState { field: states.field.clone(), found: shown(found) }.into()),
+        found => {
+            Err(VersionRefusal::UnknownState { field: states.field.clone(), found: shown(found) }
+                .into())
+        }
     }
 }
 
@@ -132,7 +153,11 @@ pub(super) fn step<'a>(
         field: states.field.clone(),
         from: shown(from),
         to: shown(to),
-        allowed: if from.is_none() { list(states.first.iter()) } else { list(onward().map(|step| &step.to)) },
+        allowed: if from.is_none() {
+            list(states.first.iter())
+        } else {
+            list(onward().map(|step| &step.to))
+        },
     })
 }
 

@@ -1,4 +1,5 @@
-//! Which versions of its type judge an edit. It states them in its `consent`, so this needs no state.
+//! Which versions of its type judge an edit. It states them in its `consent`, so this needs no
+//! state.
 
 use super::{
     edit::{Edit, EditConsent, RecordConsent},
@@ -24,7 +25,11 @@ impl<'a> TypeVersion<'a> {
     }
 
     /// That of a revision with this consent.
-    pub fn of(name: &Name, consent: Option<&RecordConsent>, registry: &'a Registry) -> Option<Self> {
+    pub fn of(
+        name: &Name,
+        consent: Option<&RecordConsent>,
+        registry: &'a Registry,
+    ) -> Option<Self> {
         Self::new(name, terms_of(consent), registry)
     }
 
@@ -63,8 +68,11 @@ impl<'a> EditVersions<'a> {
     pub fn of(edit: &Edit, registry: &'a Registry) -> Result<Self, EditRefusal> {
         let name = &edit.record_type;
         let found = registry.record_types.get(name).ok_or(EditRefusal::Missing)?.terms;
-        let version = |named| TypeVersion::new(name, named, registry).ok_or(EditRefusal::StaleTerms { named, found });
-        let [before, after] = edit.stated_terms().filter(|_| registry.rules >= VERSIONS_SINCE).unwrap_or([found; 2]);
+        let version = |named| {
+            TypeVersion::new(name, named, registry).ok_or(EditRefusal::StaleTerms { named, found })
+        };
+        let [before, after] =
+            edit.stated_terms().filter(|_| registry.rules >= VERSIONS_SINCE).unwrap_or([found; 2]);
         let new = version(after)?;
         Ok(Self { before: if before == after { new } else { version(before)? }, after: new })
     }
@@ -78,10 +86,14 @@ impl Edit {
     /// The `terms` before and after it.
     pub(crate) fn stated_terms(&self) -> Option<[u64; 2]> {
         let EditConsent { before, after } = self.consent.as_deref()?;
-        Some([if self.before.is_some() { terms_of(before.as_ref()) } else { after.terms }, after.terms])
+        Some([
+            if self.before.is_some() { terms_of(before.as_ref()) } else { after.terms },
+            after.terms,
+        ])
     }
 
-    /// If it is an upgrade: the cancellation that its old version must allow, because both end the old terms.
+    /// If it is an upgrade: the cancellation that its old version must allow, because both end the
+    /// old terms.
     pub(crate) fn implied_cancellation(&self, registry: &Registry) -> Option<Self> {
         let versions = EditVersions::of(self, registry).ok().filter(EditVersions::is_upgrade)?;
         let mut cancellation = Self { content: None, ..self.clone() };
@@ -89,10 +101,19 @@ impl Edit {
         Some(cancellation)
     }
 
-    /// Sets its `consent` from those of two revisions. They omit version 0, which an edit must name once there are others.
-    pub fn state_consent(&mut self, before: Option<&RecordConsent>, after: Option<RecordConsent>, registry: &Registry) {
-        let has_others = || registry.record_types.get(&self.record_type).is_some_and(|current| current.terms > 0);
-        let after = after.or_else(|| has_others().then(|| RecordConsent { terms: 0, parties: vec![] }));
+    /// Sets its `consent` from those of two revisions. They omit version 0, which an edit must name
+    /// once there are others.
+    pub fn state_consent(
+        &mut self,
+        before: Option<&RecordConsent>,
+        after: Option<RecordConsent>,
+        registry: &Registry,
+    ) {
+        let has_others = || {
+            registry.record_types.get(&self.record_type).is_some_and(|current| current.terms > 0)
+        };
+        let after =
+            after.or_else(|| has_others().then(|| RecordConsent { terms: 0, parties: vec![] }));
         self.consent = after.map(|after| EditConsent { before: before.cloned(), after }.into());
     }
 }

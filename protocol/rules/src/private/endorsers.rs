@@ -1,6 +1,6 @@
-//! Whose peers must endorse a private record. Usually these are all its holders. From version 5 of the rules on, a revision
-//! with moves can name them in its `needs`, so that no other holder can veto it. A new record or a secret can do so only in
-//! a type for the acts of an authority.
+//! Whose peers must endorse a private record. Usually these are all its holders. From version 5 of
+//! the rules on, a revision with moves can name them in its `needs`, so that no other holder can
+//! veto it. A new record or a secret can do so only in a type for the acts of an authority.
 
 use super::PrivateRecord;
 use crate::{
@@ -14,9 +14,14 @@ impl PrivateRecord {
     pub(super) fn endorsers(&self, registry: &Registry) -> Vec<Name> {
         let absentees = self.absentees(registry);
         let excuses = registry.rules >= Privacy::SINCE && self.replaces().is_some();
-        let is_removed = |holder| registry.organisations.get(holder).is_some_and(|it| !it.standing.is_active());
+        let is_removed =
+            |holder| registry.organisations.get(holder).is_some_and(|it| !it.standing.is_active());
         let is_excused = |holder| excuses && is_removed(holder) && !self.joining.contains(holder);
-        self.holders.iter().filter(|holder| !is_excused(*holder) && !absentees.contains(holder)).cloned().collect()
+        self.holders
+            .iter()
+            .filter(|holder| !is_excused(*holder) && !absentees.contains(holder))
+            .cloned()
+            .collect()
     }
 
     /// The members that hold it, and whose peers need not endorse it.
@@ -24,7 +29,10 @@ impl PrivateRecord {
         if !self.names_endorsers(registry) {
             return vec![];
         }
-        self.holders.iter().filter(|holder| registry.is_active(holder) && !self.needs_peer_of(holder)).collect()
+        self.holders
+            .iter()
+            .filter(|holder| registry.is_active(holder) && !self.needs_peer_of(holder))
+            .collect()
     }
 
     /// Other `needs` never have a peer, so the keeper's tells the two forms apart.
@@ -36,7 +44,8 @@ impl PrivateRecord {
             && (self.replaces().is_some() || self.has_type_for_authority(registry))
     }
 
-    /// Whether it may be an act of an authority, as far as all members can see. Its holders see whether it is one.
+    /// Whether it may be an act of an authority, as far as all members can see. Its holders see
+    /// whether it is one.
     pub(crate) fn may_be_act_of_authority(&self, author: &Name, registry: &Registry) -> bool {
         self.is_by_keeper(author, registry) && self.has_type_for_authority(registry)
     }
@@ -66,19 +75,26 @@ impl PrivateRecord {
 }
 
 impl Registry {
-    /// The `needs` with which this organisation can commit a secret without the other holders, if it can.
+    /// The `needs` with which this organisation can commit a secret without the other holders, if
+    /// it can.
     pub fn secret_needs(&self, record_type: &Name, author: &Name) -> Option<Policy> {
-        let is_authority = self.keeper_of(record_type) == Some(author) && self.is_type_for_authority(record_type, None);
-        is_authority.then(|| Policy::Leaf { organisation: author.clone(), role: NodeRole::Peer.into() })
+        let is_authority = self.keeper_of(record_type) == Some(author)
+            && self.is_type_for_authority(record_type, None);
+        is_authority
+            .then(|| Policy::Leaf { organisation: author.clone(), role: NodeRole::Peer.into() })
     }
 
-    /// Whether a version, by default the current one, has a control or a forced move. It must not reach a book without an
-    /// authority, whose owners rely on their nodes to stop a forged record.
+    /// Whether a version, by default the current one, has a control or a forced move. It must not
+    /// reach a book without an authority, whose owners rely on their nodes to stop a forged record.
     fn is_type_for_authority(&self, name: &Name, terms: Option<u64>) -> bool {
-        let version = terms.map_or(self.record_types.get(name), |terms| self.type_version(name, terms));
+        let version =
+            terms.map_or(self.record_types.get(name), |terms| self.type_version(name, terms));
         version.is_some_and(|version| {
             version.moves().iter().any(Move::needs_authority)
-                && self.books_moved_by(name, version.terms).into_iter().all(|book| self.has_authority(book))
+                && self
+                    .books_moved_by(name, version.terms)
+                    .into_iter()
+                    .all(|book| self.has_authority(book))
         })
     }
 }

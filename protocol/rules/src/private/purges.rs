@@ -1,13 +1,15 @@
 //! Who erases which revisions of a purged record.
 //!
-//! Up to version 4 of the rules, everybody erases all of them. From version 5 on, a purge binds those who signed it:
+//! Up to version 4 of the rules, everybody erases all of them. From version 5 on, a purge binds
+//! those who signed it:
 //!
 //! | an organisation that | erases |
 //! |---|---|
 //! | has signed a purge | all revisions |
 //! | has not | each revision whose holders have all signed, or were removed before a purge |
 //!
-//! So a former holder keeps its revisions, and so do their readers and the recipients of their shares.
+//! So a former holder keeps its revisions, and so do their readers and the recipients of their
+//! shares.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +33,8 @@ pub struct Purges {
     #[serde(default, skip_serializing_if = "minidlt_core::private::is_false")]
     binds_all: bool,
     signed: BTreeSet<Name>,
-    /// All that were no longer members at the last purge. To select the holders would take a pass over all revisions.
+    /// All that were no longer members at the last purge. To select the holders would take a pass
+    /// over all revisions.
     removed: BTreeSet<Name>,
 }
 
@@ -50,14 +53,21 @@ impl Purges {
         self.add_by(purge, registry.rules, removed.cloned());
     }
 
-    /// The same without a registry. `removed` are the organisations that were removed before the purge's block.
-    pub fn add_by(&mut self, purge: &Purge, rules: RulesVersion, removed: impl IntoIterator<Item = Name>) {
+    /// The same without a registry. `removed` are the organisations that were removed before the
+    /// purge's block.
+    pub fn add_by(
+        &mut self,
+        purge: &Purge,
+        rules: RulesVersion,
+        removed: impl IntoIterator<Item = Name>,
+    ) {
         if self.binds_all || rules < Self::CONSENT_SINCE {
             *self = Self::complete();
             return;
         }
         self.removed.extend(removed);
-        self.signed.extend(purge.holders.iter().filter(|holder| !self.removed.contains(holder)).cloned());
+        self.signed
+            .extend(purge.holders.iter().filter(|holder| !self.removed.contains(holder)).cloned());
     }
 
     /// Whether the record was never purged.
@@ -90,13 +100,15 @@ impl Purges {
         self.binds(organisation) || self.erases_everywhere(holders)
     }
 
-    /// Where the state has those of a record that may have former holders. Those of other records are complete.
+    /// Where the state has those of a record that may have former holders. Those of other records
+    /// are complete.
     pub fn state_key(subject: &Hash) -> Vec<u8> {
         format!("purged-by/{subject}").into_bytes()
     }
 
     pub fn decode(value: &[u8]) -> Result<Self, StateError> {
-        codec::decode(value, value.len()).map_err(|error| StateError(format!("the purges of a record: {error}")))
+        codec::decode(value, value.len())
+            .map_err(|error| StateError(format!("the purges of a record: {error}")))
     }
 
     pub(crate) fn row(&self, subject: &Hash) -> StateRow {

@@ -2,7 +2,9 @@
 
 use thiserror::Error;
 
-use crate::{detail::ErrorDetail, keyed::EditRefusal, registry::VALUES_HIDDEN, schema::SchemaMismatch};
+use crate::{
+    detail::ErrorDetail, keyed::EditRefusal, registry::VALUES_HIDDEN, schema::SchemaMismatch,
+};
 use minidlt_core::{
     private::PrivateError,
     types::{Identity, Name, RulesVersion},
@@ -14,8 +16,8 @@ const NOT_ALLOWED: &str = "the rules of its type do not allow this content of th
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PrivateRefused {
     #[error(
-        "private records are possible from version {0} of the rules on, and version {in_force} is in force; the members \
-         can agree on newer ones (minidlt rules adopt {0})",
+        "private records are possible from version {0} of the rules on, and version {in_force} is \
+         in force; the members can agree on newer ones (minidlt rules adopt {0})",
         RulesVersion::SECOND
     )]
     Rules { in_force: RulesVersion },
@@ -25,21 +27,24 @@ pub enum PrivateRefused {
     Author(Identity),
     #[error("{0} does not hold this private record; submit it through a node of a holder")]
     Gateway(Identity),
-    #[error("only nodes of {0} know who of its users may share a private record; submit this through one of them")]
+    #[error(
+        "only nodes of {0} know who of its users may share a private record; submit this through \
+         one of them"
+    )]
     ShareGateway(Name),
     #[error(
-        "{0} may not read private records at this node, so it cannot submit one with a key here; use a node of its \
-         organisation, and see the setting `private.readers` there"
+        "{0} may not read private records at this node, so it cannot submit one with a key here; \
+         use a node of its organisation, and see the setting `private.readers` there"
     )]
     Reader(Identity),
     #[error(
-        "the policy of record type '{0}' looks into records; such records can be private from version 3 of the rules on \
-         (minidlt rules adopt 3)"
+        "the policy of record type '{0}' looks into records; such records can be private from \
+         version 3 of the rules on (minidlt rules adopt 3)"
     )]
     TypePolicy(Name),
     #[error(
-        "record type '{name}' needs signatures that the holders of this private record cannot give: {missing}; others \
-         cannot see what they would sign"
+        "record type '{name}' needs signatures that the holders of this private record cannot \
+         give: {missing}; others cannot see what they would sign"
     )]
     TypeHolders { name: Name, missing: String },
     #[error("signatures are missing for the private record: {missing}")]
@@ -48,12 +53,13 @@ pub enum PrivateRefused {
     Custody(&'static str),
     #[error(
         "the private records and documents of {0} take all the room that this node has for them \
-         (limits.private.organisation_bytes), or those that wait for their commit take 1 GiB: these go when their \
-         transactions expire"
+         (limits.private.organisation_bytes), or those that wait for their commit take 1 GiB: \
+         these go when their transactions expire"
     )]
     Full(Name),
     #[error(
-        "the disk of this node is nearly full, so it takes no private records or documents until its operator makes room"
+        "the disk of this node is nearly full, so it takes no private records or documents until \
+         its operator makes room"
     )]
     DiskFull,
     #[error("attachments are still missing: {}", .0.join(", "))]
@@ -71,9 +77,10 @@ pub enum PrivateRefused {
     #[error("the private record does not fit its content: {0}")]
     Claim(&'static str),
     #[error(
-        "this node lacks the holders' secret, an earlier revision, or a record that may have this key. If it is still \
-         getting that, or rebuilding its index, try again in a moment. Otherwise see minidlt private missing. If the \
-         secret is lost, or from before a recovery, make a type with another name"
+        "this node lacks the holders' secret, an earlier revision, or a record that may have this \
+         key. If it is still getting that, or rebuilding its index, try again in a moment. \
+         Otherwise see minidlt private missing. If the secret is lost, or from before a recovery, \
+         make a type with another name"
     )]
     NotHere,
     /// The texts of this and of the conflicts in [`Self::Edit`] are in results: do not change them.
@@ -81,21 +88,37 @@ pub enum PrivateRefused {
     SecretTaken,
     #[error("the private record: {0}")]
     Edit(Box<EditRefusal>),
-    #[error("its `readers` are not those that its type gives for these holders; compare and sign it again")]
+    #[error(
+        "its `readers` are not those that its type gives for these holders; compare and sign it \
+         again"
+    )]
     Readers,
-    #[error("its holders are not those that its type and its content name; leave the choice of holders to the type")]
+    #[error(
+        "its holders are not those that its type and its content name; leave the choice of holders \
+         to the type"
+    )]
     OtherHolders,
-    #[error("a record with this key exists already, with other holders or in public; amend that, or use another key")]
+    #[error(
+        "a record with this key exists already, with other holders or in public; amend that, or \
+         use another key"
+    )]
     Duplicate,
     #[error("the key names several private records, held by {0}; name the holders")]
     Ambiguous(String),
     #[error(
-        "its public edits need people of organisations that would not see the batch; propose those edits separately"
+        "its public edits need people of organisations that would not see the batch; propose those \
+         edits separately"
     )]
     Outsiders,
-    #[error("a check of its type stops holding before the transaction expires; sign it with a shorter lifetime")]
+    #[error(
+        "a check of its type stops holding before the transaction expires; sign it with a shorter \
+         lifetime"
+    )]
     Lifetime,
-    #[error("it moves more than one decision of its keeper can hold; submit fewer rows at once, or split the record")]
+    #[error(
+        "it moves more than one decision of its keeper can hold; submit fewer rows at once, or \
+         split the record"
+    )]
     ManyMoves,
     /// `at` counts the edits of a batch, and then its private records.
     #[error("record {at}: {reason}")]
@@ -134,14 +157,19 @@ impl PrivateRefused {
         match self {
             Self::Row { at, reason } => format!("record {at}: {}", reason.redacted()),
             Self::Edit(edit) => match &**edit {
-                EditRefusal::NoKeeper(_) | EditRefusal::MixedKeepers(_) | EditRefusal::Purged => edit.to_string(),
-                EditRefusal::Schema(SchemaMismatch::Check(error)) if error.values.contains_key(VALUES_HIDDEN) => {
+                EditRefusal::NoKeeper(_) | EditRefusal::MixedKeepers(_) | EditRefusal::Purged => {
+                    edit.to_string()
+                }
+                EditRefusal::Schema(SchemaMismatch::Check(error))
+                    if error.values.contains_key(VALUES_HIDDEN) =>
+                {
                     error.message.clone()
                 }
                 // Only a keeper tells this to another organisation.
                 EditRefusal::UnreadableTarget { field, .. } => format!(
-                    "'{field}' names a record that the keeper does not have, or that the author may not name; the keeper \
-                     must hold or read each record that a check reads, or get a share of it"
+                    "'{field}' names a record that the keeper does not have, or that the author \
+                     may not name; the keeper must hold or read each record that a check reads, or \
+                     get a share of it"
                 ),
                 _ => NOT_ALLOWED.into(),
             },
@@ -155,9 +183,11 @@ impl PrivateRefused {
     pub fn details(&self) -> Vec<ErrorDetail> {
         match self {
             Self::Edit(refusal) => refusal.details(),
-            Self::Row { at, reason } => {
-                reason.details().into_iter().map(|error| error.with("index", at).with("record", &"private")).collect()
-            }
+            Self::Row { at, reason } => reason
+                .details()
+                .into_iter()
+                .map(|error| error.with("index", at).with("record", &"private"))
+                .collect(),
             Self::SecretTaken => vec![ErrorDetail::new(Self::SECRET_TAKEN.0, self)],
             _ => vec![ErrorDetail::new(self.kind(), self)],
         }
@@ -176,7 +206,9 @@ impl PrivateRefused {
             Self::Full(_) | Self::DiskFull => "private-share-full",
             Self::Attachments(_) => Self::ATTACHMENTS,
             Self::LargeAttachment { .. } | Self::ManyAttachments { .. } => "attachment-too-large",
-            Self::Root | Self::ContentAuthor(_) | Self::Content(_) | Self::Claim(_) => "bad-private-content",
+            Self::Root | Self::ContentAuthor(_) | Self::Content(_) | Self::Claim(_) => {
+                "bad-private-content"
+            }
             Self::NotHere => "private-not-here",
             Self::SecretTaken => "record-exists",
             Self::Edit(refusal) => refusal.kind(),
@@ -185,7 +217,12 @@ impl PrivateRefused {
             Self::Duplicate => "duplicate-key",
             Self::Ambiguous(_) => Self::AMBIGUOUS,
             Self::Lifetime => "record-does-not-fit",
-            Self::Row { at: 1.., reason } if matches!(&**reason, Self::Edit(edit) if edit.is_out_of_fuel()) => {
+            Self::Row { at: 1.., reason }
+                if matches!(
+                    &**reason,
+                    Self::Edit(edit) if edit.is_out_of_fuel()
+                ) =>
+            {
                 "oversized-transaction"
             }
             Self::ManyMoves => "oversized-transaction",

@@ -27,7 +27,10 @@ impl PrivateRecord {
 
     /// The books that it may change.
     pub fn books<'a>(&self, registry: &'a Registry) -> BTreeSet<&'a Name> {
-        self.record_type.as_ref().map(|name| registry.books_moved_by(name, self.terms())).unwrap_or_default()
+        self.record_type
+            .as_ref()
+            .map(|name| registry.books_moved_by(name, self.terms()))
+            .unwrap_or_default()
     }
 
     /// The current definition of its type, unless a suspension stops it.
@@ -44,13 +47,23 @@ impl PrivateRecord {
     }
 
     /// Execution compares the version of a later revision with that of its record.
-    pub(super) fn permit_version(&self, name: &Name, registry: &Registry) -> Result<(), EditRefusal> {
-        let Some(current) = registry.record_types.get(name).filter(|_| !self.is_secret()) else { return Ok(()) };
+    pub(super) fn permit_version(
+        &self,
+        name: &Name,
+        registry: &Registry,
+    ) -> Result<(), EditRefusal> {
+        let Some(current) = registry.record_types.get(name).filter(|_| !self.is_secret()) else {
+            return Ok(());
+        };
         let named = self.terms();
         let is_allowed = match self.replaces() {
             Some(_) => registry.type_versions(name).any(|number| number == named),
             None => registry.is_open_version(name, named),
         };
-        if is_allowed { Ok(()) } else { Err(EditRefusal::StaleTerms { named, found: current.terms }) }
+        if is_allowed {
+            Ok(())
+        } else {
+            Err(EditRefusal::StaleTerms { named, found: current.terms })
+        }
     }
 }

@@ -23,7 +23,8 @@ pub const MAX_BOOK_DIGITS: u32 = 32;
 pub struct Book {
     /// Most digits after the point. Never changes.
     pub decimals: u32,
-    /// Who must sign to issue an amount. Optional with `assets`, and with an `authority`, which then signs.
+    /// Who must sign to issue an amount. Optional with `assets`, and with an `authority`, which
+    /// then signs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issue: Option<Policy>,
     /// The role that signs for a payer. Never changes.
@@ -32,25 +33,37 @@ pub struct Book {
     /// The type whose records are its assets. If left out, any text is one. Never changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assets: Option<Name>,
-    /// Makes it private: this organisation sees all of it and decides its moves, and each party sees its own accounts.
-    /// Never changes.
+    /// Makes it private: this organisation sees all of it and decides its moves, and each party
+    /// sees its own accounts. Never changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keeper: Option<Name>,
     #[serde(default)]
     pub revision: u64,
-    /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of
-    /// the rules on.
+    /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get
+    /// one. From version 5 of the rules on.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Policy")]
     pub authority: Option<Policy>,
     /// Whether its moves can have value dates. Never changes. From version 5 of the rules on.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "std::ops::Not::not",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub dated: bool,
     /// The last day that its authority has closed. The ledger sets it.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Day")]
     pub closed_through: Option<Day>,
 }
@@ -97,8 +110,8 @@ impl Book {
         amount.to_units(self.decimals).is_some_and(|units| units < 10_i128.pow(MAX_BOOK_DIGITS))
     }
 
-    /// Who must sign to issue under these rules. Nodes sign for anybody, so where a book of rules 4 lets them issue,
-    /// their admins take their place.
+    /// Who must sign to issue under these rules. Nodes sign for anybody, so where a book of rules 4
+    /// lets them issue, their admins take their place.
     pub fn issuer(&self, rules: RulesVersion) -> Option<Policy> {
         let issue = self.issue.as_ref()?;
         let is_of_node = |leaf: &Policy| matches!(leaf.role(), Some(SignerRole::Node(_)));
@@ -120,11 +133,18 @@ impl Book {
     }
 
     /// Checks it as the book `name`.
-    pub fn check_definition(&self, name: &Name, registry: &Registry) -> Result<(), DefinitionError> {
+    pub fn check_definition(
+        &self,
+        name: &Name,
+        registry: &Registry,
+    ) -> Result<(), DefinitionError> {
         let before = registry.books.get(name).unwrap_or(self);
-        let asset_type = self.assets.as_ref().and_then(|assets| registry.record_types.get_key_value(assets));
-        let gets_issuer = registry.rules >= VERSIONS_SINCE && before.issue.is_none() && self.issue.is_some();
-        let needs_issuer = (self.assets.is_none() && self.authority().is_none()) || before.issue.is_some();
+        let asset_type =
+            self.assets.as_ref().and_then(|assets| registry.record_types.get_key_value(assets));
+        let gets_issuer =
+            registry.rules >= VERSIONS_SINCE && before.issue.is_none() && self.issue.is_some();
+        let needs_issuer =
+            (self.assets.is_none() && self.authority().is_none()) || before.issue.is_some();
         let lacks_issuer = needs_issuer && self.issue.is_none();
         #[cfg(feature = "unstable-types")]
         self.check_options(before, registry)?;
@@ -132,7 +152,9 @@ impl Book {
             Err(DefinitionError::Decimals(MAX_BOOK_DECIMALS))
         } else if Self::permanent(before) != self.permanent() || gets_issuer {
             Err(DefinitionError::OtherBook)
-        } else if let Some(keeper) = self.keeper.as_ref().filter(|it| !registry.organisations.contains_key(*it)) {
+        } else if let Some(keeper) =
+            self.keeper.as_ref().filter(|it| !registry.organisations.contains_key(*it))
+        {
             Err(DefinitionError::UnknownKeeper(keeper.clone()))
         } else if lacks_issuer || self.issuer(registry.rules) != self.issue {
             Err(DefinitionError::NoIssuer)
@@ -145,9 +167,12 @@ impl Book {
         }
     }
 
-    /// Checks `issue` when it is set. It is no invariant, or an issuer could never be removed from the network.
+    /// Checks `issue` when it is set. It is no invariant, or an issuer could never be removed from
+    /// the network.
     pub fn check_policy(&self, registry: &Registry) -> Result<(), PolicyError> {
-        self.issue.iter().try_for_each(|policy| policy.check(false).and_then(|()| policy.check_meetable(registry)))
+        self.issue.iter().try_for_each(|policy| {
+            policy.check(false).and_then(|()| policy.check_meetable(registry))
+        })
     }
 }
 

@@ -21,8 +21,8 @@ use minidlt_core::{private::is_false, types::RulesVersion};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(from = "WrittenCheck", into = "WrittenCheck")]
 pub struct Check {
-    /// An expression in a subset of CEL. `always(EXPRESSION)` stands for `always: true`, which has no field here because
-    /// programs name all fields of this struct.
+    /// An expression in a subset of CEL. `always(EXPRESSION)` stands for `always: true`, which has
+    /// no field here because programs name all fields of this struct.
     pub rule: String,
     pub message: Option<String>,
     pub field: Option<String>,
@@ -40,8 +40,13 @@ struct WrittenCheck {
     /// The field to correct: `total`, or `lines.price`. If left out, it is taken from the rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
-    /// Whether it also runs on every step, amendment and cancellation. From version 5 of the rules on.
-    #[serde(default, skip_serializing_if = "is_false", deserialize_with = "crate::optional::true_if_signed")]
+    /// Whether it also runs on every step, amendment and cancellation. From version 5 of the rules
+    /// on.
+    #[serde(
+        default,
+        skip_serializing_if = "is_false",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub always: bool,
 }
 
@@ -53,7 +58,12 @@ impl From<WrittenCheck> for Check {
 
 impl From<Check> for WrittenCheck {
     fn from(check: Check) -> Self {
-        Self { rule: check.expression().into(), always: check.is_always(), message: check.message, field: check.field }
+        Self {
+            rule: check.expression().into(),
+            always: check.is_always(),
+            message: check.message,
+            field: check.field,
+        }
     }
 }
 
@@ -66,7 +76,10 @@ impl Check {
 
     /// Its rule as a type file has it.
     pub fn expression(&self) -> &str {
-        self.rule.strip_prefix("always(").and_then(|rest| rest.strip_suffix(')')).unwrap_or(&self.rule)
+        self.rule
+            .strip_prefix("always(")
+            .and_then(|rest| rest.strip_suffix(')'))
+            .unwrap_or(&self.rule)
     }
 
     pub fn is_always(&self) -> bool {
@@ -93,7 +106,8 @@ pub struct CompiledCheck {
     pub step: Option<String>,
 }
 
-/// The checks of one revision of a type, compiled on first use. Clones share them, and comparisons ignore them.
+/// The checks of one revision of a type, compiled on first use. Clones share them, and comparisons
+/// ignore them.
 #[derive(Clone, Default)]
 pub struct CheckCache(pub(super) Arc<OnceLock<Result<Vec<CompiledCheck>, CheckError>>>);
 
@@ -114,13 +128,16 @@ impl fmt::Debug for CheckCache {
 impl CompiledCheck {
     /// How its rule may silently mean something other than it seems to.
     pub fn ambiguity(&self) -> Option<CheckError> {
-        self.rule.ambiguity().map(|found| CheckError { name: self.name.clone(), reason: found.to_string() })
+        self.rule
+            .ambiguity()
+            .map(|found| CheckError { name: self.name.clone(), reason: found.to_string() })
     }
 
     /// Its code and values are hashed in results.
     pub(crate) fn error(&self, Failure { kind, field, left, right, .. }: Failure) -> ErrorDetail {
         let one_line = |text: &str| text.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
-        let [left, right] = [left, right].map(|operand| operand.map_or((None, None), |it| (Some(it.name), it.value)));
+        let [left, right] = [left, right]
+            .map(|operand| operand.map_or((None, None), |it| (Some(it.name), it.value)));
         let values = [
             ("check", Some(self.number.to_string())),
             ("step", self.step.clone()),
@@ -133,7 +150,9 @@ impl CompiledCheck {
             ("right_value", right.1),
         ];
         let values = values.into_iter().filter_map(|(name, value)| Some((name, value?)));
-        let error = values.fold(ErrorDetail::new(kind.code(), &""), |error, (name, value)| error.with(name, &value));
+        let error = values.fold(ErrorDetail::new(kind.code(), &""), |error, (name, value)| {
+            error.with(name, &value)
+        });
         ErrorDetail { message: check_message(kind, &error.values), ..error }
     }
 
@@ -152,15 +171,20 @@ impl CompiledCheck {
 /// The value that marks an error from [`without_values`].
 pub(crate) const VALUES_HIDDEN: &str = "values_hidden";
 
-/// What remains of a failed check that has read a record which the author lacks: only what its type says.
+/// What remains of a failed check that has read a record which the author lacks: only what its type
+/// says.
 pub(crate) fn without_values(mismatch: SchemaMismatch) -> SchemaMismatch {
     let SchemaMismatch::Check(mut error) = mismatch else { return mismatch };
     // The others say that a target is cancelled, or of another version.
-    let Some(kind) = FailureKind::from_code(&error.code) else { return SchemaMismatch::Check(error) };
+    let Some(kind) = FailureKind::from_code(&error.code) else {
+        return SchemaMismatch::Check(error);
+    };
     let kind = if kind == FailureKind::Cost { kind } else { FailureKind::Failed };
     error.values.retain(|name, _| ["check", "step", "rule", "message"].contains(&name.as_str()));
     let bare = ErrorDetail::new(kind.code(), &check_message(kind, &error.values));
-    SchemaMismatch::Check(ErrorDetail { values: error.values, ..bare }.with(VALUES_HIDDEN, &true).into())
+    SchemaMismatch::Check(
+        ErrorDetail { values: error.values, ..bare }.with(VALUES_HIDDEN, &true).into(),
+    )
 }
 
 pub(super) fn check_name(number: &impl fmt::Display, step: Option<&String>) -> String {
@@ -170,11 +194,18 @@ pub(super) fn check_name(number: &impl fmt::Display, step: Option<&String>) -> S
 /// The text of a failed check, from the values of its error.
 pub(crate) fn check_message(kind: FailureKind, values: &BTreeMap<String, String>) -> String {
     let value = |name: &str| values.get(name).cloned();
-    let operand = |side: &str| Some(Operand { name: value(side)?, value: value(&format!("{side}_value")) });
+    let operand =
+        |side: &str| Some(Operand { name: value(side)?, value: value(&format!("{side}_value")) });
     let [number, rule] = ["check", "rule"].map(|name| value(name).unwrap_or_default());
     let failed = || format!("check {} (`{rule}`) failed", check_name(&number, values.get("step")));
     let start = value("message").filter(|_| kind != FailureKind::Cost).unwrap_or_else(failed);
-    let cause =
-        Failure { kind, field: None, literal_path: None, left: operand("left"), right: operand("right") }.to_string();
+    let cause = Failure {
+        kind,
+        field: None,
+        literal_path: None,
+        left: operand("left"),
+        right: operand("right"),
+    }
+    .to_string();
     if cause.is_empty() { start } else { format!("{}: {cause}", start.trim_end_matches('.')) }
 }

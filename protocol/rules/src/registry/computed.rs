@@ -1,5 +1,5 @@
-//! On the ledger, a computed field is an ordinary check with a comment: `self.total == (FORMULA) // computed`.
-//! The rules of blocks know nothing else of it.
+//! On the ledger, a computed field is an ordinary check with a comment:
+//! `self.total == (FORMULA) // computed`. The rules of blocks know nothing else of it.
 
 use minidlt_cel::{CompileError, FormulaInputs};
 use serde_json::Value;
@@ -53,23 +53,31 @@ impl<'a> ComputedField<'a> {
     pub fn access(record: &str, name: &str) -> String {
         let is_word = name.starts_with(|first: char| !first.is_ascii_digit())
             && name.chars().all(|next| next.is_ascii_alphanumeric() || next == '_');
-        if is_word { format!("{record}.{name}") } else { format!("{record}[{}]", Value::from(name)) }
+        if is_word {
+            format!("{record}.{name}")
+        } else {
+            format!("{record}[{}]", Value::from(name))
+        }
     }
 
     /// An error in its check, as the author of the formula sees it.
     pub(super) fn explain(self, CompileError { position, reason }: &CompileError) -> String {
         match position.saturating_sub(self.prefix().chars().count()) {
             0 => format!("the formula does not fit the field {}: {reason}", self.name),
-            position => format!("in the formula of {}, at position {position}: {reason}", self.name),
+            position => {
+                format!("in the formula of {}, at position {position}: {reason}", self.name)
+            }
         }
     }
 
     fn prefix(self) -> String {
-        let condition = self.condition.map(|condition| format!("{condition} ? ")).unwrap_or_default();
+        let condition =
+            self.condition.map(|condition| format!("{condition} ? ")).unwrap_or_default();
         format!("{condition}{} == (", Self::access("self", self.name))
     }
 
     fn suffix(self) -> String {
-        self.condition.map_or(")".into(), |_| format!(") : !has({})", Self::access("self", self.name)))
+        self.condition
+            .map_or(")".into(), |_| format!(") : !has({})", Self::access("self", self.name)))
     }
 }

@@ -1,5 +1,5 @@
-//! The `when` of a move. Clients and auditors read moves without the type's schema, so a condition sees text as text,
-//! whatever its `format`.
+//! The `when` of a move. Clients and auditors read moves without the type's schema, so a condition
+//! sees text as text, whatever its `format`.
 
 use std::{
     fmt,
@@ -13,7 +13,8 @@ use minidlt_core::{codec::Json, types::Timestamp};
 
 /// Limit: most bytes of the `when` of a move.
 const MAX_CONDITION_BYTES: usize = 256;
-/// Limit: most looks for evaluating the `when` of a move, besides one for each byte of the record or the item.
+/// Limit: most looks for evaluating the `when` of a move, besides one for each byte of the record
+/// or the item.
 pub(super) const CONDITION_FUEL: u64 = 256;
 
 /// It is compiled on first use.
@@ -44,11 +45,15 @@ impl Condition {
         if self.source.len() > MAX_CONDITION_BYTES || self.source.contains(char::is_control) {
             return Err(format!("it must be one line of at most {MAX_CONDITION_BYTES} bytes"));
         }
-        let rule = Rule::compile(&self.source, shape, &[], &mut |_| Err("a move cannot use a pattern".into()));
+        let rule = Rule::compile(&self.source, shape, &[], &mut |_| {
+            Err("a move cannot use a pattern".into())
+        });
         let rule = rule.map_err(|error| error.to_string())?;
         let uses = rule.uses();
         if uses.old || uses.now || uses.all_fields {
-            return Err("it can read only self.FIELD, so that a revision always moves the same".into());
+            return Err(
+                "it can read only self.FIELD, so that a revision always moves the same".into()
+            );
         }
         Ok(rule)
     }

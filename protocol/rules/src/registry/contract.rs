@@ -1,4 +1,5 @@
-//! The entry of a contract on the ledger, under `contract/NAME`. Its module is stored separately, under `module/HASH`.
+//! The entry of a contract on the ledger, under `contract/NAME`. Its module is stored separately,
+//! under `module/HASH`.
 
 use std::collections::BTreeSet;
 
@@ -17,15 +18,17 @@ pub struct Contract {
     pub standing: ContractStatus,
     /// Who must sign each call and each change of the contract.
     pub policy: Policy,
-    /// The policy that the author of a call must meet alone. Without one, the author needs the role `contractinvoker`.
+    /// The policy that the author of a call must meet alone. Without one, the author needs the role
+    /// `contractinvoker`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invokers: Option<Policy>,
     /// The user who deployed it.
     pub author: Identity,
-    /// Grows by one when the version in force or the standing changes. A change names the revision that it is made for.
-    /// A mere proposal does not change it.
+    /// Grows by one when the version in force or the standing changes. A change names the revision
+    /// that it is made for. A mere proposal does not change it.
     pub revision: u64,
-    /// The transaction of the pending proposal, either of the contract or of an update. An approval must name it.
+    /// The transaction of the pending proposal, either of the contract or of an update. An approval
+    /// must name it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proposal: Option<Hash>,
     /// An update that is not approved yet.
@@ -54,7 +57,8 @@ pub enum ContractStatus {
     Proposed,
     Active,
     Disabled,
-    /// Disabled by members who meet the network's policy `organisations`. It can be enabled only with their consent.
+    /// Disabled by members who meet the network's policy `organisations`. It can be enabled only
+    /// with their consent.
     Stopped,
 }
 

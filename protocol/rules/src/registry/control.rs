@@ -1,7 +1,9 @@
-//! Credit limits and freezes. Like a balance, each is a sum over the current revisions of records. So a book keeps them as
-//! balances of *memo assets*, and they have the same history, extracts and proofs.
+//! Credit limits and freezes. Like a balance, each is a sum over the current revisions of records.
+//! So a book keeps them as balances of *memo assets*, and they have the same history, extracts and
+//! proofs.
 //!
-//! The name of a memo asset begins with a space. No record can name such an asset, and it sorts before all others.
+//! The name of a memo asset begins with a space. No record can name such an asset, and it sorts
+//! before all others.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,7 +12,9 @@ const LIMIT: &str = " limit ";
 const FREEZE: &str = " freeze";
 
 /// What a book's authority can put on an account.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
 #[non_exhaustive]

@@ -1,4 +1,5 @@
-//! The entries of the registry in the ledger's state. [`Registry::put`] replaces an entry and updates all indexes.
+//! The entries of the registry in the ledger's state. [`Registry::put`] replaces an entry and
+//! updates all indexes.
 //!
 //! | key | value |
 //! |---|---|
@@ -18,8 +19,8 @@ use std::{collections::BTreeMap, fmt, str::FromStr};
 use thiserror::Error;
 
 use super::{
-    Book, Contract, MemberStatus, Node, Organisation, PolicyEntry, RecordType, Registry, SignerRole, User,
-    ValidatorEntry, ValidatorEpoch, ValidatorEpochs, versions::EarlierVersions,
+    Book, Contract, MemberStatus, Node, Organisation, PolicyEntry, RecordType, Registry,
+    SignerRole, User, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, versions::EarlierVersions,
 };
 use minidlt_core::{
     codec::{self, CodecError},
@@ -62,8 +63,17 @@ impl fmt::Display for EntryKey {
 
 impl EntryKey {
     /// The prefixes of keys, without the slash.
-    pub const KINDS: [&str; 9] =
-        ["book", "contract", "node", "organisation", "policy", "record-type", "rules", "user", "voters"];
+    pub const KINDS: [&str; 9] = [
+        "book",
+        "contract",
+        "node",
+        "organisation",
+        "policy",
+        "record-type",
+        "rules",
+        "user",
+        "voters",
+    ];
 
     /// The key in the state.
     pub fn to_bytes(&self) -> Vec<u8> {
@@ -81,7 +91,8 @@ impl EntryKey {
             // A schema is JSON in a byte string.
             Self::RecordType(_) => {
                 let found: RecordType = decode(value)?;
-                serde_json::to_value(found).map_err(|error| CodecError::Shape(codec::clip(&error.to_string())))
+                serde_json::to_value(found)
+                    .map_err(|error| CodecError::Shape(codec::clip(&error.to_string())))
             }
             // No entry is larger than a genesis.
             _ => codec::to_readable(value, MAX_GENESIS_BYTES),
@@ -112,8 +123,8 @@ impl EntryKey {
 /// Text that is not the key of an entry.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error(
-    "{0:?} names no entry; write user/NAME@ORGANISATION, node/NAME@ORGANISATION, organisation/NAME, policy/NAME, \
-     book/NAME, record-type/NAME or contract/NAME"
+    "{0:?} names no entry; write user/NAME@ORGANISATION, node/NAME@ORGANISATION, \
+     organisation/NAME, policy/NAME, book/NAME, record-type/NAME or contract/NAME"
 )]
 pub struct InvalidEntryKey(String);
 
@@ -129,7 +140,9 @@ impl FromStr for EntryKey {
             Some(("record-type", name)) => name.parse().ok().map(Self::RecordType),
             Some(("book", name)) => name.parse().ok().map(Self::Book),
             Some(("contract", name)) => name.parse().ok().map(Self::Contract),
-            Some(("voters", from)) if from.len() == 20 => from.parse().ok().map(Height::new).map(Self::ValidatorSet),
+            Some(("voters", from)) if from.len() == 20 => {
+                from.parse().ok().map(Height::new).map(Self::ValidatorSet)
+            }
             Some(("rules", "version")) => Some(Self::Rules),
             _ => None,
         };
@@ -166,12 +179,16 @@ impl Entry {
     /// The roles of a member.
     fn held(&self) -> Vec<(Name, SignerRole, MemberStatus)> {
         match self {
-            Self::Node(node) => {
-                node.roles.iter().map(|role| (node.organisation.clone(), (*role).into(), node.standing)).collect()
-            }
-            Self::User(user) => {
-                user.roles.iter().map(|role| (user.organisation.clone(), (*role).into(), user.standing)).collect()
-            }
+            Self::Node(node) => node
+                .roles
+                .iter()
+                .map(|role| (node.organisation.clone(), (*role).into(), node.standing))
+                .collect(),
+            Self::User(user) => user
+                .roles
+                .iter()
+                .map(|role| (user.organisation.clone(), (*role).into(), user.standing))
+                .collect(),
             _ => vec![],
         }
     }
@@ -180,9 +197,11 @@ impl Entry {
         match self {
             Self::Node(node) => Some((node.public_key, node.identity())),
             Self::User(user) => Some((user.public_key, user.identity())),
-            Self::Organisation(_) | Self::Policy(..) | Self::RecordType(..) | Self::Book(..) | Self::Contract(..) => {
-                None
-            }
+            Self::Organisation(_)
+            | Self::Policy(..)
+            | Self::RecordType(..)
+            | Self::Book(..)
+            | Self::Contract(..) => None,
         }
     }
 }
@@ -212,7 +231,8 @@ impl Registry {
             registry.put(entry);
         }
         let validators = registry.orderers().into();
-        registry.validator_epochs = ValidatorEpochs::new(ValidatorEpoch { from: Height::GENESIS, validators });
+        registry.validator_epochs =
+            ValidatorEpochs::new(ValidatorEpoch { from: Height::GENESIS, validators });
         registry
     }
 
@@ -225,15 +245,28 @@ impl Registry {
         let mut earlier_versions = EarlierVersions::default();
         for (key, value) in entries {
             match EntryKey::of_bytes(&key) {
-                Some(EntryKey::Organisation(_)) => members.push(Entry::Organisation(decode(&value)?)),
+                Some(EntryKey::Organisation(_)) => {
+                    members.push(Entry::Organisation(decode(&value)?))
+                }
                 Some(EntryKey::Node(_)) => members.push(Entry::Node(decode(&value)?)),
                 Some(EntryKey::User(_)) => members.push(Entry::User(decode(&value)?)),
                 Some(EntryKey::Policy(name)) => members.push(Entry::Policy(name, decode(&value)?)),
-                Some(EntryKey::RecordType(name)) => members.push(Entry::RecordType(name, decode(&value)?)),
+                Some(EntryKey::RecordType(name)) => {
+                    members.push(Entry::RecordType(name, decode(&value)?))
+                }
                 Some(EntryKey::Book(name)) => members.push(Entry::Book(name, decode(&value)?)),
-                Some(EntryKey::Contract(name)) => members.push(Entry::Contract(name, decode(&value)?)),
+                Some(EntryKey::Contract(name)) => {
+                    members.push(Entry::Contract(name, decode(&value)?))
+                }
                 Some(EntryKey::ValidatorSet(from)) => {
-                    sets.insert(from, ValidatorEpoch::of_entries(mode, from, decode::<Vec<ValidatorEntry>>(&value)?));
+                    sets.insert(
+                        from,
+                        ValidatorEpoch::of_entries(
+                            mode,
+                            from,
+                            decode::<Vec<ValidatorEntry>>(&value)?,
+                        ),
+                    );
                 }
                 Some(EntryKey::Rules) => rules = decode(&value)?,
                 None => earlier_versions.read(&key, &value)?,
@@ -312,15 +345,23 @@ impl Registry {
     /// Removes an entry and returns it.
     pub fn take(&mut self, key: &EntryKey) -> Option<Entry> {
         let entry = match key {
-            EntryKey::Organisation(name) => self.organisations.remove(name).map(Entry::Organisation),
+            EntryKey::Organisation(name) => {
+                self.organisations.remove(name).map(Entry::Organisation)
+            }
             EntryKey::Node(identity) => self.nodes.remove(identity).map(Entry::Node),
             EntryKey::User(identity) => self.users.remove(identity).map(Entry::User),
-            EntryKey::Policy(name) => self.policies.remove(name).map(|policy| Entry::Policy(name.clone(), policy)),
+            EntryKey::Policy(name) => {
+                self.policies.remove(name).map(|policy| Entry::Policy(name.clone(), policy))
+            }
             EntryKey::RecordType(name) => {
                 self.record_types.remove(name).map(|one| Entry::RecordType(name.clone(), one))
             }
-            EntryKey::Book(name) => self.books.remove(name).map(|one| Entry::Book(name.clone(), one)),
-            EntryKey::Contract(name) => self.contracts.remove(name).map(|one| Entry::Contract(name.clone(), one)),
+            EntryKey::Book(name) => {
+                self.books.remove(name).map(|one| Entry::Book(name.clone(), one))
+            }
+            EntryKey::Contract(name) => {
+                self.contracts.remove(name).map(|one| Entry::Contract(name.clone(), one))
+            }
             EntryKey::ValidatorSet(_) | EntryKey::Rules => None,
         }?;
         for held in entry.held() {
@@ -352,9 +393,11 @@ impl Registry {
             EntryKey::RecordType(name) => self.record_types.get(name).map(codec::encode),
             EntryKey::Book(name) => self.books.get(name).map(codec::encode),
             EntryKey::Contract(name) => self.contracts.get(name).map(codec::encode),
-            EntryKey::ValidatorSet(from) => {
-                self.validator_epochs.iter().find(|set| set.from == *from).map(|set| codec::encode(&set.entries()))
-            }
+            EntryKey::ValidatorSet(from) => self
+                .validator_epochs
+                .iter()
+                .find(|set| set.from == *from)
+                .map(|set| codec::encode(&set.entries())),
             EntryKey::Rules => (!self.rules.is_first()).then(|| codec::encode(&self.rules)),
         }
     }
@@ -371,11 +414,19 @@ impl Registry {
         let validators = self.validator_epochs.iter().map(|set| EntryKey::ValidatorSet(set.from));
         let rules = (!self.rules.is_first()).then_some(EntryKey::Rules);
         let members = organisations.chain(nodes).chain(users);
-        members.chain(policies).chain(record_types).chain(books).chain(contracts).chain(validators).chain(rules)
+        members
+            .chain(policies)
+            .chain(record_types)
+            .chain(books)
+            .chain(contracts)
+            .chain(validators)
+            .chain(rules)
     }
 }
 
-fn decode<T: serde::de::DeserializeOwned + serde::Serialize>(value: &[u8]) -> Result<T, CodecError> {
+fn decode<T: serde::de::DeserializeOwned + serde::Serialize>(
+    value: &[u8],
+) -> Result<T, CodecError> {
     codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)
 }
 
@@ -385,14 +436,26 @@ mod tests {
 
     #[test]
     fn entry_key_round_trips_through_text() {
-        let keys =
-            ["user/trader@Org01", "node/node0@Org01", "organisation/Org01", "policy/orderers", "record-type/trade"];
+        let keys = [
+            "user/trader@Org01",
+            "node/node0@Org01",
+            "organisation/Org01",
+            "policy/orderers",
+            "record-type/trade",
+        ];
         let names = ["trader@Org01", "node0@Org01", "Org01", "orderers", "trade"];
-        for ((text, name), collection) in
-            keys.into_iter().zip(names).zip(["users", "nodes", "organisations", "policies", "record-types"])
-        {
+        for ((text, name), collection) in keys.into_iter().zip(names).zip([
+            "users",
+            "nodes",
+            "organisations",
+            "policies",
+            "record-types",
+        ]) {
             let key: EntryKey = text.parse().unwrap();
-            assert_eq!((key.to_string().as_str(), key.name().as_str(), key.collection()), (text, name, collection));
+            assert_eq!(
+                (key.to_string().as_str(), key.name().as_str(), key.collection()),
+                (text, name, collection)
+            );
         }
         for bad in [
             "",

@@ -5,15 +5,16 @@ use std::collections::BTreeSet;
 use super::{Policy, PolicyContext, SignerRole};
 use minidlt_core::types::{Identity, Name};
 
-/// What a policy asks for, without its parts. Programs read this, people the text of [`Explanation::rule`].
+/// What a policy asks for, without its parts. Programs read this, people the text of
+/// [`Explanation::rule`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Requirement {
     /// The signatures of so many different members with this role.
     Member { organisation: Name, role: SignerRole, count: usize },
     /// Signatures of members with this role, in so many of all organisations.
     Majority { majority: SignerRole, at_least: usize, organisations: usize },
-    /// The signatures of so many members of each organisation that records name there. Those are its parts; it has none
-    /// where a record names no organisation.
+    /// The signatures of so many members of each organisation that records name there. Those are
+    /// its parts; it has none where a record names no organisation.
     Named { organisation_in: String, role: SignerRole, count: usize },
     /// So many of its parts.
     Parts { at_least: usize },
@@ -47,24 +48,40 @@ impl Policy {
             }
             Self::Majority { majority } => {
                 let all = case.registry.voters_as(*majority).count();
-                let signed = case.registry.voters_as(*majority).map(|name| case.people_in(name, *majority));
+                let signed =
+                    case.registry.voters_as(*majority).map(|name| case.people_in(name, *majority));
                 let signed: Vec<_> = signed.collect();
                 let count = signed.iter().filter(|by| !by.is_empty()).count();
-                let rule = format!("{majority} of {} of the {all} organisations ({count} signed)", all / 2 + 1);
-                let lacks = case.registry.voters_as(*majority).zip(&signed).filter(|(_, by)| by.is_empty());
+                let rule = format!(
+                    "{majority} of {} of the {all} organisations ({count} signed)",
+                    all / 2 + 1
+                );
+                let lacks =
+                    case.registry.voters_as(*majority).zip(&signed).filter(|(_, by)| by.is_empty());
                 let lacks = lacks.map(|(name, _)| (name.clone(), *majority)).collect();
-                let asks = Requirement::Majority { majority: *majority, at_least: all / 2 + 1, organisations: all };
+                let asks = Requirement::Majority {
+                    majority: *majority,
+                    at_least: all / 2 + 1,
+                    organisations: all,
+                };
                 Explanation { met, rule, asks, by: signed.concat(), parts, lacks }
             }
-            Self::Named { organisation_in, role } | Self::SeveralNamed { organisation_in, role, .. } => {
+            Self::Named { organisation_in, role }
+            | Self::SeveralNamed { organisation_in, role, .. } => {
                 let who = who(*role, count);
-                let asks = Requirement::Named { organisation_in: organisation_in.clone(), role: *role, count };
+                let asks = Requirement::Named {
+                    organisation_in: organisation_in.clone(),
+                    role: *role,
+                    count,
+                };
                 let explain = |name: &Option<Name>| match name {
                     Some(organisation) => Explanation::of_members(organisation, *role, count, case),
                     // All records that name none are explained as one. Nobody can meet it.
                     None => {
-                        let rule =
-                            format!("{who} of an organisation, which {organisation_in} of a record does not name");
+                        let rule = format!(
+                            "{who} of an organisation, which {organisation_in} of a record does \
+                             not name"
+                        );
                         Explanation::of_parts(false, rule, asks.clone(), vec![])
                     }
                 };
@@ -86,10 +103,19 @@ fn who(role: SignerRole, count: usize) -> String {
 }
 
 impl Explanation {
-    fn of_members(organisation: &Name, role: SignerRole, count: usize, case: &PolicyContext) -> Self {
+    fn of_members(
+        organisation: &Name,
+        role: SignerRole,
+        count: usize,
+        case: &PolicyContext,
+    ) -> Self {
         let by = case.people_in(organisation, role);
         let met = by.len() >= count;
-        let lacks = if met { vec![] } else { vec![(case.registry.signs_for(organisation, role).clone(), role)] };
+        let lacks = if met {
+            vec![]
+        } else {
+            vec![(case.registry.signs_for(organisation, role).clone(), role)]
+        };
         let signed = if count == 1 { String::new() } else { format!(" ({} signed)", by.len()) };
         let rule = format!("{} of {organisation}{signed}", who(role, count));
         let asks = Requirement::Member { organisation: organisation.clone(), role, count };
@@ -100,13 +126,17 @@ impl Explanation {
         Self { met, rule, asks, by: vec![], parts, lacks: vec![] }
     }
 
-    /// The signatures that would help to meet it, unless they are of somebody who has signed. There may be more than are
-    /// needed. Empty if it is met.
+    /// The signatures that would help to meet it, unless they are of somebody who has signed. There
+    /// may be more than are needed. Empty if it is met.
     pub fn missing_signers(&self) -> BTreeSet<(Name, SignerRole)> {
         if self.met {
             return BTreeSet::new();
         }
-        self.lacks.iter().cloned().chain(self.parts.iter().flat_map(Self::missing_signers)).collect()
+        self.lacks
+            .iter()
+            .cloned()
+            .chain(self.parts.iter().flat_map(Self::missing_signers))
+            .collect()
     }
 
     /// The missing leaves as text, in order. There may be more than are needed. Empty if it is met.

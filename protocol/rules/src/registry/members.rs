@@ -12,9 +12,11 @@ use minidlt_core::{
     types::{Identity, Name, Timestamp},
 };
 
-/// Whether a member may act. Entries are never removed: what a member signed stays on the ledger, and nobody else may
-/// get its name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema)]
+/// Whether a member may act. Entries are never removed: what a member signed stays on the ledger,
+/// and nobody else may get its name.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[schemars(rename = "Standing")]
 pub enum MemberStatus {
@@ -68,7 +70,8 @@ pub struct Organisation {
     /// Left out if it never had a host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hosting: Option<Hosting>,
-    /// How often a member has moved here from another host. Each time, its nodes read old blocks again.
+    /// How often a member has moved here from another host. Each time, its nodes read old blocks
+    /// again.
     #[serde(default, skip_serializing_if = "is_first")]
     pub arrivals: u64,
     /// The users who were active when it was removed. They still read at its own nodes.
@@ -98,7 +101,8 @@ impl Organisation {
     }
 
     pub fn new(name: Name, ca: String) -> Self {
-        let (former_ca, standing, revision, non_voting, hosting, arrivals, last_users) = Default::default();
+        let (former_ca, standing, revision, non_voting, hosting, arrivals, last_users) =
+            Default::default();
         Self { name, ca, former_ca, standing, revision, non_voting, hosting, arrivals, last_users }
     }
 }
@@ -110,8 +114,8 @@ pub struct Node {
     pub name: Name,
     pub organisation: Name,
     pub public_key: PublicKey,
-    /// The former public key, which may still sign messages for some time: a node that is behind does not know the new
-    /// one yet.
+    /// The former public key, which may still sign messages for some time: a node that is behind
+    /// does not know the new one yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_key: Option<FormerKey>,
     pub roles: BTreeSet<NodeRole>,
@@ -122,7 +126,8 @@ pub struct Node {
     /// The number of changes. A change must name the current revision.
     #[serde(default, skip_serializing_if = "is_first")]
     pub revision: u64,
-    /// Whether the members have approved it as a validator. It makes itself one when it has caught up.
+    /// Whether the members have approved it as a validator. It makes itself one when it has caught
+    /// up.
     #[serde(default, skip_serializing_if = "is_false")]
     pub candidate: bool,
     #[serde(default, skip_serializing_if = "Revocations::is_empty")]
@@ -138,7 +143,12 @@ pub struct FormerKey {
 }
 
 impl Node {
-    pub fn new(identity: Identity, public_key: PublicKey, roles: BTreeSet<NodeRole>, address: String) -> Self {
+    pub fn new(
+        identity: Identity,
+        public_key: PublicKey,
+        roles: BTreeSet<NodeRole>,
+        address: String,
+    ) -> Self {
         let Identity { name, organisation } = identity;
         Self {
             name,
@@ -190,10 +200,24 @@ pub struct User {
 }
 
 impl User {
-    pub fn new(identity: Identity, public_key: PublicKey, roles: BTreeSet<Role>, gateways: BTreeSet<Identity>) -> Self {
+    pub fn new(
+        identity: Identity,
+        public_key: PublicKey,
+        roles: BTreeSet<Role>,
+        gateways: BTreeSet<Identity>,
+    ) -> Self {
         let Identity { name, organisation } = identity;
         let (standing, revision, revoked_certificates) = Default::default();
-        Self { name, organisation, public_key, roles, gateways, standing, revision, revoked_certificates }
+        Self {
+            name,
+            organisation,
+            public_key,
+            roles,
+            gateways,
+            standing,
+            revision,
+            revoked_certificates,
+        }
     }
 
     pub fn identity(&self) -> Identity {

@@ -1,8 +1,9 @@
-//! The registry: organisations, nodes, users, policies, record types, books, contracts and validators.
+//! The registry: organisations, nodes, users, policies, record types, books, contracts and
+//! validators.
 //!
-//! It is part of the ledger's state. Only transactions change it, it is the same on every node, and all permissions
-//! come from it. A [`Registry`] holds these entries in memory, with indexes over them. [`entries`] describes their form
-//! in the state.
+//! It is part of the ledger's state. Only transactions change it, it is the same on every node, and
+//! all permissions come from it. A [`Registry`] holds these entries in memory, with indexes over
+//! them. [`entries`] describes their form in the state.
 
 mod book;
 mod check;
@@ -47,7 +48,8 @@ pub use self::{
     entries::{Entry, EntryKey, InvalidEntryKey},
     explanation::{Explanation, Requirement},
     key_rules::{
-        DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_INDEXED_FIELDS, MAX_KEY_FIELDS, MAX_TYPE_LIST, States, Step,
+        DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_INDEXED_FIELDS, MAX_KEY_FIELDS,
+        MAX_TYPE_LIST, States, Step,
     },
     members::{FormerKey, Hosting, MemberStatus, Node, Organisation, User},
     moves::{MAX_RECORD_MOVES, MAX_TYPE_MOVES, Move, Phase, organisation_of, text_or_number},
@@ -58,8 +60,13 @@ pub use self::{
     role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
     tenants::Tenants,
-    type_checks::{MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS},
-    validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
+    type_checks::{
+        MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS,
+    },
+    validators::{
+        REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs,
+        epoch_at,
+    },
     versions::{MAX_TYPE_VERSIONS, TYPE_VERSION_KIND, VERSIONS_SINCE, decode_version, version_key},
     wording::waits_for,
 };
@@ -149,8 +156,9 @@ impl Registry {
         self.nodes.get(identity).filter(|node| node.standing.is_active())
     }
 
-    /// A node whose messages are accepted while `height` is being decided: an active one, or one that was suspended or
-    /// revoked but is still a validator of that height. Without its vote, the height might never be decided.
+    /// A node whose messages are accepted while `height` is being decided: an active one, or one
+    /// that was suspended or revoked but is still a validator of that height. Without its vote, the
+    /// height might never be decided.
     pub fn accepted_node(&self, identity: &Identity, height: Height) -> Option<&Node> {
         let votes = || self.validators_at(height).get(identity).is_some();
         self.nodes.get(identity).filter(|node| node.standing.is_active() || votes())
@@ -164,7 +172,9 @@ impl Registry {
 
     /// Whether this organisation exists and was not removed.
     pub fn is_active(&self, organisation: &Name) -> bool {
-        self.organisations.get(organisation).is_some_and(|organisation| organisation.standing.is_active())
+        self.organisations
+            .get(organisation)
+            .is_some_and(|organisation| organisation.standing.is_active())
     }
 
     pub fn active_organisations(&self) -> impl Iterator<Item = &Name> {
@@ -173,7 +183,10 @@ impl Registry {
 
     /// Those that `majority` counts.
     pub fn voters(&self) -> impl Iterator<Item = &Name> {
-        self.organisations.values().filter(|one| one.standing.is_active() && !one.non_voting).map(|one| &one.name)
+        self.organisations
+            .values()
+            .filter(|one| one.standing.is_active() && !one.non_voting)
+            .map(|one| &one.name)
     }
 
     /// The number of active members who sign for an organisation in this role.
@@ -181,8 +194,8 @@ impl Registry {
         self.count_holders(organisation, role, MemberStatus::Active)
     }
 
-    /// The number that decides whether a policy can be met. From version 4 of the rules on, it includes suspended members:
-    /// they can be resumed, and no policy may keep a stolen key in use.
+    /// The number that decides whether a policy can be met. From version 4 of the rules on, it
+    /// includes suspended members: they can be resumed, and no policy may keep a stolen key in use.
     fn possible_holders(&self, organisation: &Name, role: SignerRole) -> usize {
         let suspended = (self.rules >= RulesVersion::FOURTH)
             .then(|| self.count_holders(organisation, role, MemberStatus::Suspended));
@@ -190,7 +203,10 @@ impl Registry {
     }
 
     fn count_holders(&self, organisation: &Name, role: SignerRole, status: MemberStatus) -> usize {
-        self.holders.get(&(self.signs_for(organisation, role).clone(), role, status)).copied().unwrap_or_default()
+        self.holders
+            .get(&(self.signs_for(organisation, role).clone(), role, status))
+            .copied()
+            .unwrap_or_default()
     }
 
     /// The revoked certificates of a user or node.
@@ -202,8 +218,12 @@ impl Registry {
     /// Whether this member is active and has this role.
     pub fn has_role(&self, identity: &Identity, role: SignerRole) -> bool {
         match role {
-            SignerRole::User(role) => self.active_user(identity).is_some_and(|user| user.roles.contains(&role)),
-            SignerRole::Node(role) => self.active_node(identity).is_some_and(|node| node.roles.contains(&role)),
+            SignerRole::User(role) => {
+                self.active_user(identity).is_some_and(|user| user.roles.contains(&role))
+            }
+            SignerRole::Node(role) => {
+                self.active_node(identity).is_some_and(|node| node.roles.contains(&role))
+            }
         }
     }
 
@@ -235,7 +255,8 @@ impl Registry {
         set.map(|entry| entry.policy.clone()).or_else(|| always.then(default_policy))
     }
 
-    /// The validators of a height. They are certain for the next two heights; beyond that, this is the last known set.
+    /// The validators of a height. They are certain for the next two heights; beyond that, this is
+    /// the last known set.
     pub fn validators_at(&self, height: Height) -> &Arc<ValidatorSet> {
         self.validator_epochs.at(height)
     }
@@ -243,27 +264,39 @@ impl Registry {
     /// The active orderers: the validators once all changes are in force.
     pub fn orderers(&self) -> ValidatorSet {
         let validators = self.nodes.values().filter(|node| node.votes());
-        let validators = validators.map(|node| Validator { identity: node.identity(), key: node.public_key });
+        let validators =
+            validators.map(|node| Validator { identity: node.identity(), key: node.public_key });
         ValidatorSet::new(self.mode, validators.collect())
     }
 
-    /// Makes the orderers the validators from this height on, whatever was to come. Returns the keys of the entries that
-    /// were added or removed.
+    /// Makes the orderers the validators from this height on, whatever was to come. Returns the
+    /// keys of the entries that were added or removed.
     pub fn replace_validators(&mut self, from: Height) -> Vec<EntryKey> {
-        let dropped: Vec<Height> = self.validator_epochs.iter().map(|set| set.from).filter(|of| *of > from).collect();
-        let forgotten = self.validator_epochs.push(ValidatorEpoch { from, validators: Arc::new(self.orderers()) });
-        forgotten.map(|set| set.from).into_iter().chain(dropped).chain([from]).map(EntryKey::ValidatorSet).collect()
+        let dropped: Vec<Height> =
+            self.validator_epochs.iter().map(|set| set.from).filter(|of| *of > from).collect();
+        let forgotten = self
+            .validator_epochs
+            .push(ValidatorEpoch { from, validators: Arc::new(self.orderers()) });
+        forgotten
+            .map(|set| set.from)
+            .into_iter()
+            .chain(dropped)
+            .chain([from])
+            .map(EntryKey::ValidatorSet)
+            .collect()
     }
 
-    /// Updates the validator sets after block `height`: if the orderers or their keys changed, a new set is in force
-    /// after [`VALIDATOR_UPDATE_DELAY`] blocks. Returns the keys of the entries that were added or removed.
+    /// Updates the validator sets after block `height`: if the orderers or their keys changed, a
+    /// new set is in force after [`VALIDATOR_UPDATE_DELAY`] blocks. Returns the keys of the entries
+    /// that were added or removed.
     pub fn update_validators(&mut self, height: Height) -> Vec<EntryKey> {
         let validators = self.orderers();
         if *self.validator_epochs.last().validators.as_ref() == validators {
             return vec![];
         }
         let from = Height::new(height.get().saturating_add(VALIDATOR_UPDATE_DELAY));
-        let forgotten = self.validator_epochs.push(ValidatorEpoch { from, validators: Arc::new(validators) });
+        let forgotten =
+            self.validator_epochs.push(ValidatorEpoch { from, validators: Arc::new(validators) });
         let forgotten = forgotten.map(|set| EntryKey::ValidatorSet(set.from));
         forgotten.into_iter().chain([EntryKey::ValidatorSet(from)]).collect()
     }

@@ -23,40 +23,70 @@ pub struct Move {
     /// If left out, the record itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asset: Option<String>,
-    /// The account that pays: `ORGANISATION` or `ORGANISATION/NAME`. If left out, the amount is issued.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    /// The account that pays: `ORGANISATION` or `ORGANISATION/NAME`. If left out, the amount is
+    /// issued.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     pub from: Option<String>,
     /// The account that receives. If left out, the amount is consumed.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     pub to: Option<String>,
     #[serde(deserialize_with = "text_or_number")]
     pub amount: String,
-    /// A pointer to a list. Each item makes a move, whose pointers are looked up in the item, then in the record.
+    /// A pointer to a list. Each item makes a move, whose pointers are looked up in the item, then
+    /// in the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub each: Option<String>,
-    /// A condition in the language of checks, where `self` is the record, or with `each` the item. This and the
-    /// following need version 5 of the rules.
+    /// A condition in the language of checks, where `self` is the record, or with `each` the item.
+    /// This and the following need version 5 of the rules.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "String")]
     pub when: Option<Condition>,
     /// Whether the amount may be negative, which swaps the payer and the receiver.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "std::ops::Not::not",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub signed: bool,
     /// Its value date in a dated book. If left out, the day on which it is committed.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "String")]
     pub date: Option<String>,
     /// Whether the book's authority signs instead of the payer.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "std::ops::Not::not",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub forced: bool,
-    /// Instead of paying the account `to`, it gives that a credit limit, or freezes it. A freeze has no asset, and the
-    /// amount 1.
+    /// Instead of paying the account `to`, it gives that a credit limit, or freezes it. A freeze
+    /// has no asset, and the amount 1.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Control")]
     pub control: Option<Control>,
 }
@@ -125,7 +155,12 @@ impl Move {
 
     /// Its asset, payer, receiver and amount.
     pub fn values(&self) -> [Option<&str>; 4] {
-        [self.asset.as_deref(), self.from.as_deref(), self.to.as_deref(), Some(self.amount.as_str())]
+        [
+            self.asset.as_deref(),
+            self.from.as_deref(),
+            self.to.as_deref(),
+            Some(self.amount.as_str()),
+        ]
     }
 
     /// Whether it may read this top-level field.
@@ -134,15 +169,21 @@ impl Move {
     }
 
     pub(crate) fn read_fields(&self) -> impl Iterator<Item = Cow<'_, str>> {
-        let values = self.values().into_iter().flatten().chain(self.each.as_deref()).chain(self.date());
-        let of_condition = self.when().filter(|_| self.each.is_none()).into_iter().flat_map(Condition::fields);
+        let values =
+            self.values().into_iter().flatten().chain(self.each.as_deref()).chain(self.date());
+        let of_condition =
+            self.when().filter(|_| self.each.is_none()).into_iter().flat_map(Condition::fields);
         values.filter_map(|value| pointer_steps(value).next()).chain(of_condition.map(Cow::from))
     }
 
-    /// The fields that one of its values may be read from, as `lot` and `lines.lot`. Empty for a constant.
+    /// The fields that one of its values may be read from, as `lot` and `lines.lot`. Empty for a
+    /// constant.
     pub fn fields(&self, value: &str) -> Vec<String> {
-        let starts = [""].into_iter().chain(self.each.as_deref()).filter(|_| value.starts_with('/'));
-        starts.map(|start| Vec::from_iter(pointer_steps(start).chain(pointer_steps(value))).join(".")).collect()
+        let starts =
+            [""].into_iter().chain(self.each.as_deref()).filter(|_| value.starts_with('/'));
+        starts
+            .map(|start| Vec::from_iter(pointer_steps(start).chain(pointer_steps(value))).join("."))
+            .collect()
     }
 }
 
@@ -154,7 +195,11 @@ pub(crate) fn pointer_steps(value: &str) -> impl Iterator<Item = Cow<'_, str>> {
         let step;
         (step, rest) = steps.split_at(steps.bytes().take_while(|byte| *byte != b'/').count());
         let is_escaped = step.bytes().any(|byte| byte == b'~');
-        Some(if is_escaped { step.replace("~1", "/").replace("~0", "~").into() } else { step.into() })
+        Some(if is_escaped {
+            step.replace("~1", "/").replace("~0", "~").into()
+        } else {
+            step.into()
+        })
     })
 }
 
@@ -178,6 +223,8 @@ pub fn text_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Stri
     }
     match Value::deserialize(deserializer)? {
         Value::String(text) => Ok(text),
-        other => Decimal::try_from(&other).map(|amount| amount.to_string()).map_err(D::Error::custom),
+        other => {
+            Decimal::try_from(&other).map(|amount| amount.to_string()).map_err(D::Error::custom)
+        }
     }
 }

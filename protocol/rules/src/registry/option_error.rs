@@ -28,30 +28,39 @@ pub enum OptionError {
 
 coded! { OptionError:
     SeveralDefinitions(in_force) => "several-definitions",
-        "a transaction sets several definitions from version 5 of the rules on, and version {in_force} is in force; run \
-         `minidlt rules adopt 5`, or set them one by one";
+        "a transaction sets several definitions from version 5 of the rules on, and version \
+         {in_force} is in force; run `minidlt rules adopt 5`, or set them one by one";
     Rules(version) => "options-too-new",
-        "'authority', 'dated', 'limits', 'freezes', and 'when', 'signed', 'date' and 'forced' in a move need version 5 of \
-         the rules, and version {version} is in force; run `minidlt rules adopt 5`";
+        "'authority', 'dated', 'limits', 'freezes', and 'when', 'signed', 'date' and 'forced' in a \
+         move need version 5 of the rules, and version {version} is in force; run `minidlt rules \
+         adopt 5`";
     Permanent => "book-options-changed",
-        "only a new book can get 'authority' or 'dated', and it keeps them; make a book with another name";
-    AuthorityOfNodes => "authority-of-nodes", "'authority' needs a role of people, because nodes sign for anybody";
+        "only a new book can get 'authority' or 'dated', and it keeps them; make a book with \
+         another name";
+    AuthorityOfNodes => "authority-of-nodes",
+        "'authority' needs a role of people, because nodes sign for anybody";
     AuthorityNotKeeper(keeper) => "authority-not-keeper",
-        "in a private book, 'authority' can name only people of its keeper {keeper}, which alone holds all its records";
+        "in a private book, 'authority' can name only people of its keeper {keeper}, which alone \
+         holds all its records";
     AuthorityPolicy(cause) => "bad-authority", "'authority': {cause}";
     NoAuthority(name) => "no-authority",
-        "limits, freezes, forced moves and closings need an 'authority', which book '{name}' lacks; make a new book";
-    NotDated(name) => "not-dated", "value dates and closings need 'dated: true', which book '{name}' lacks; make a new book";
-    Date(entry) => "bad-move-date", "the 'date' of a move is {entry:?}; write a field as /field, or a date as 2026-11-30";
+        "limits, freezes, forced moves and closings need an 'authority', which book '{name}' \
+         lacks; make a new book";
+    NotDated(name) => "not-dated",
+        "value dates and closings need 'dated: true', which book '{name}' lacks; make a new book";
+    Date(entry) => "bad-move-date",
+        "the 'date' of a move is {entry:?}; write a field as /field, or a date as 2026-11-30";
     ForcedForm => "bad-forced-move", "a forced move needs 'from', and cannot be 'signed'";
     ControlForm => "bad-control",
-        "a limit has an account, an asset and an amount, and a freeze only an account; neither has 'from', 'date', \
-         'signed' or 'forced'";
+        "a limit has an account, an asset and an amount, and a freeze only an account; neither has \
+         'from', 'date', 'signed' or 'forced'";
     RecordAssets(name) => "option-issues-records",
-        "the assets of book '{name}' are records, which issue their own amounts; so it has no limits, a 'signed' move \
-         needs 'from' and 'to', and an issue with 'when' needs the book's 'issue'";
+        "the assets of book '{name}' are records, which issue their own amounts; so it has no \
+         limits, a 'signed' move needs 'from' and 'to', and an issue with 'when' needs the book's \
+         'issue'";
     Condition(entry) => "bad-condition",
-        "the 'when' {entry:?} is no valid condition on the record or its item; `minidlt record-type check` says why";
+        "the 'when' {entry:?} is no valid condition on the record or its item; `minidlt \
+         record-type check` says why";
     NotPast(day) => "day-not-past", "only past days can be closed, and {day} has not ended in UTC";
     Closed(day) => "already-closed", "it is closed through {day} already, and a closing is final";
 }

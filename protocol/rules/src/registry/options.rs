@@ -1,6 +1,9 @@
-//! Which of the options of rules 5 a book or a move may have: an authority, dates, signs and conditions.
+//! Which of the options of rules 5 a book or a move may have: an authority, dates, signs and
+//! conditions.
 
-use super::{Book, Control, MAX_FIELD_BYTES, Move, OptionError, Policy, RecordType, Registry, SignerRole};
+use super::{
+    Book, Control, MAX_FIELD_BYTES, Move, OptionError, Policy, RecordType, Registry, SignerRole,
+};
 use crate::day::Day;
 use minidlt_core::{codec::clip, types::RulesVersion};
 
@@ -8,7 +11,11 @@ impl Book {
     pub const OPTIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
 
     /// `before` is the book that it replaces, or itself.
-    pub(super) fn check_options(&self, before: &Self, registry: &Registry) -> Result<(), OptionError> {
+    pub(super) fn check_options(
+        &self,
+        before: &Self,
+        registry: &Registry,
+    ) -> Result<(), OptionError> {
         if registry.rules < Self::OPTIONS_SINCE && (self.authority.is_some() || self.dated) {
             return Err(OptionError::Rules(registry.rules));
         }
@@ -24,14 +31,21 @@ impl Book {
             return Err(OptionError::AuthorityOfNodes);
         }
         match &self.keeper {
-            Some(keeper) if !authority.names_only(keeper) => Err(OptionError::AuthorityNotKeeper(keeper.clone())),
+            Some(keeper) if !authority.names_only(keeper) => {
+                Err(OptionError::AuthorityNotKeeper(keeper.clone()))
+            }
             _ => Ok(()),
         }
     }
 }
 
 impl RecordType {
-    pub(super) fn check_options(&self, stated: &Move, book: &Book, rules: RulesVersion) -> Result<(), OptionError> {
+    pub(super) fn check_options(
+        &self,
+        stated: &Move,
+        book: &Book,
+        rules: RulesVersion,
+    ) -> Result<(), OptionError> {
         if rules < Book::OPTIONS_SINCE && stated.needs_fifth_rules() {
             return Err(OptionError::Rules(rules));
         }
@@ -46,31 +60,47 @@ impl RecordType {
             return Err(OptionError::RecordAssets(stated.book.clone()));
         }
         match &stated.when {
-            Some(when) if self.check_condition(stated).is_err() => Err(OptionError::Condition(clip(when.as_str()))),
+            Some(when) if self.check_condition(stated).is_err() => {
+                Err(OptionError::Condition(clip(when.as_str())))
+            }
             _ => Ok(()),
         }
     }
 }
 
 fn check_form(stated: &Move) -> Result<(), OptionError> {
-    let is_pointer =
-        |value: &str| value.starts_with('/') && value.len() <= MAX_FIELD_BYTES && !value.contains(char::is_control);
-    if let Some(date) = stated.date().filter(|date| !is_pointer(date) && date.parse::<Day>().is_err()) {
+    let is_pointer = |value: &str| {
+        value.starts_with('/')
+            && value.len() <= MAX_FIELD_BYTES
+            && !value.contains(char::is_control)
+    };
+    if let Some(date) =
+        stated.date().filter(|date| !is_pointer(date) && date.parse::<Day>().is_err())
+    {
         return Err(OptionError::Date(clip(date)));
     }
     let has_control_form = match stated.control {
         None => true,
-        Some(_) if stated.from.is_some() || stated.date.is_some() || stated.signed || stated.forced => false,
+        Some(_)
+            if stated.from.is_some() || stated.date.is_some() || stated.signed || stated.forced =>
+        {
+            false
+        }
         Some(Control::Limit) => stated.asset.is_some(),
         Some(Control::Freeze) => stated.asset.is_none() && stated.amount == "1",
     };
     if !has_control_form {
         return Err(OptionError::ControlForm);
     }
-    if stated.forced && (stated.from.is_none() || stated.signed) { Err(OptionError::ForcedForm) } else { Ok(()) }
+    if stated.forced && (stated.from.is_none() || stated.signed) {
+        Err(OptionError::ForcedForm)
+    } else {
+        Ok(())
+    }
 }
 
-/// Whether its options could create more of a record than that has issued with its parties' consent.
+/// Whether its options could create more of a record than that has issued with its parties'
+/// consent.
 fn could_issue_more(stated: &Move, book: &Book) -> bool {
     match stated.control {
         Some(control) => control == Control::Limit,

@@ -1,4 +1,5 @@
-//! Policies: boolean expressions over the signers of a transaction, which are its author and its endorsers.
+//! Policies: boolean expressions over the signers of a transaction, which are its author and its
+//! endorsers.
 //!
 //! | expression | is met if |
 //! |---|---|
@@ -8,9 +9,9 @@
 //! | `{organisation_in: /seller, role: peer}` | a peer signed of each organisation that records name there |
 //! | `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}` | one, all, or at least n of the parts are met |
 //!
-//! `organisation_in` is a JSON pointer (RFC 6901), and only for policies of record types. It is not met if a record
-//! names no organisation there. A role is one of a user, or one of a node (`peer`, `orderer`). The ledger accepts a
-//! policy only if the current members could meet it.
+//! `organisation_in` is a JSON pointer (RFC 6901), and only for policies of record types. It is not
+//! met if a record names no organisation there. A role is one of a user, or one of a node (`peer`,
+//! `orderer`). The ledger accepts a policy only if the current members could meet it.
 
 use std::collections::BTreeSet;
 
@@ -26,14 +27,19 @@ use minidlt_core::{
     types::{Identity, Name, RulesVersion},
 };
 
-/// Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or,
-/// for a record type, `{organisation_in, role}` with a JSON pointer into each record. With `count`, the last two ask
-/// for so many different users.
+/// Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`,
+/// `{organisation, role}`, or, for a record type, `{organisation_in, role}` with a JSON pointer
+/// into each record. With `count`, the last two ask for so many different users.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
     deny_unknown_fields,
-    expecting = "a policy is {\"organisation\": NAME, \"role\": ROLE}, {\"majority\": ROLE}, {\"any\": [POLICY, …]}, {\"all\": [POLICY, …]} or {\"at_least\": NUMBER, \"of\": [POLICY, …]}, of a record type also {\"organisation_in\": POINTER, \"role\": ROLE}; \"count\": NUMBER may follow \"role\"; roles are admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor, peer, orderer, or the network's own, in small letters and unlike these"
+    expecting = "a policy is {\"organisation\": NAME, \"role\": ROLE}, {\"majority\": ROLE}, \
+                 {\"any\": [POLICY, …]}, {\"all\": [POLICY, …]} or {\"at_least\": NUMBER, \"of\": \
+                 [POLICY, …]}, of a record type also {\"organisation_in\": POINTER, \"role\": \
+                 ROLE}; \"count\": NUMBER may follow \"role\"; roles are admin, contractinvoker, \
+                 userinvoker, nodeinvoker, policyinvoker, submitter, auditor, peer, orderer, or \
+                 the network's own, in small letters and unlike these"
 )]
 pub enum Policy {
     Any { any: Vec<Policy> },
@@ -69,23 +75,29 @@ coded! { PolicyError:
     Empty => "empty-policy", "a list without parts, which would allow everything or nothing";
     NoContents(entry) => "no-contents",
         "organisation_in {entry:?}: only a record type's policy has contents to look in";
-    Pointer(entry) => "bad-pointer", "organisation_in {entry:?} is not a JSON pointer: it begins with '/' (RFC 6901)";
+    Pointer(entry) => "bad-pointer",
+        "organisation_in {entry:?} is not a JSON pointer: it begins with '/' (RFC 6901)";
     TooLarge { count } => "policy-too-large",
-        "{count} parts, at most {limit} may be in one; 'majority' counts organisations without naming them",
+        "{count} parts, at most {limit} may be in one; 'majority' counts organisations without \
+         naming them",
         limit = MAX_POLICY_PARTS;
     TooManyNamed { count } => "too-many-named",
         "{count} parts look into records with 'organisation_in', at most {limit} may", limit = MAX_NAMED_PARTS;
     Unmeetable(cause) => "unmeetable", "it could never be met: {cause}";
-    Count(count) => "bad-count", "count {count}: it must be between 1 and {limit}", limit = MAX_POLICY_PARTS;
+    Count(count) => "bad-count",
+        "count {count}: it must be between 1 and {limit}", limit = MAX_POLICY_PARTS;
     CountOfNodes(role) => "count-of-nodes", "'count' asks for people, and {role} is a node's role";
-    UnheldRole(role) => "unheld-role", "nobody has the role {role}; correct it, or give it to a user first";
+    UnheldRole(role) => "unheld-role",
+        "nobody has the role {role}; correct it, or give it to a user first";
 }
 
 impl Policy {
     /// The parts of the expression. Empty for a leaf.
     pub fn parts(&self) -> &[Self] {
         match self {
-            Self::Any { any: parts } | Self::All { all: parts } | Self::AtLeast { of: parts, .. } => parts,
+            Self::Any { any: parts }
+            | Self::All { all: parts }
+            | Self::AtLeast { of: parts, .. } => parts,
             _ => &[],
         }
     }
@@ -105,7 +117,9 @@ impl Policy {
     /// The organisation that a leaf names.
     pub fn organisation(&self) -> Option<&Name> {
         match self {
-            Self::Leaf { organisation, .. } | Self::Several { organisation, .. } => Some(organisation),
+            Self::Leaf { organisation, .. } | Self::Several { organisation, .. } => {
+                Some(organisation)
+            }
             _ => None,
         }
     }
@@ -136,11 +150,12 @@ impl Policy {
         }
     }
 
-    /// Refuses policies that are always or never met, and those that exceed a limit. `records`: whether it is the
-    /// policy of a record type.
+    /// Refuses policies that are always or never met, and those that exceed a limit. `records`:
+    /// whether it is the policy of a record type.
     pub fn check(&self, records: bool) -> Result<(), PolicyError> {
         self.check_below(MAX_POLICY_DEPTH, records)?;
-        // Every node evaluates all parts for each transaction, and those that look into records for each record, too.
+        // Every node evaluates all parts for each transaction, and those that look into records for
+        // each record, too.
         match (self.size(), self.named()) {
             (count, _) if count > MAX_POLICY_PARTS => Err(PolicyError::TooLarge { count }),
             (_, count) if count > MAX_NAMED_PARTS => Err(PolicyError::TooManyNamed { count }),
@@ -148,7 +163,8 @@ impl Policy {
         }
     }
 
-    /// The number of parts, including itself and nested ones. Each person that `count` asks for is one.
+    /// The number of parts, including itself and nested ones. Each person that `count` asks for is
+    /// one.
     pub(crate) fn size(&self) -> usize {
         self.count() + self.parts().iter().map(Self::size).sum::<usize>()
     }
@@ -183,26 +199,31 @@ impl Policy {
         self.named() > 0
     }
 
-    /// The same policy for one content, with the organisations that it names in place of the pointers. A part whose
-    /// pointer finds no name stays as it is.
+    /// The same policy for one content, with the organisations that it names in place of the
+    /// pointers. A part whose pointer finds no name stays as it is.
     pub fn for_content(&self, content: &Value) -> Self {
         self.with_parties(content, false)
     }
 
     /// The same, where an account names its organisation if the content's type has moves.
     pub(crate) fn with_parties(&self, content: &Value, has_moves: bool) -> Self {
-        let parts = || self.parts().iter().map(|part| part.with_parties(content, has_moves)).collect();
+        let parts =
+            || self.parts().iter().map(|part| part.with_parties(content, has_moves)).collect();
         match self {
             Self::Any { .. } => Self::Any { any: parts() },
             Self::All { .. } => Self::All { all: parts() },
             Self::AtLeast { at_least, .. } => Self::AtLeast { at_least: *at_least, of: parts() },
-            Self::Named { organisation_in, role } => match party_at(content, organisation_in, has_moves) {
-                Some(organisation) => Self::Leaf { organisation, role: *role },
-                None => self.clone(),
-            },
+            Self::Named { organisation_in, role } => {
+                match party_at(content, organisation_in, has_moves) {
+                    Some(organisation) => Self::Leaf { organisation, role: *role },
+                    None => self.clone(),
+                }
+            }
             Self::SeveralNamed { organisation_in, role, count } => {
                 match party_at(content, organisation_in, has_moves) {
-                    Some(organisation) => Self::Several { organisation, role: *role, count: *count },
+                    Some(organisation) => {
+                        Self::Several { organisation, role: *role, count: *count }
+                    }
                     None => self.clone(),
                 }
             }
@@ -210,14 +231,15 @@ impl Policy {
         }
     }
 
-    /// The same with `substitute` for as few of the parts whose pointers found no name as it takes to meet it. With more,
-    /// the substitute could outvote a party that is named.
+    /// The same with `substitute` for as few of the parts whose pointers found no name as it takes
+    /// to meet it. With more, the substitute could outvote a party that is named.
     pub fn with_substitute(self, substitute: &Self) -> Self {
         if !self.looks_into_records() {
             return self;
         }
         let is_named = |part: &Self| part.without_pointers().is_some();
-        let lacking = self.least().saturating_sub(self.parts().iter().filter(|part| is_named(part)).count());
+        let lacking =
+            self.least().saturating_sub(self.parts().iter().filter(|part| is_named(part)).count());
         let each = |mut parts: Vec<Self>| {
             for part in parts.iter_mut().filter(|part| !is_named(part)).take(lacking) {
                 *part = part.clone().with_substitute(substitute);
@@ -238,7 +260,10 @@ impl Policy {
         for pointer in self.pointers() {
             if let Some(name) = value_at(content, pointer).filter(|found| found.is_string()) {
                 // No pointer leads through a text, so each step meets an object or nothing.
-                let steps = pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~"));
+                let steps = pointer
+                    .split('/')
+                    .skip(1)
+                    .map(|step| step.replace("~1", "/").replace("~0", "~"));
                 *steps.fold(&mut excerpt, |value, step| &mut value[step]) = name.clone();
             }
         }
@@ -272,15 +297,21 @@ impl Policy {
     pub fn is_met_by_leaves(&self, is_met: &impl Fn(&Self) -> bool) -> bool {
         match self.role() {
             Some(_) => is_met(self),
-            None => self.parts().iter().filter(|part| part.is_met_by_leaves(is_met)).count() >= self.least(),
+            None => {
+                self.parts().iter().filter(|part| part.is_met_by_leaves(is_met)).count()
+                    >= self.least()
+            }
         }
     }
 
     /// Whether it cannot be met without an organisation that was removed from the network.
     pub(crate) fn needs_removed(&self, registry: &Registry) -> bool {
-        let is_removed = |name: &Name| registry.organisations.contains_key(name) && !registry.is_active(name);
+        let is_removed =
+            |name: &Name| registry.organisations.contains_key(name) && !registry.is_active(name);
         self.organisations().any(is_removed)
-            && !self.is_met_by_leaves(&|leaf| !leaf.looks_into_records() && !leaf.organisations().any(is_removed))
+            && !self.is_met_by_leaves(&|leaf| {
+                !leaf.looks_into_records() && !leaf.organisations().any(is_removed)
+            })
     }
 
     /// The same without the parts that need a pointer to be met. `None` if too few are left.
@@ -289,7 +320,8 @@ impl Policy {
             Self::Named { .. } | Self::SeveralNamed { .. } => None,
             Self::Majority { .. } | Self::Leaf { .. } | Self::Several { .. } => Some(self.clone()),
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
-                let of: Vec<Self> = self.parts().iter().filter_map(Self::without_pointers).collect();
+                let of: Vec<Self> =
+                    self.parts().iter().filter_map(Self::without_pointers).collect();
                 (of.len() >= self.least()).then_some(Self::AtLeast { at_least: self.least(), of })
             }
         }
@@ -303,7 +335,9 @@ impl Policy {
                 return Err(PolicyError::AtLeast { at_least: *at_least, count });
             }
             Self::Any { .. } | Self::All { .. } if count == 0 => return Err(PolicyError::Empty),
-            Self::Named { organisation_in, .. } | Self::SeveralNamed { organisation_in, .. } if !records => {
+            Self::Named { organisation_in, .. } | Self::SeveralNamed { organisation_in, .. }
+                if !records =>
+            {
                 return Err(PolicyError::NoContents(minidlt_core::codec::clip(organisation_in)));
             }
             Self::Named { organisation_in, .. } | Self::SeveralNamed { organisation_in, .. }
@@ -311,22 +345,27 @@ impl Policy {
             {
                 return Err(PolicyError::Pointer(minidlt_core::codec::clip(organisation_in)));
             }
-            Self::SeveralNamed { role, count, .. } | Self::Several { role, count, .. } => match role {
-                SignerRole::Node(_) => return Err(PolicyError::CountOfNodes(*role)),
-                SignerRole::User(_) if !(1..=MAX_POLICY_PARTS).contains(count) => {
-                    return Err(PolicyError::Count(*count));
+            Self::SeveralNamed { role, count, .. } | Self::Several { role, count, .. } => {
+                match role {
+                    SignerRole::Node(_) => return Err(PolicyError::CountOfNodes(*role)),
+                    SignerRole::User(_) if !(1..=MAX_POLICY_PARTS).contains(count) => {
+                        return Err(PolicyError::Count(*count));
+                    }
+                    SignerRole::User(_) => {}
                 }
-                SignerRole::User(_) => {}
-            },
+            }
             _ => {}
         }
         self.parts().iter().try_for_each(|part| part.check_below(levels, records))
     }
 
-    /// Refuses a role of the network's own that nobody has, even where the policy can be met without it: it is likely
-    /// mistyped. This is no invariant, so the last user with such a role can leave.
+    /// Refuses a role of the network's own that nobody has, even where the policy can be met
+    /// without it: it is likely mistyped. This is no invariant, so the last user with such a role
+    /// can leave.
     pub fn check_roles(&self, registry: &Registry) -> Result<(), PolicyError> {
-        let is_held = |role: &SignerRole| registry.active_organisations().any(|of| registry.holders(of, *role) > 0);
+        let is_held = |role: &SignerRole| {
+            registry.active_organisations().any(|of| registry.holders(of, *role) > 0)
+        };
         match self.role().filter(|role| role.is_own() && !is_held(role)) {
             Some(role) => Err(PolicyError::UnheldRole(role)),
             None => self.parts().iter().try_for_each(|part| part.check_roles(registry)),
@@ -338,16 +377,22 @@ impl Policy {
         self.lacking(registry, None).map_err(PolicyError::Unmeetable)
     }
 
-    /// Checks that it would be met if every active member of these organisations signed. Otherwise, returns what is
-    /// missing.
-    pub fn check_meetable_by(&self, organisations: &[Name], registry: &Registry) -> Result<(), String> {
+    /// Checks that it would be met if every active member of these organisations signed. Otherwise,
+    /// returns what is missing.
+    pub fn check_meetable_by(
+        &self,
+        organisations: &[Name],
+        registry: &Registry,
+    ) -> Result<(), String> {
         self.lacking(registry, Some(organisations))
     }
 
     fn lacking(&self, registry: &Registry, among: Option<&[Name]>) -> Result<(), String> {
         let may_sign = |organisation: &Name| among.is_none_or(|among| among.contains(organisation));
         match self {
-            Self::Leaf { organisation, role } | Self::Several { organisation, role, .. } if !may_sign(organisation) => {
+            Self::Leaf { organisation, role } | Self::Several { organisation, role, .. }
+                if !may_sign(organisation) =>
+            {
                 Err(format!("{role} of {organisation}, which is none of them"))
             }
             Self::Leaf { organisation, .. } | Self::Several { organisation, .. }
@@ -358,55 +403,78 @@ impl Policy {
             Self::Leaf { organisation, role } | Self::Several { organisation, role, .. } => {
                 match (registry.possible_holders(organisation, *role), self.count()) {
                     (0, _) => Err(format!("nobody of {organisation} is {role}")),
-                    (has, count) if has < count => {
-                        Err(format!("{count} people of {organisation} must sign as {role}, and it has only {has}"))
-                    }
+                    (has, count) if has < count => Err(format!(
+                        "{count} people of {organisation} must sign as {role}, and it has only \
+                         {has}"
+                    )),
                     _ => Ok(()),
                 }
             }
             Self::Majority { majority } => {
                 let all = registry.voters_as(*majority).count();
                 let able = registry.voters_as(*majority).filter(|name| may_sign(name));
-                let able = able.filter(|name| registry.possible_holders(name, *majority) > 0).count();
+                let able =
+                    able.filter(|name| registry.possible_holders(name, *majority) > 0).count();
                 let least = all / 2 + 1;
                 match able >= least {
-                    // In the first version of the rules, a network can grow until nobody can change anything.
+                    // In the first version of the rules, a network can grow until nobody can change
+                    // anything.
                     true if least > MAX_ENDORSEMENTS && !registry.rules.is_first() => Err(format!(
-                        "a majority of {all} organisations is {least}, and a transaction can have {MAX_ENDORSEMENTS} endorsements"
+                        "a majority of {all} organisations is {least}, and a transaction can have \
+                         {MAX_ENDORSEMENTS} endorsements"
                     )),
                     true => Ok(()),
-                    false => Err(format!("{able} of {all} organisations have a {majority}, which is no majority")),
+                    false => Err(format!(
+                        "{able} of {all} organisations have a {majority}, which is no majority"
+                    )),
                 }
             }
             // The records that will name organisations do not exist yet.
             Self::Named { .. } | Self::SeveralNamed { .. } => Ok(()),
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
                 let (least, count) = (self.least(), self.parts().len());
-                let lacking: Vec<_> =
-                    self.parts().iter().filter_map(|part| part.lacking(registry, among).err()).collect();
+                let lacking: Vec<_> = self
+                    .parts()
+                    .iter()
+                    .filter_map(|part| part.lacking(registry, among).err())
+                    .collect();
                 match count - lacking.len() >= least {
                     true => Ok(()),
-                    false => Err(format!("{least} of {count} are needed, and {}", lacking.join("; "))),
+                    false => {
+                        Err(format!("{least} of {count} are needed, and {}", lacking.join("; ")))
+                    }
                 }
             }
         }
     }
 
-    /// Whether the signers meet it. Builds no text, because it is called for thousands of transactions in a block.
+    /// Whether the signers meet it. Builds no text, because it is called for thousands of
+    /// transactions in a block.
     pub fn is_met(&self, case: &PolicyContext) -> bool {
         match self {
             Self::Leaf { organisation, role } => case.signed_in(organisation, *role),
             Self::Majority { majority } => {
-                let count = case.registry.voters_as(*majority).filter(|name| case.signed_in(name, *majority)).count();
+                let count = case
+                    .registry
+                    .voters_as(*majority)
+                    .filter(|name| case.signed_in(name, *majority))
+                    .count();
                 count > case.registry.voters_as(*majority).count() / 2
             }
             Self::Named { organisation_in, role } => case.contents.iter().all(|content| {
-                case.named_in(content, organisation_in).is_some_and(|organisation| case.signed_in(&organisation, *role))
+                case.named_in(content, organisation_in)
+                    .is_some_and(|organisation| case.signed_in(&organisation, *role))
             }),
-            Self::Several { organisation, role, count } => case.people_in(organisation, *role).len() >= *count,
-            Self::SeveralNamed { organisation_in, role, count } => case.named(organisation_in).iter().all(|named| {
-                named.as_ref().is_some_and(|organisation| case.people_in(organisation, *role).len() >= *count)
-            }),
+            Self::Several { organisation, role, count } => {
+                case.people_in(organisation, *role).len() >= *count
+            }
+            Self::SeveralNamed { organisation_in, role, count } => {
+                case.named(organisation_in).iter().all(|named| {
+                    named.as_ref().is_some_and(|organisation| {
+                        case.people_in(organisation, *role).len() >= *count
+                    })
+                })
+            }
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
                 let least = self.least();
                 self.parts().iter().filter(|part| part.is_met(case)).take(least).count() == least
@@ -425,15 +493,21 @@ pub struct PolicyContext<'a> {
 }
 
 impl<'a> PolicyContext<'a> {
-    /// For a policy whose organisations are filled in. What is still an `organisation_in` found no name. Against a content
-    /// without fields, it is not met, and says so.
+    /// For a policy whose organisations are filled in. What is still an `organisation_in` found no
+    /// name. Against a content without fields, it is not met, and says so.
     pub fn without_content(signers: &'a [Identity], registry: &'a Registry) -> Self {
         Self { registry, signers, contents: &[Value::Null] }
     }
 
-    fn signers_in<'s>(&'s self, organisation: &'s Name, role: SignerRole) -> impl Iterator<Item = &'s Identity> {
+    fn signers_in<'s>(
+        &'s self,
+        organisation: &'s Name,
+        role: SignerRole,
+    ) -> impl Iterator<Item = &'s Identity> {
         let organisation = self.registry.signs_for(organisation, role);
-        let of_it = move |who: &&Identity| who.organisation == *organisation && self.registry.has_role(who, role);
+        let of_it = move |who: &&Identity| {
+            who.organisation == *organisation && self.registry.has_role(who, role)
+        };
         self.signers.iter().filter(of_it)
     }
 
@@ -470,10 +544,13 @@ pub(crate) fn party_at(content: &Value, pointer: &str, has_moves: bool) -> Optio
     }
 }
 
-/// Finds the same as [`Value::pointer`]. Does not allocate for each part, because it is called for many records.
+/// Finds the same as [`Value::pointer`]. Does not allocate for each part, because it is called for
+/// many records.
 pub(super) fn value_at<'a>(content: &'a Value, pointer: &str) -> Option<&'a Value> {
     pointer.split('/').skip(1).try_fold(content, |value, part| match value {
-        Value::Object(members) if part.contains('~') => members.get(&part.replace("~1", "/").replace("~0", "~")),
+        Value::Object(members) if part.contains('~') => {
+            members.get(&part.replace("~1", "/").replace("~0", "~"))
+        }
         Value::Object(members) => members.get(part),
         Value::Array(items) => items.get(index(part)?),
         _ => None,
@@ -494,15 +571,19 @@ mod tests {
 
     #[test]
     fn policy_error_lists_all_forms_and_roles() {
-        let said = serde_json::from_value::<Policy>(json!({"any": [{"majority": "admn"}]})).unwrap_err().to_string();
+        let said = serde_json::from_value::<Policy>(json!({"any": [{"majority": "admn"}]}))
+            .unwrap_err()
+            .to_string();
         let refused = "?".parse::<SignerRole>().unwrap_err().to_string();
-        let roles = refused.split_once("; ").and_then(|(_, roles)| roles.split_once(':')).unwrap().0;
+        let roles =
+            refused.split_once("; ").and_then(|(_, roles)| roles.split_once(':')).unwrap().0;
         assert!(said.starts_with("a policy is ") && said.contains(roles), "{said}");
     }
 
     #[test]
     fn policy_pointer_finds_the_same_as_serde_json() {
-        let content = json!({"a": {"": [1, {"/": 2, "~": 3, "~1": 4}], "0": 5}, "0": [6, 7], "+1": 8});
+        let content =
+            json!({"a": {"": [1, {"/": 2, "~": 3, "~1": 4}], "0": 5}, "0": [6, 7], "+1": 8});
         for pointer in [
             "/a",
             "/a/",

@@ -41,8 +41,14 @@ impl FromStr for Serial {
         let text = text.trim().to_ascii_lowercase().replace([':', ' ', '-'], "");
         let text = text.trim_start_matches("serial=").trim_start_matches("0x");
         let digits = text.trim_start_matches('0');
-        if text.is_empty() || digits.len() > MAX_SERIAL_DIGITS || !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err("a serial number has up to 40 hexadecimal digits, as openssl x509 -serial prints them");
+        if text.is_empty()
+            || digits.len() > MAX_SERIAL_DIGITS
+            || !digits.bytes().all(|byte| byte.is_ascii_hexdigit())
+        {
+            return Err(
+                "a serial number has up to 40 hexadecimal digits, as openssl x509 -serial prints \
+                 them",
+            );
         }
         Ok(Self(format!("{digits:0>1}")))
     }

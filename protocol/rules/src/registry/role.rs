@@ -1,5 +1,5 @@
-//! The roles of users and nodes. The built-in ones permit something. A role of the network's own only counts in
-//! policies; it exists as soon as a user has it.
+//! The roles of users and nodes. The built-in ones permit something. A role of the network's own
+//! only counts in policies; it exists as soon as a user has it.
 
 use std::{fmt, str::FromStr};
 
@@ -15,8 +15,9 @@ use minidlt_core::{codec::clip, limits::MAX_ROLE_BYTES, types::RulesVersion};
 /// The first version of the rules with roles of the network's own, and with `count` in policies.
 pub const OWN_ROLES_SINCE: RulesVersion = RulesVersion::THIRD;
 
-/// A role of a user: `admin`, `contractinvoker`, `userinvoker`, `nodeinvoker`, `policyinvoker`, `submitter`, `auditor`,
-/// or one of the network's own, such as `treasurer`, which only counts in policies.
+/// A role of a user: `admin`, `contractinvoker`, `userinvoker`, `nodeinvoker`, `policyinvoker`,
+/// `submitter`, `auditor`, or one of the network's own, such as `treasurer`, which only counts in
+/// policies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
 #[schemars(rename = "UserRole", with = "String")]
 pub enum Role {
@@ -35,7 +36,9 @@ pub enum Role {
 pub struct OwnRole([u8; MAX_ROLE_BYTES]);
 
 /// A task of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum NodeRole {
     /// Checks and endorses transactions.
@@ -56,12 +59,15 @@ pub enum SignerRole {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum UnknownRole {
     #[error(
-        "{0:?} is not a role; roles are {list}, or the network's own: up to {MAX_ROLE_BYTES} of a-z, 0-9, '-' and '_', a \
-         letter first",
+        "{0:?} is not a role; roles are {list}, or the network's own: up to {MAX_ROLE_BYTES} of \
+         a-z, 0-9, '-' and '_', a letter first",
         list = SignerRole::BUILT_IN.map(|role| role.to_string()).join(", ")
     )]
     Form(String),
-    #[error("{0:?} is not a role; did you mean {1}? One of the network's own differs from it by more than a letter")]
+    #[error(
+        "{0:?} is not a role; did you mean {1}? One of the network's own differs from it by more \
+         than a letter"
+    )]
     Typo(String, SignerRole),
     #[error("{0} is a node's role, not a user's")]
     OfNodes(SignerRole),
@@ -128,15 +134,22 @@ impl FromStr for SignerRole {
     type Err = UnknownRole;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        match Self::BUILT_IN.into_iter().find(|role| is_near(role.as_str().as_bytes(), text.as_bytes())) {
+        match Self::BUILT_IN
+            .into_iter()
+            .find(|role| is_near(role.as_str().as_bytes(), text.as_bytes()))
+        {
             Some(role) if role.as_str() == text => return Ok(role),
             Some(role) => return Err(UnknownRole::Typo(text.to_owned(), role)),
             None => {}
         }
         let is_allowed = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
-        let has_form = text.starts_with(|first: char| first.is_ascii_lowercase()) && text.bytes().all(is_allowed);
+        let has_form = text.starts_with(|first: char| first.is_ascii_lowercase())
+            && text.bytes().all(is_allowed);
         let mut name = [0; MAX_ROLE_BYTES];
-        let room = name.get_mut(..text.len()).filter(|_| has_form).ok_or_else(|| UnknownRole::Form(clip(text)))?;
+        let room = name
+            .get_mut(..text.len())
+            .filter(|_| has_form)
+            .ok_or_else(|| UnknownRole::Form(clip(text)))?;
         room.copy_from_slice(text.as_bytes());
         Ok(Self::User(Role::Own(OwnRole(name))))
     }
@@ -211,7 +224,8 @@ impl<'de> Deserialize<'de> for SignerRole {
     }
 }
 
-/// Released programs read a user's role as a variant of an enum. Old blocks may have each form of that.
+/// Released programs read a user's role as a variant of an enum. Old blocks may have each form of
+/// that.
 impl<'de> Deserialize<'de> for Role {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_enum("Role", &[], RoleVisitor)
@@ -241,7 +255,8 @@ impl<'de> de::Visitor<'de> for RoleVisitor {
     }
 
     fn visit_u64<E: de::Error>(self, place: u64) -> Result<Role, E> {
-        match usize::try_from(place).ok().and_then(|place| SignerRole::BUILT_IN.get(place).copied()) {
+        match usize::try_from(place).ok().and_then(|place| SignerRole::BUILT_IN.get(place).copied())
+        {
             Some(SignerRole::User(role)) => Ok(role),
             _ => Err(E::invalid_value(de::Unexpected::Unsigned(place), &self)),
         }
@@ -270,14 +285,22 @@ mod tests {
             assert!(role.is_own() && role.to_string() == own, "{own}");
             assert_eq!(codec::decode::<Role>(&codec::encode(&role), 99), Ok(role));
         }
-        for bad in ["", "Quality", "2nd", "a b", "prüfer", "a\0", &"a".repeat(MAX_ROLE_BYTES + 1)] {
+        for bad in ["", "Quality", "2nd", "a b", "prüfer", "a\0", &"a".repeat(MAX_ROLE_BYTES + 1)]
+        {
             assert_eq!(bad.parse::<Role>(), Err(UnknownRole::Form(clip(bad))));
         }
-        let typos =
-            [("submiter", "submitter"), ("amdin", "admin"), ("Admin", "admin"), ("user-invoker", "userinvoker")];
+        let typos = [
+            ("submiter", "submitter"),
+            ("amdin", "admin"),
+            ("Admin", "admin"),
+            ("user-invoker", "userinvoker"),
+        ];
         for (typo, meant) in typos {
             assert!(
-                typo.parse::<Role>().unwrap_err().to_string().contains(&format!("did you mean {meant}?")),
+                typo.parse::<Role>()
+                    .unwrap_err()
+                    .to_string()
+                    .contains(&format!("did you mean {meant}?")),
                 "{typo}"
             );
         }
@@ -296,13 +319,26 @@ mod tests {
             Submitter,
             Auditor,
         }
-        let names = (0..9).map(|place| json!(place)).chain([json!("auditor"), json!("peer"), json!(-1), json!(null)]);
-        let forms =
-            names.flat_map(|name| [json!([name, null]), json!([name]), json!([name, 1]), json!([[name]]), name]);
-        let forms = forms.chain([json!({"admin": null}), json!({"admin": 1})]).map(|form| codec::encode(&form));
+        let names = (0..9).map(|place| json!(place)).chain([
+            json!("auditor"),
+            json!("peer"),
+            json!(-1),
+            json!(null),
+        ]);
+        let forms = names.flat_map(|name| {
+            [json!([name, null]), json!([name]), json!([name, 1]), json!([[name]]), name]
+        });
+        let forms = forms
+            .chain([json!({"admin": null}), json!({"admin": 1})])
+            .map(|form| codec::encode(&form));
         for form in forms.chain([b"\x45admin".to_vec()]) {
-            let released = codec::decode::<Released>(&form, 99).ok().map(|role| codec::encode(&role));
-            assert_eq!(codec::decode::<Role>(&form, 99).ok().map(|role| codec::encode(&role)), released, "{form:?}");
+            let released =
+                codec::decode::<Released>(&form, 99).ok().map(|role| codec::encode(&role));
+            assert_eq!(
+                codec::decode::<Role>(&form, 99).ok().map(|role| codec::encode(&role)),
+                released,
+                "{form:?}"
+            );
         }
     }
 }

@@ -3,7 +3,8 @@
 use super::{Organisation, Registry, SignerRole, User, role::NodeRole};
 use minidlt_core::types::{Identity, Name};
 
-/// The organisations that a node serves: its own, and those that this hosts. One made from a name has only that one.
+/// The organisations that a node serves: its own, and those that this hosts. One made from a name
+/// has only that one.
 #[derive(Debug, Clone, Copy)]
 pub struct Tenants<'a> {
     pub host: &'a Name,
@@ -18,7 +19,8 @@ impl<'a> From<&'a Name> for Tenants<'a> {
 
 impl<'a> Tenants<'a> {
     pub fn contains(self, organisation: &Name) -> bool {
-        organisation == self.host || self.registry.is_some_and(|all| all.host_of(organisation) == self.host)
+        organisation == self.host
+            || self.registry.is_some_and(|all| all.host_of(organisation) == self.host)
     }
 
     pub fn contains_any<'n>(self, organisations: impl IntoIterator<Item = &'n Name>) -> bool {
@@ -33,7 +35,9 @@ impl<'a> Tenants<'a> {
 
     /// [`Organisation::arrivals`] of the host.
     pub fn arrivals(self) -> u64 {
-        self.registry.and_then(|all| all.organisations.get(self.host)).map_or(0, |host| host.arrivals)
+        self.registry
+            .and_then(|all| all.organisations.get(self.host))
+            .map_or(0, |host| host.arrivals)
     }
 }
 
@@ -43,16 +47,21 @@ impl Registry {
         self.organisations.get(organisation).and_then(Organisation::host).unwrap_or(organisation)
     }
 
-    /// How many nodes in good standing an organisation has. Each stores all private records of its tenants.
+    /// How many nodes in good standing an organisation has. Each stores all private records of its
+    /// tenants.
     pub fn active_nodes_of(&self, organisation: &Name) -> usize {
-        self.nodes.iter().filter(|(name, node)| name.organisation == *organisation && node.standing.is_active()).count()
+        self.nodes
+            .iter()
+            .filter(|(name, node)| name.organisation == *organisation && node.standing.is_active())
+            .count()
     }
 
     pub fn tenants<'a>(&'a self, host: &'a Name) -> Tenants<'a> {
         Tenants { host, registry: Some(self) }
     }
 
-    /// The organisation whose members sign for this one in a role. A host does so only as a peer, never as a person.
+    /// The organisation whose members sign for this one in a role. A host does so only as a peer,
+    /// never as a person.
     pub(crate) fn signs_for<'a>(&'a self, organisation: &'a Name, role: SignerRole) -> &'a Name {
         if role == NodeRole::Peer.into() && self.is_active(organisation) {
             self.host_of(organisation)
@@ -66,10 +75,14 @@ impl Registry {
         self.voters().filter(move |name| self.signs_for(name, role) == *name)
     }
 
-    /// A user who may read at the nodes of `host`: an active one, or one who was until its organisation was removed.
+    /// A user who may read at the nodes of `host`: an active one, or one who was until its
+    /// organisation was removed.
     pub fn reader_at(&self, identity: &Identity, host: &Name) -> Option<&User> {
-        let was_active = |own: &Organisation| own.name == *host && own.last_users.contains(&identity.name);
+        let was_active =
+            |own: &Organisation| own.name == *host && own.last_users.contains(&identity.name);
         let own = || self.organisations.get(&identity.organisation);
-        self.users.get(identity).filter(|user| user.standing.is_active() || own().is_some_and(was_active))
+        self.users
+            .get(identity)
+            .filter(|user| user.standing.is_active() || own().is_some_and(was_active))
     }
 }

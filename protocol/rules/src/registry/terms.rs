@@ -1,4 +1,5 @@
-//! The parts of a record type that its parties sign. A change of any other part makes no new version.
+//! The parts of a record type that its parties sign. A change of any other part makes no new
+//! version.
 
 use serde_json::Value;
 
@@ -65,12 +66,16 @@ impl RecordType {
 
     /// The types that its checks read through a reference that a step can set.
     pub(super) fn later_links(&self) -> impl Iterator<Item = &Name> {
-        self.checked_references().filter(|(field, _)| self.is_set_by_step(field)).map(|(_, target)| target)
+        self.checked_references()
+            .filter(|(field, _)| self.is_set_by_step(field))
+            .map(|(_, target)| target)
     }
 
     pub(super) fn reads_type(&self, name: &Name) -> bool {
         let mut references = self.keyed.iter().flat_map(|rules| &rules.references);
-        references.any(|(field, target)| target == name && self.has_check(|uses| uses.refs.contains(field)))
+        references.any(|(field, target)| {
+            target == name && self.has_check(|uses| uses.refs.contains(field))
+        })
     }
 
     /// Whether a step can change this field, or the one that contains it.
@@ -82,13 +87,17 @@ impl RecordType {
 }
 
 fn without_messages(checks: &[Check]) -> Vec<Check> {
-    checks.iter().map(|check| Check { rule: check.rule.clone(), message: None, field: None }).collect()
+    checks
+        .iter()
+        .map(|check| Check { rule: check.rule.clone(), message: None, field: None })
+        .collect()
 }
 
 fn binding_rules(rules: &KeyRules) -> KeyRules {
     let mut rules = rules.clone();
     // Readers need the holders' acceptance instead.
-    rules.private = rules.private.map(|privacy| Privacy { holders: privacy.holders, ..Privacy::default() });
+    rules.private =
+        rules.private.map(|privacy| Privacy { holders: privacy.holders, ..Privacy::default() });
     for step in rules.states.iter_mut().flat_map(|states| &mut states.steps) {
         step.checks = without_messages(&step.checks);
     }
@@ -98,7 +107,8 @@ fn binding_rules(rules: &KeyRules) -> KeyRules {
 /// It follows only known keywords: a field may be named `title`, and so may a member of a constant.
 fn remove_annotations(schema: &mut Value) {
     let Value::Object(keywords) = schema else { return };
-    keywords.retain(|keyword, value| !(ANNOTATIONS.contains(&keyword.as_str()) && value.is_string()));
+    keywords
+        .retain(|keyword, value| !(ANNOTATIONS.contains(&keyword.as_str()) && value.is_string()));
     for (keyword, value) in keywords {
         match value {
             Value::Object(named) if NAMED_SCHEMAS.contains(&keyword.as_str()) => {

@@ -2,11 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use minidlt_cel::{COMPILE_LOOKS_PER_BYTE, PatternCompiler, Reference, Rule, Shape, Uses, adds_months};
+use minidlt_cel::{
+    COMPILE_LOOKS_PER_BYTE, PatternCompiler, Reference, Rule, Shape, Uses, adds_months,
+};
 
 use super::{
-    Check, CheckError, CompiledCheck, ComputedField, KeyRules, MAX_BLOCK_CHECK_COST, MAX_INDEXED_FIELDS, RecordType,
-    Records, Step, check::check_name, key_rules::check_fields,
+    Check, CheckError, CompiledCheck, ComputedField, KeyRules, MAX_BLOCK_CHECK_COST,
+    MAX_INDEXED_FIELDS, RecordType, Records, Step, check::check_name, key_rules::check_fields,
 };
 use crate::schema::{MAX_COMPILE_COST, with_patterns};
 use minidlt_core::{
@@ -23,8 +25,8 @@ pub const MAX_CHECKS_COMPILE_COST: u64 = MAX_COMPILE_COST / 2;
 /// Limit: most looks for running the checks of one transaction.
 pub const MAX_CHECK_FUEL: u64 = MAX_BLOCK_CHECK_COST / 2;
 
-/// The sizes of referenced records are not known in advance. This pays for a large one, and the next for a small one
-/// behind each value.
+/// The sizes of referenced records are not known in advance. This pays for a large one, and the
+/// next for a small one behind each value.
 const REFS_FUEL: u64 = 1 << 16;
 const REFS_FUEL_PER_VALUE: u64 = 32;
 /// For deciding whether a check is due.
@@ -49,9 +51,13 @@ pub(crate) struct TypeChecks<'a>(pub &'a [Check], pub Option<&'a KeyRules>);
 impl<'a> TypeChecks<'a> {
     /// Each with its step and its number.
     fn numbered(self) -> impl Iterator<Item = (Option<&'a Step>, usize, &'a Check)> {
-        let steps = self.1.into_iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
-        let lists = [(None, self.0)].into_iter().chain(steps.map(|step| (Some(step), &step.checks[..])));
-        lists.flat_map(|(step, checks)| checks.iter().zip(1..).map(move |(check, number)| (step, number, check)))
+        let steps =
+            self.1.into_iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
+        let lists =
+            [(None, self.0)].into_iter().chain(steps.map(|step| (Some(step), &step.checks[..])));
+        lists.flat_map(|(step, checks)| {
+            checks.iter().zip(1..).map(move |(check, number)| (step, number, check))
+        })
     }
 
     pub fn all(self) -> impl Iterator<Item = &'a Check> {
@@ -69,22 +75,33 @@ impl<'a> TypeChecks<'a> {
                 continue;
             };
             let reason = format!(
-                "'{feature}' needs version 5 of the rules, and {rules} is in force; run `minidlt rules adopt 5`"
+                "'{feature}' needs version 5 of the rules, and {rules} is in force; run `minidlt \
+                 rules adopt 5`"
             );
-            return Err(CheckError { name: clip(&check_name(&number, step.map(Step::name).as_ref())), reason });
+            return Err(CheckError {
+                name: clip(&check_name(&number, step.map(Step::name).as_ref())),
+                reason,
+            });
         }
         Ok(())
     }
 
     /// New checks need a `context`. It only refuses some, so the result does not depend on it.
-    pub fn compile(self, shape: &Shape, context: Option<NewChecks<'_, '_>>) -> Result<Vec<CompiledCheck>, CheckError> {
+    pub fn compile(
+        self,
+        shape: &Shape,
+        context: Option<NewChecks<'_, '_>>,
+    ) -> Result<Vec<CompiledCheck>, CheckError> {
         let shape_of = |target: &Name| {
             let context = context.as_ref()?;
             if target == context.name { Some(shape) } else { (context.shapes)(target) }
         };
         // A type with more is refused later.
-        let references = self.1.into_iter().flat_map(|rules| &rules.references).take(MAX_INDEXED_FIELDS);
-        let refs: Vec<_> = references.map(|(field, target)| Reference { field, shape: shape_of(target) }).collect();
+        let references =
+            self.1.into_iter().flat_map(|rules| &rules.references).take(MAX_INDEXED_FIELDS);
+        let refs: Vec<_> = references
+            .map(|(field, target)| Reference { field, shape: shape_of(target) })
+            .collect();
         let bytes: u64 = self.all().map(|check| check.rule.len() as u64).sum();
         let budget = context.as_ref().map_or(MAX_CHECKS_COMPILE_COST, |context| *context.looks);
         let left = budget.checked_sub(shape.compile_cost() + COMPILE_LOOKS_PER_BYTE * bytes);
@@ -98,12 +115,17 @@ impl<'a> TypeChecks<'a> {
                 let step = step.map(Step::name);
                 let name = clip(&check_name(&number, step.as_ref()));
                 let rule = match (left, compiled.len()) {
-                    (None, _) => Err("the type's rules are too long together; shorten or remove some".into()),
-                    (_, MAX_TYPE_CHECKS..) => Err(format!("a type has at most {MAX_TYPE_CHECKS} checks")),
-                    _ if step.is_some() && check.is_always() => Err(
-                        "a step's check runs only with that step; remove 'always', or move it to the type's 'checks'"
-                            .into(),
-                    ),
+                    (None, _) => {
+                        Err("the type's rules are too long together; shorten or remove some".into())
+                    }
+                    (_, MAX_TYPE_CHECKS..) => {
+                        Err(format!("a type has at most {MAX_TYPE_CHECKS} checks"))
+                    }
+                    _ if step.is_some() && check.is_always() => {
+                        Err("a step's check runs only with \
+                        that step; remove 'always', or move it to the type's 'checks'"
+                            .into())
+                    }
                     _ => self.rule(check, shape, &refs, patterns),
                 };
                 let rule = rule.map_err(|reason| CheckError { name: name.clone(), reason })?;
@@ -121,17 +143,24 @@ impl<'a> TypeChecks<'a> {
         patterns: &mut PatternCompiler<'_>,
     ) -> Result<Rule, String> {
         check_fields("field", field, (0, 1)).map_err(|error| error.to_string())?;
-        if message.as_ref().is_some_and(|text| !(1..=MAX_CHECK_MESSAGE_BYTES).contains(&text.len())) {
+        if message.as_ref().is_some_and(|text| !(1..=MAX_CHECK_MESSAGE_BYTES).contains(&text.len()))
+        {
             return Err(format!("its message needs 1 to {MAX_CHECK_MESSAGE_BYTES} bytes"));
         }
-        let is_control = |character: char| character.is_control() && !character.is_ascii_whitespace();
+        let is_control =
+            |character: char| character.is_control() && !character.is_ascii_whitespace();
         if message.iter().chain([rule]).any(|text| text.contains(is_control)) {
             return Err("its rule or message has a control character; remove that".into());
         }
         let rule = Rule::compile(check.expression(), shape, refs, patterns).map_err(|error| {
-            ComputedField::of(check).map_or_else(|| error.to_string(), |computed| computed.explain(&error))
+            ComputedField::of(check)
+                .map_or_else(|| error.to_string(), |computed| computed.explain(&error))
         })?;
-        if rule.uses().old && self.1.is_none() { Err("oldSelf needs a type with a key".into()) } else { Ok(rule) }
+        if rule.uses().old && self.1.is_none() {
+            Err("oldSelf needs a type with a key".into())
+        } else {
+            Ok(rule)
+        }
     }
 }
 
@@ -141,19 +170,31 @@ pub(crate) struct Ambiguities(Arc<Vec<(String, CheckError)>>);
 
 impl Ambiguities {
     pub fn of(checks: &[CompiledCheck]) -> Self {
-        let found = checks.iter().filter_map(|compiled| Some((compiled.check.rule.clone(), compiled.ambiguity()?)));
+        let found = checks
+            .iter()
+            .filter_map(|compiled| Some((compiled.check.rule.clone(), compiled.ambiguity()?)));
         Self(Arc::new(found.collect()))
     }
 
     /// A type may keep a rule that was ambiguous `before`. For a rule with `refs`, that is assumed.
-    pub fn refuse_new(&self, before: Option<&RecordType>, rules: RulesVersion) -> Result<(), CheckError> {
+    pub fn refuse_new(
+        &self,
+        before: Option<&RecordType>,
+        rules: RulesVersion,
+    ) -> Result<(), CheckError> {
         if rules < Check::UNAMBIGUOUS_SINCE || self.0.is_empty() {
             return Ok(());
         }
         let earlier = before.and_then(|before| before.compiled_checks().ok()).unwrap_or_default();
-        let was_ambiguous = |rule: &Rule| rule.ambiguity().is_some() || !rule.uses().refs.is_empty();
-        let is_kept = |rule: &str| earlier.iter().any(|old| old.check.rule == rule && was_ambiguous(&old.rule));
-        self.0.iter().find(|(rule, _)| !is_kept(rule)).map_or(Ok(()), |(_, error)| Err(error.clone()))
+        let was_ambiguous =
+            |rule: &Rule| rule.ambiguity().is_some() || !rule.uses().refs.is_empty();
+        let is_kept = |rule: &str| {
+            earlier.iter().any(|old| old.check.rule == rule && was_ambiguous(&old.rule))
+        };
+        self.0
+            .iter()
+            .find(|(rule, _)| !is_kept(rule))
+            .map_or(Ok(()), |(_, error)| Err(error.clone()))
     }
 }
 
@@ -167,8 +208,13 @@ impl RecordType {
         self.type_checks().all().next().is_some()
     }
 
-    /// Checks that its rules compile when the type `name` is set. `types` has those that it refers to, if known.
-    pub fn validate_checks(&self, name: &Name, types: &BTreeMap<Name, Self>) -> Result<(), CheckError> {
+    /// Checks that its rules compile when the type `name` is set. `types` has those that it refers
+    /// to, if known.
+    pub fn validate_checks(
+        &self,
+        name: &Name,
+        types: &BTreeMap<Name, Self>,
+    ) -> Result<(), CheckError> {
         self.compile_new_checks(name, types).map(drop)
     }
 
@@ -193,14 +239,25 @@ impl RecordType {
         self.compiled.0.get_or_init(|| self.compile_checks(None)).as_deref().map_err(Clone::clone)
     }
 
-    fn compile_new_checks(&self, name: &Name, types: &BTreeMap<Name, Self>) -> Result<Vec<CompiledCheck>, CheckError> {
+    fn compile_new_checks(
+        &self,
+        name: &Name,
+        types: &BTreeMap<Name, Self>,
+    ) -> Result<Vec<CompiledCheck>, CheckError> {
         let shapes = |target: &Name| types.get(target).map(|found| found.schema.shape());
         let mut looks = MAX_CHECKS_COMPILE_COST;
         self.compile_checks(Some(NewChecks { name, shapes: &shapes, looks: &mut looks }))
     }
 
-    fn compile_checks(&self, context: Option<NewChecks<'_, '_>>) -> Result<Vec<CompiledCheck>, CheckError> {
-        if self.has_checks() { self.type_checks().compile(self.schema.shape(), context) } else { Ok(vec![]) }
+    fn compile_checks(
+        &self,
+        context: Option<NewChecks<'_, '_>>,
+    ) -> Result<Vec<CompiledCheck>, CheckError> {
+        if self.has_checks() {
+            self.type_checks().compile(self.schema.shape(), context)
+        } else {
+            Ok(vec![])
+        }
     }
 
     pub(crate) fn has_check(&self, wanted: impl Fn(&Uses) -> bool) -> bool {
@@ -215,14 +272,19 @@ impl RecordType {
     /// The same for one value of a large record, with the schema.
     pub fn looks_per_value(&self) -> u64 {
         let large = Records { count: 1, values: 256, bytes: 0 };
-        self.schema.load().checks.saturating_add(self.usual_check_cost(&large) / large.values as u64)
+        self.schema
+            .load()
+            .checks
+            .saturating_add(self.usual_check_cost(&large) / large.values as u64)
     }
 
     /// The looks that its checks may take for these records, without referenced ones.
     fn own_fuel(&self, records: &Records) -> u64 {
         // As `minidlt_cel::size` counts.
         let (count, size) = (records.count as u64, (records.values + records.bytes / 16) as u64);
-        let fuel = |rule: &Rule| rule.fuel(size).saturating_add(count.saturating_mul(rule.fuel(0) + FUEL_PER_CHECK));
+        let fuel = |rule: &Rule| {
+            rule.fuel(size).saturating_add(count.saturating_mul(rule.fuel(0) + FUEL_PER_CHECK))
+        };
         let checks = self.compiled_checks().unwrap_or_default().iter();
         checks.map(|check| fuel(&check.rule)).fold(0, u64::saturating_add).min(MAX_CHECK_FUEL)
     }
@@ -230,7 +292,8 @@ impl RecordType {
     /// The same with referenced records.
     pub(crate) fn check_fuel(&self, records: &Records) -> u64 {
         let has_refs = self.has_check(|uses| !uses.refs.is_empty());
-        let of_refs = if has_refs { REFS_FUEL + REFS_FUEL_PER_VALUE * records.values as u64 } else { 0 };
+        let of_refs =
+            if has_refs { REFS_FUEL + REFS_FUEL_PER_VALUE * records.values as u64 } else { 0 };
         (self.own_fuel(records) + of_refs).min(MAX_CHECK_FUEL)
     }
 }

@@ -1,9 +1,10 @@
 //! Validator sets: which nodes vote at which height.
 //!
-//! A change in block h is in force from height h + [`VALIDATOR_UPDATE_DELAY`] on. Header h + 1 has the root of the
-//! state after block h, and the former validators certify it. So anybody who knows the former validators can learn the
-//! new ones from this header and a proof of one entry, and follow the changes from genesis to any height. All nodes use
-//! the same set for a height, because a node must have executed all blocks below it.
+//! A change in block h is in force from height h + [`VALIDATOR_UPDATE_DELAY`] on. Header h + 1 has
+//! the root of the state after block h, and the former validators certify it. So anybody who knows
+//! the former validators can learn the new ones from this header and a proof of one entry, and
+//! follow the changes from genesis to any height. All nodes use the same set for a height, because
+//! a node must have executed all blocks below it.
 
 use std::sync::Arc;
 
@@ -15,9 +16,11 @@ use minidlt_core::{
     vote::{ConsensusMode, Validator, ValidatorSet},
 };
 
-/// Limit: the number of heights from the block that changes the validators to the first one that the new ones decide.
+/// Limit: the number of heights from the block that changes the validators to the first one that
+/// the new ones decide.
 pub const VALIDATOR_UPDATE_DELAY: u64 = 2;
-/// Limit: the number of validator sets that are kept. Evidence against validators of an older set is refused.
+/// Limit: the number of validator sets that are kept. Evidence against validators of an older set
+/// is refused.
 pub const REMEMBERED: usize = 64;
 
 /// A validator set, and the first height at which it is in force.
@@ -38,12 +41,17 @@ pub struct ValidatorEntry {
 impl ValidatorEpoch {
     /// The value in the state under the key [`super::EntryKey::ValidatorSet`].
     pub fn entries(&self) -> Vec<ValidatorEntry> {
-        let entry = |voter: &Validator| ValidatorEntry { voter: voter.identity.clone(), public_key: voter.key };
+        let entry = |voter: &Validator| ValidatorEntry {
+            voter: voter.identity.clone(),
+            public_key: voter.key,
+        };
         self.validators.as_slice().iter().map(entry).collect()
     }
 
     pub fn of_entries(mode: ConsensusMode, from: Height, entries: Vec<ValidatorEntry>) -> Self {
-        let validators = entries.into_iter().map(|entry| Validator { identity: entry.voter, key: entry.public_key });
+        let validators = entries
+            .into_iter()
+            .map(|entry| Validator { identity: entry.voter, key: entry.public_key });
         Self { from, validators: Arc::new(ValidatorSet::new(mode, validators.collect())) }
     }
 }
@@ -99,7 +107,11 @@ mod tests {
             voter: format!("node{n}@Org").parse().unwrap(),
             public_key: SecretKey::from_bytes(&[n; 32]).unwrap().public_key(),
         };
-        ValidatorEpoch::of_entries(ConsensusMode::Bft, Height::new(from), (1..=validators).map(entry).collect())
+        ValidatorEpoch::of_entries(
+            ConsensusMode::Bft,
+            Height::new(from),
+            (1..=validators).map(entry).collect(),
+        )
     }
 
     #[test]
@@ -120,6 +132,9 @@ mod tests {
         assert_eq!(sets.push(set(10_000, 6)), Some(set(0, 4)));
         assert_eq!(sets.remembered_at(Height::new(9)), None);
         assert!(sets.remembered_at(Height::new(10)).is_some());
-        assert_eq!(ValidatorEpoch::of_entries(ConsensusMode::Bft, Height::new(0), set(0, 4).entries()), set(0, 4));
+        assert_eq!(
+            ValidatorEpoch::of_entries(ConsensusMode::Bft, Height::new(0), set(0, 4).entries()),
+            set(0, 4)
+        );
     }
 }

@@ -1,7 +1,8 @@
-//! The versions of record types. A record lives under the version that its parties signed, so none is ever dropped.
+//! The versions of record types. A record lives under the version that its parties signed, so none
+//! is ever dropped.
 //!
-//! A version's number is its `terms`. It also fixes the versions of the types that its checks read: when one of those
-//! changes, its readers get a new version, too.
+//! A version's number is its `terms`. It also fixes the versions of the types that its checks read:
+//! when one of those changes, its readers get a new version, too.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +23,8 @@ use minidlt_state::StateRow;
 pub const VERSIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
 /// The keys of earlier versions in the state are `type-version/NAME/NUMBER`.
 pub const TYPE_VERSION_KIND: &str = "type-version";
-/// Limit: most earlier versions of all record types. After that, other rules need a type with another name.
+/// Limit: most earlier versions of all record types. After that, other rules need a type with
+/// another name.
 pub const MAX_TYPE_VERSIONS: usize = 4_096;
 
 /// The earlier versions of all types. Clones share them.
@@ -65,7 +67,9 @@ impl Eq for EarlierVersion {}
 
 impl EarlierVersion {
     fn of(record_type: &RecordType, registry: &Registry) -> Self {
-        let with_version = |(_, target): (_, &Name)| Some((target.clone(), registry.record_types.get(target)?.terms));
+        let with_version = |(_, target): (_, &Name)| {
+            Some((target.clone(), registry.record_types.get(target)?.terms))
+        };
         Self {
             definition: codec::encode(record_type),
             books: record_type.moves().iter().map(|one| one.book.clone()).collect(),
@@ -81,11 +85,15 @@ impl EarlierVersion {
     }
 
     fn outline(&self) -> Option<&Outline> {
-        self.outline.get_or_init(|| codec::decode(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok()).as_ref()
+        self.outline
+            .get_or_init(|| codec::decode(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok())
+            .as_ref()
     }
 
     fn record_type(&self) -> Option<&RecordType> {
-        self.compiled.get_or_init(|| codec::decode(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok()).as_ref()
+        self.compiled
+            .get_or_init(|| codec::decode(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok())
+            .as_ref()
     }
 }
 
@@ -93,7 +101,8 @@ impl EarlierVersions {
     /// Adds an entry of the state, if it is a version.
     pub(super) fn read(&mut self, key: &[u8], value: &[u8]) -> Result<(), CodecError> {
         if let Some(id) = parse_key(key) {
-            let version: EarlierVersion = codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)?;
+            let version: EarlierVersion =
+                codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)?;
             Arc::make_mut(&mut self.0).insert(id, version.into());
         }
         Ok(())
@@ -104,7 +113,11 @@ impl EarlierVersions {
     }
 
     /// Those of a type from this number on.
-    fn since(&self, name: &Name, first: u64) -> impl Iterator<Item = (u64, &EarlierVersion)> + use<'_> {
+    fn since(
+        &self,
+        name: &Name,
+        first: u64,
+    ) -> impl Iterator<Item = (u64, &EarlierVersion)> + use<'_> {
         let range = self.0.range((name.clone(), first)..=(name.clone(), u64::MAX));
         range.map(|((_, number), version)| (*number, &**version))
     }
@@ -128,13 +141,17 @@ fn parse_key(key: &[u8]) -> Option<(Name, u64)> {
 }
 
 impl Registry {
-    /// The definition that judges a record with these `terms`. Rules 4 kept none, so their numbers mean the first one.
+    /// The definition that judges a record with these `terms`. Rules 4 kept none, so their numbers
+    /// mean the first one.
     pub fn type_version(&self, name: &Name, terms: u64) -> Option<&RecordType> {
         let current = self.record_types.get(name).filter(|current| terms <= current.terms)?;
         if terms == current.terms {
             return Some(current);
         }
-        self.earlier_versions.since(name, terms).next().map_or(Some(current), |(_, earlier)| earlier.record_type())
+        self.earlier_versions
+            .since(name, terms)
+            .next()
+            .map_or(Some(current), |(_, earlier)| earlier.record_type())
     }
 
     /// The numbers of a type's versions, in order. The last is the current one.
@@ -144,9 +161,16 @@ impl Registry {
     }
 
     /// The same with the key rules of each.
-    pub fn rules_by_version(&self, name: &Name) -> impl Iterator<Item = (u64, &KeyRules)> + use<'_> {
-        let earlier = self.earlier_versions.since(name, 0).map(|(number, earlier)| (number, earlier.key_rules()));
-        let current = self.record_types.get(name).map(|current| (current.terms, current.keyed.as_ref()));
+    pub fn rules_by_version(
+        &self,
+        name: &Name,
+    ) -> impl Iterator<Item = (u64, &KeyRules)> + use<'_> {
+        let earlier = self
+            .earlier_versions
+            .since(name, 0)
+            .map(|(number, earlier)| (number, earlier.key_rules()));
+        let current =
+            self.record_types.get(name).map(|current| (current.terms, current.keyed.as_ref()));
         earlier.chain(current).filter_map(|(number, rules)| Some((number, rules?)))
     }
 
@@ -157,18 +181,25 @@ impl Registry {
 
     /// The fields that any version of a type computes.
     pub fn computed_fields(&self, name: &Name) -> BTreeSet<String> {
-        let earlier = self.earlier_versions.since(name, 0).filter_map(|(_, earlier)| Some(&earlier.outline()?.checks));
+        let earlier = self
+            .earlier_versions
+            .since(name, 0)
+            .filter_map(|(_, earlier)| Some(&earlier.outline()?.checks));
         let all = earlier.chain(self.record_types.get(name).map(|current| &current.checks));
         all.flat_map(|checks| ComputedField::all(checks)).map(|field| field.name.into()).collect()
     }
 
-    /// Whether a type's records keep their version. Changes of any other type apply to its existing records, too.
+    /// Whether a type's records keep their version. Changes of any other type apply to its existing
+    /// records, too.
     pub fn is_versioned(&self, name: &Name) -> bool {
         let binds = |name: &Name| {
-            self.record_types.get(name).is_some_and(|found| !found.moves().is_empty() || found.terms > 0)
+            self.record_types
+                .get(name)
+                .is_some_and(|found| !found.moves().is_empty() || found.terms > 0)
                 || self.earlier_versions.0.values().any(|earlier| earlier.reads.contains_key(name))
         };
-        self.rules >= VERSIONS_SINCE && (binds(name) || self.dependent_types(name).into_iter().any(binds))
+        self.rules >= VERSIONS_SINCE
+            && (binds(name) || self.dependent_types(name).into_iter().any(binds))
     }
 
     /// The other types whose checks read this one, directly or through further types.
@@ -176,7 +207,9 @@ impl Registry {
         let mut found = BTreeSet::new();
         let mut open = vec![name];
         while let Some(read) = open.pop() {
-            for (reader, definition) in self.record_types.iter().filter(|(reader, _)| *reader != name) {
+            for (reader, definition) in
+                self.record_types.iter().filter(|(reader, _)| *reader != name)
+            {
                 if definition.reads_type(read) && found.insert(reader) {
                     open.push(reader);
                 }
@@ -193,24 +226,35 @@ impl Registry {
         }
     }
 
-    /// Whether a new record may have this version: the current one, or one to which a step may still have to link.
+    /// Whether a new record may have this version: the current one, or one to which a step may
+    /// still have to link.
     pub fn is_open_version(&self, name: &Name, terms: u64) -> bool {
-        let awaits =
-            |reader: &EarlierVersion| reader.later_links.contains(name) && reader.reads.get(name) == Some(&terms);
+        let awaits = |reader: &EarlierVersion| {
+            reader.later_links.contains(name) && reader.reads.get(name) == Some(&terms)
+        };
         self.record_types.get(name).is_some_and(|current| current.terms == terms)
             || self.earlier_versions.0.values().any(|reader| awaits(reader))
     }
 
-    /// A type whose records, under any of its versions, may still have to link a new record of this one.
+    /// A type whose records, under any of its versions, may still have to link a new record of this
+    /// one.
     pub(crate) fn awaiting_type(&self, name: &Name) -> Option<&Name> {
-        let earlier = self.earlier_versions.0.iter().filter(|(_, version)| version.later_links.contains(name));
-        let current =
-            self.record_types.iter().filter(|(_, version)| version.later_links().any(|target| target == name));
-        let mut readers = current.map(|(reader, _)| reader).chain(earlier.map(|((reader, _), _)| reader));
+        let earlier = self
+            .earlier_versions
+            .0
+            .iter()
+            .filter(|(_, version)| version.later_links.contains(name));
+        let current = self
+            .record_types
+            .iter()
+            .filter(|(_, version)| version.later_links().any(|target| target == name));
+        let mut readers =
+            current.map(|(reader, _)| reader).chain(earlier.map(|((reader, _), _)| reader));
         readers.find(|reader| self.is_versioned(reader))
     }
 
-    /// The books that a revision with these `terms` may change. An upgrade also takes back an earlier version's moves.
+    /// The books that a revision with these `terms` may change. An upgrade also takes back an
+    /// earlier version's moves.
     pub fn books_moved_by(&self, name: &Name, terms: u64) -> BTreeSet<&Name> {
         let mut books = BTreeSet::new();
         for (number, earlier) in self.earlier_versions.since(name, 0) {
@@ -219,7 +263,13 @@ impl Registry {
                 return books;
             }
         }
-        books.extend(self.record_types.get(name).into_iter().flat_map(RecordType::moves).map(|one| &one.book));
+        books.extend(
+            self.record_types
+                .get(name)
+                .into_iter()
+                .flat_map(RecordType::moves)
+                .map(|one| &one.book),
+        );
         books
     }
 
@@ -235,7 +285,8 @@ impl Registry {
 
     /// The earlier versions as entries of the state, without those that `known` has.
     pub fn version_rows(&self, known: Option<&Self>) -> Vec<StateRow> {
-        let is_known = |id: &(Name, u64)| known.is_some_and(|known| known.earlier_versions.0.contains_key(id));
+        let is_known =
+            |id: &(Name, u64)| known.is_some_and(|known| known.earlier_versions.0.contains_key(id));
         let row = |((name, number), version): (&(Name, u64), &Arc<EarlierVersion>)| {
             (version_key(name, *number).into_bytes(), Some(codec::encode(&**version)))
         };

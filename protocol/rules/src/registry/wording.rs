@@ -6,16 +6,21 @@ use minidlt_core::{codec::clip, types::Name};
 /// Most kinds of people that the words name. The others are counted.
 const NAMED: usize = 8;
 
-/// The people who must still sign so that all these policies are met, such as "a submitter of Retailer". Peers are left
-/// out, because they sign by themselves. Empty if nobody is missing.
+/// The people who must still sign so that all these policies are met, such as "a submitter of
+/// Retailer". Peers are left out, because they sign by themselves. Empty if nobody is missing.
 pub fn waits_for<'a>(policies: impl IntoIterator<Item = &'a Explanation>) -> String {
     words(policies, true)
 }
 
 /// The same. Unless `peers_sign`, as for the change of a contract, only people can meet a policy.
-pub(crate) fn words<'a>(policies: impl IntoIterator<Item = &'a Explanation>, peers_sign: bool) -> String {
-    let missing: Vec<_> = policies.into_iter().filter_map(|policy| Missing::of(policy, peers_sign)).collect();
-    Missing::group(missing.len(), missing).map_or_else(String::new, |missing| missing.text(&mut { NAMED }))
+pub(crate) fn words<'a>(
+    policies: impl IntoIterator<Item = &'a Explanation>,
+    peers_sign: bool,
+) -> String {
+    let missing: Vec<_> =
+        policies.into_iter().filter_map(|policy| Missing::of(policy, peers_sign)).collect();
+    Missing::group(missing.len(), missing)
+        .map_or_else(String::new, |missing| missing.text(&mut { NAMED }))
 }
 
 /// Who must still sign.
@@ -36,20 +41,41 @@ impl<'a> Missing<'a> {
         let signed = !part.by.is_empty();
         let (role, missing) = match &part.asks {
             _ if part.met => return None,
-            Requirement::Member { organisation, role, count } => {
-                (*role, Self::People { organisation, role: *role, count: count.saturating_sub(part.by.len()), signed })
-            }
+            Requirement::Member { organisation, role, count } => (
+                *role,
+                Self::People {
+                    organisation,
+                    role: *role,
+                    count: count.saturating_sub(part.by.len()),
+                    signed,
+                },
+            ),
             Requirement::Majority { majority, at_least, .. } => {
-                let have = part.by.chunk_by(|one, other| one.organisation == other.organisation).count();
-                (*majority, Self::Organisations { role: *majority, count: at_least.saturating_sub(have), signed })
+                let have =
+                    part.by.chunk_by(|one, other| one.organisation == other.organisation).count();
+                (
+                    *majority,
+                    Self::Organisations {
+                        role: *majority,
+                        count: at_least.saturating_sub(have),
+                        signed,
+                    },
+                )
             }
             Requirement::Named { organisation_in, role, count } if part.parts.is_empty() => {
                 let (who, pointer) = (people(*count, *role, false), clip(organisation_in));
-                return Some(Self::Unreachable(format!("{who} of an organisation that is missing at {pointer}")));
+                return Some(Self::Unreachable(format!(
+                    "{who} of an organisation that is missing at {pointer}"
+                )));
             }
             asks => {
-                let least = if let Requirement::Parts { at_least } = asks { *at_least } else { part.parts.len() };
-                let open: Vec<_> = part.parts.iter().filter_map(|part| Self::of(part, peers_sign)).collect();
+                let least = if let Requirement::Parts { at_least } = asks {
+                    *at_least
+                } else {
+                    part.parts.len()
+                };
+                let open: Vec<_> =
+                    part.parts.iter().filter_map(|part| Self::of(part, peers_sign)).collect();
                 return Self::group(least.saturating_sub(part.parts.len() - open.len()), open);
             }
         };
@@ -75,7 +101,9 @@ impl<'a> Missing<'a> {
             Self::Group(least, parts) if least == if is_all { parts.len() } else { 1 } => parts,
             part => vec![part],
         });
-        let is_enough = |kept: &Self, other: &Self| if is_all { kept.implies(other) } else { other.implies(kept) };
+        let is_enough = |kept: &Self, other: &Self| {
+            if is_all { kept.implies(other) } else { other.implies(kept) }
+        };
         let mut kept: Vec<Self> = Vec::new();
         for part in flat {
             if !kept.iter().any(|other| is_enough(other, &part)) {
@@ -83,13 +111,19 @@ impl<'a> Missing<'a> {
                 kept.push(part);
             }
         }
-        if kept.len() > 1 { Some(Self::Group(if is_all { kept.len() } else { 1 }, kept)) } else { kept.pop() }
+        if kept.len() > 1 {
+            Some(Self::Group(if is_all { kept.len() } else { 1 }, kept))
+        } else {
+            kept.pop()
+        }
     }
 
     fn is_reachable(&self) -> bool {
         match self {
             Self::Unreachable(_) => false,
-            Self::Group(least, parts) => parts.iter().filter(|part| part.is_reachable()).count() >= *least,
+            Self::Group(least, parts) => {
+                parts.iter().filter(|part| part.is_reachable()).count() >= *least
+            }
             Self::People { .. } | Self::Organisations { .. } => true,
         }
     }
@@ -116,8 +150,16 @@ impl<'a> Missing<'a> {
                 format!("{} of {organisation}", people(*count, *role, *signed))
             }
             Self::Organisations { role, count, signed } => {
-                let (who, plural) = if *count == 1 { (people(1, *role, false), "") } else { (noun(*role) + "s", "s") };
-                format!("{who} of {} {}organisation{plural}", number(*count), if *signed { "more " } else { "" })
+                let (who, plural) = if *count == 1 {
+                    (people(1, *role, false), "")
+                } else {
+                    (noun(*role) + "s", "s")
+                };
+                format!(
+                    "{who} of {} {}organisation{plural}",
+                    number(*count),
+                    if *signed { "more " } else { "" }
+                )
             }
             Self::Unreachable(text) => text.clone(),
             Self::Group(least, parts) => {
@@ -147,7 +189,9 @@ impl<'a> Missing<'a> {
 fn people(count: usize, role: SignerRole, more: bool) -> String {
     let (noun, plural) = (noun(role), if count == 1 { "" } else { "s" });
     match (count, more) {
-        (1, false) if noun.starts_with(['a', 'e', 'i', 'o']) || noun.starts_with("un") => format!("an {noun}"),
+        (1, false) if noun.starts_with(['a', 'e', 'i', 'o']) || noun.starts_with("un") => {
+            format!("an {noun}")
+        }
         (1, false) => format!("a {noun}"),
         (_, false) => format!("{} {noun}{plural}", number(count)),
         (_, true) => format!("{} more {noun}{plural}", number(count)),
@@ -157,10 +201,15 @@ fn people(count: usize, role: SignerRole, more: bool) -> String {
 /// Somebody with this role. Not each role is a word for a person: "a quality user".
 fn noun(role: SignerRole) -> String {
     let role = role.to_string();
-    if ["admin", "er", "or", "ant", "ist"].iter().any(|end| role.ends_with(end)) { role } else { role + " user" }
+    if ["admin", "er", "or", "ant", "ist"].iter().any(|end| role.ends_with(end)) {
+        role
+    } else {
+        role + " user"
+    }
 }
 
 fn number(count: usize) -> String {
-    const WORDS: [&str; 10] = ["no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
+    const WORDS: [&str; 10] =
+        ["no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
     WORDS.get(count).map_or_else(|| count.to_string(), |word| (*word).to_owned())
 }

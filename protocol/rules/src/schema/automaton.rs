@@ -1,9 +1,11 @@
-//! Builds the deterministic automaton of a pattern by the subset construction, and pays for each step. The crate
-//! `regex-automata` can limit only the size of its result, which says little about the time, and knows no look-aheads.
+//! Builds the deterministic automaton of a pattern by the subset construction, and pays for each
+//! step. The crate `regex-automata` can limit only the size of its result, which says little about
+//! the time, and knows no look-aheads.
 //!
-//! A state is a list of *threads*: states of the NFA, each with the look-aheads that it has passed and that are not
-//! decided yet. A look-ahead is a pattern of its own in the same NFA, so its progress is a state of the same automaton.
-//! That state is older than any that names it, so its row of the table is there when it is needed.
+//! A state is a list of *threads*: states of the NFA, each with the look-aheads that it has passed
+//! and that are not decided yet. A look-ahead is a pattern of its own in the same NFA, so its
+//! progress is a state of the same automaton. That state is older than any that names it, so its
+//! row of the table is there when it is needed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +21,8 @@ use super::budget::Budget;
 
 /// Limit: largest automaton of a pattern, in bytes, for each direction of matching.
 pub const MAX_AUTOMATON_BYTES: usize = 256 << 10;
-pub const TOO_LARGE: &str = "its automaton is too large: repeat less, begin it with ^, or use maxLength";
+pub const TOO_LARGE: &str =
+    "its automaton is too large: repeat less, begin it with ^, or use maxLength";
 
 /// For finding a state among the known ones.
 const LOOKS_PER_LOOKUP: u64 = 12;
@@ -42,11 +45,14 @@ pub struct Automaton {
 }
 
 impl Automaton {
-    /// The last pattern of the NFA is the whole. Its group `n + 1` is empty, and stands for a look-ahead with pattern `n`,
-    /// of which `must_match[n]` tells the kind. A look-ahead may contain earlier ones.
+    /// The last pattern of the NFA is the whole. Its group `n + 1` is empty, and stands for a
+    /// look-ahead with pattern `n`, of which `must_match[n]` tells the kind. A look-ahead may
+    /// contain earlier ones.
     pub fn build(nfa: &NFA, must_match: &[bool], budget: &mut Budget) -> Result<Self, String> {
         let mut builder = Builder::new(nfa, Some(must_match), budget);
-        nfa.patterns().filter_map(|pattern| nfa.start_pattern(pattern)).try_for_each(|start| builder.begin(start))?;
+        nfa.patterns()
+            .filter_map(|pattern| nfa.start_pattern(pattern))
+            .try_for_each(|start| builder.begin(start))?;
         builder.finish()
     }
 
@@ -105,7 +111,8 @@ struct State {
 
 struct Builder<'a> {
     nfa: &'a NFA,
-    /// `None` if it only measures. Then threads keep their priority and go on after a match, as those of `regex` do.
+    /// `None` if it only measures. Then threads keep their priority and go on after a match, as
+    /// those of `regex` do.
     must_match: Option<&'a [bool]>,
     budget: &'a mut Budget,
     automaton: Automaton,
@@ -114,7 +121,8 @@ struct Builder<'a> {
     /// The first state of each pattern: within the text, and at its start.
     starts: Vec<[StateId; 2]>,
     bytes: usize,
-    /// For each state of the NFA, whether the closure under way has a thread there without conditions.
+    /// For each state of the NFA, whether the closure under way has a thread there without
+    /// conditions.
     is_reached: Vec<bool>,
 }
 
@@ -127,7 +135,13 @@ impl<'a> Builder<'a> {
             nfa,
             must_match,
             budget,
-            automaton: Automaton { classes, table, width, accepts: vec![false, true], start: FAILED },
+            automaton: Automaton {
+                classes,
+                table,
+                width,
+                accepts: vec![false, true],
+                start: FAILED,
+            },
             states: vec![Rc::default(), Rc::default()],
             ids: BTreeMap::new(),
             starts: Vec::new(),
@@ -145,16 +159,21 @@ impl<'a> Builder<'a> {
     }
 
     fn finish(mut self) -> Result<Automaton, String> {
-        let bytes: Vec<u8> = self.nfa.byte_classes().representatives(..).filter_map(|unit| unit.as_u8()).collect();
+        let bytes: Vec<u8> =
+            self.nfa.byte_classes().representatives(..).filter_map(|unit| unit.as_u8()).collect();
         while let Some(state) = self.states.get(self.automaton.accepts.len()).cloned() {
-            self.budget.spend(state.threads.iter().map(Thread::cost).sum::<u64>() * bytes.len() as u64 / 2)?;
+            self.budget.spend(
+                state.threads.iter().map(Thread::cost).sum::<u64>() * bytes.len() as u64 / 2,
+            )?;
             for byte in &bytes {
                 let next = self.state(self.step(&state.threads, *byte), false)?;
                 self.automaton.table.push(next);
             }
             let last = self.closure(state.threads.clone(), state.is_at_start, true)?;
             let holds = |(state, must): &(StateId, bool)| self.automaton.accepts[*state] == *must;
-            let accepts = last.iter().any(|thread| self.has_matched(thread) && thread.conditions.iter().all(holds));
+            let accepts = last
+                .iter()
+                .any(|thread| self.has_matched(thread) && thread.conditions.iter().all(holds));
             self.automaton.accepts.push(accepts);
         }
         Ok(self.automaton)
@@ -177,7 +196,9 @@ impl<'a> Builder<'a> {
                 _ => None,
             };
             if let Some(next) = next {
-                let conditions = conditions.iter().map(|(state, must)| (self.automaton.next(*state, byte), *must));
+                let conditions = conditions
+                    .iter()
+                    .map(|(state, must)| (self.automaton.next(*state, byte), *must));
                 moved.extend(Thread::new(next, conditions));
             }
         }
@@ -192,22 +213,30 @@ impl<'a> Builder<'a> {
         self.budget.spend(LOOKS_PER_LOOKUP)?;
         let mut threads = self.closure(threads, is_at_start, false)?;
         if self.must_match.is_some() {
-            if threads.iter().any(|thread| self.has_matched(thread) && thread.conditions.is_empty()) {
+            if threads.iter().any(|thread| self.has_matched(thread) && thread.conditions.is_empty())
+            {
                 return Ok(MATCHED);
             }
             threads.sort_unstable();
         }
-        let id = *self.ids.entry(State { threads, is_at_start }.into()).or_insert_with_key(|state| {
-            // What it takes in the cache of `regex`, where the threads may have twice the room of the table.
-            self.bytes += 4 * self.automaton.width + state.threads.len() / 2;
-            self.states.push(state.clone());
-            self.states.len() - 1
-        });
+        let id =
+            *self.ids.entry(State { threads, is_at_start }.into()).or_insert_with_key(|state| {
+                // What it takes in the cache of `regex`, where the threads may have twice the room
+                // of the table.
+                self.bytes += 4 * self.automaton.width + state.threads.len() / 2;
+                self.states.push(state.clone());
+                self.states.len() - 1
+            });
         if self.bytes > MAX_AUTOMATON_BYTES { Err(TOO_LARGE.into()) } else { Ok(id) }
     }
 
     /// All that these threads reach without reading a byte, in the order of priority.
-    fn closure(&mut self, mut open: Vec<Thread>, is_at_start: bool, is_at_end: bool) -> Result<Vec<Thread>, String> {
+    fn closure(
+        &mut self,
+        mut open: Vec<Thread>,
+        is_at_start: bool,
+        is_at_end: bool,
+    ) -> Result<Vec<Thread>, String> {
         let (mut reached, mut conditional) = (Vec::new(), BTreeSet::new());
         open.reverse();
         while let Some(thread) = open.pop() {
@@ -227,7 +256,8 @@ impl<'a> Builder<'a> {
                 NfaState::Look { look: Look::End, next } if is_at_end => open.push(to(next)),
                 NfaState::Capture { next, group_index, .. } => {
                     let ahead = self.must_match.zip(group_index.as_usize().checked_sub(1));
-                    let new = ahead.map(|(must, nth)| (self.starts[nth][usize::from(is_at_start)], must[nth]));
+                    let new = ahead
+                        .map(|(must, nth)| (self.starts[nth][usize::from(is_at_start)], must[nth]));
                     open.extend(Thread::new(*next, thread.conditions.iter().copied().chain(new)));
                 }
                 _ => {}

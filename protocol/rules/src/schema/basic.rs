@@ -1,8 +1,9 @@
 //! Basic schemas: those that all versions of the rules take.
 //!
-//! Their engine is the crate `boon`. All nodes must get the same answer, so its version is pinned, and [`keywords`]
-//! excludes everything that would be fetched, refer to itself, or depend on the order of a hash map. Old blocks were
-//! judged by this code: what it accepts, and at which cost, stays as it is.
+//! Their engine is the crate `boon`. All nodes must get the same answer, so its version is pinned,
+//! and [`keywords`] excludes everything that would be fetched, refer to itself, or depend on the
+//! order of a hash map. Old blocks were judged by this code: what it accepts, and at which cost,
+//! stays as it is.
 
 mod exact;
 mod keywords;
@@ -38,7 +39,13 @@ impl BasicSchema {
     }
 
     /// Checks a record. `value` is its JSON, `schema` this schema as its author wrote it.
-    pub fn check(&self, record: &Content, value: Value, schema: &Content, exactly: bool) -> Result<(), SchemaMismatch> {
+    pub fn check(
+        &self,
+        record: &Content,
+        value: Value,
+        schema: &Content,
+        exactly: bool,
+    ) -> Result<(), SchemaMismatch> {
         match self.exact.as_ref().filter(|_| exactly) {
             Some(exact) => exact.check(record, value, schema),
             None => self.engine.check(&value, reason, schema),
@@ -63,7 +70,8 @@ impl Engine {
         Ok(Self { schemas, index })
     }
 
-    /// `reason` says in words what is wrong at one place. `schema` is the schema as its author wrote it.
+    /// `reason` says in words what is wrong at one place. `schema` is the schema as its author
+    /// wrote it.
     fn check(
         &self,
         value: &Value,
@@ -86,7 +94,8 @@ impl UrlLoader for Nowhere {
 
 fn invalid(error: &CompileError) -> SchemaError {
     SchemaError::Invalid(match error {
-        // The result of a change may hold this text, and all nodes must come to the same: it stays as it is.
+        // The result of a change may hold this text, and all nodes must come to the same: it stays
+        // as it is.
         CompileError::ValidationError { src, .. } => misfit::first(src, reason).to_string(),
         other => clip(&format!("{other:#}")),
     })

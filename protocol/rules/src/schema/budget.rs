@@ -1,11 +1,12 @@
-//! The work of compiling one schema, in looks. Each step is paid for before it is taken, at a price that follows from
-//! the schema alone, so all machines stop at the same point.
+//! The work of compiling one schema, in looks. Each step is paid for before it is taken, at a price
+//! that follows from the schema alone, so all machines stop at the same point.
 
 use serde_json::Value;
 
 use super::cost::MAX_CHECKS;
 
-/// Limit: most looks for compiling a new schema with its patterns. Before version 4 of the rules, checked on arrival only.
+/// Limit: most looks for compiling a new schema with its patterns. Before version 4 of the rules,
+/// checked on arrival only.
 pub const MAX_COMPILE_COST: u64 = 4 * MAX_CHECKS;
 
 /// For a value that may be a schema, and for any other.
@@ -29,13 +30,16 @@ impl Budget {
     }
 }
 
-/// The price of a schema without its patterns. Both engines keep the JSON pointer to each part, so a long name costs
-/// again for each value below it.
+/// The price of a schema without its patterns. Both engines keep the JSON pointer to each part, so
+/// a long name costs again for each value below it.
 pub fn structure_cost(value: &Value, pointer_bytes: u64) -> u64 {
     let below = |step: usize, value| structure_cost(value, pointer_bytes + 1 + step as u64);
-    let own = if value.is_object() || value.is_boolean() { LOOKS_PER_SCHEMA } else { LOOKS_PER_VALUE };
+    let own =
+        if value.is_object() || value.is_boolean() { LOOKS_PER_SCHEMA } else { LOOKS_PER_VALUE };
     let within = match value {
-        Value::Object(members) => members.iter().map(|(name, member)| below(name.len(), member)).sum(),
+        Value::Object(members) => {
+            members.iter().map(|(name, member)| below(name.len(), member)).sum()
+        }
         Value::Array(items) => items.iter().map(|item| below(1, item)).sum(),
         Value::String(text) => text.len() as u64,
         _ => 0,

@@ -7,7 +7,8 @@ use serde_json::{Map, Value};
 pub const MAX_CHECKS_PER_RECORD: u64 = 1 << 18;
 /// Limit: most looks at all records of a transaction.
 pub const MAX_CHECKS: u64 = 1 << 20;
-/// Limit: most bytes that patterns read: [`ValidationCost::patterns`] times the size of all records of a transaction.
+/// Limit: most bytes that patterns read: [`ValidationCost::patterns`] times the size of all records
+/// of a transaction.
 pub const MAX_PATTERN_READS: u64 = 4 << 20;
 
 /// The highest cost of checking one value: how many looks it takes, and how many patterns read it.

@@ -6,9 +6,10 @@
 //! record ─▶ datum ───▶ check ─▶ faults ─▶ words
 //! ```
 //!
-//! No library does what a rule of blocks needs. `boon` applies a shared part once for each way that leads to it, which
-//! takes exponential time; it divides floats, and its formats and addresses depend on the version of Unicode. Here each
-//! part is applied to each value at most once, so the cost is known before the check, and no step is counted during it.
+//! No library does what a rule of blocks needs. `boon` applies a shared part once for each way that
+//! leads to it, which takes exponential time; it divides floats, and its formats and addresses
+//! depend on the version of Unicode. Here each part is applied to each value at most once, so the
+//! cost is known before the check, and no step is counted during it.
 
 mod assertion;
 mod check;
@@ -57,7 +58,8 @@ impl ExtendedSchema {
     }
 
     pub fn fits(&self, record: Json<'_>) -> bool {
-        check::faults(&self.parts, self.has_unevaluated, &Datum::read(&mut record.cursor()), None).is_empty()
+        check::faults(&self.parts, self.has_unevaluated, &Datum::read(&mut record.cursor()), None)
+            .is_empty()
     }
 
     /// Checks a record, or `only` these members of it.

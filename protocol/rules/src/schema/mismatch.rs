@@ -1,5 +1,5 @@
-//! Why a record does not fit its schema or its checks. The words are only for people. They are in no block, and in no
-//! result that nodes compare.
+//! Why a record does not fit its schema or its checks. The words are only for people. They are in
+//! no block, and in no result that nodes compare.
 
 use serde_json::Value;
 use thiserror::Error;
@@ -20,9 +20,14 @@ const MAX_TEXT_BYTES: usize = 1_000;
 pub enum SchemaMismatch {
     #[error("at {at}: {reason}")]
     Value { at: String, reason: String, details: Box<[ErrorDetail]> },
-    #[error("checking it takes more than {limit} looks; make the records smaller, or fewer in a transaction")]
+    #[error(
+        "checking it takes more than {limit} looks; make the records smaller, or fewer in a \
+         transaction"
+    )]
     Checks { limit: u64 },
-    #[error("its patterns read more than {MAX_PATTERN_READS} bytes; make the records smaller, or fewer")]
+    #[error(
+        "its patterns read more than {MAX_PATTERN_READS} bytes; make the records smaller, or fewer"
+    )]
     PatternReads,
     /// It fails one of the type's `checks`.
     #[error("{}", .0.message)]
@@ -65,7 +70,9 @@ impl SchemaMismatch {
 
     /// Joins the first violations of a record. `count` is the number of all.
     pub(super) fn of(mut violations: impl Iterator<Item = Violation>, count: usize) -> Self {
-        let first = violations.next().map(|first| (first.at.clone(), first.error.message.clone(), first.details()));
+        let first = violations
+            .next()
+            .map(|first| (first.at.clone(), first.error.message.clone(), first.details()));
         let (at, mut reason, mut details) = first.unwrap_or_default();
         let mut named = 1;
         while let Some(next) = violations.next().filter(|_| reason.len() < MAX_TEXT_BYTES) {
@@ -83,7 +90,9 @@ impl SchemaMismatch {
     /// This error as data, with an entry for each violation. Never empty.
     pub fn details(&self) -> Vec<ErrorDetail> {
         match self {
-            Self::Value { reason, details, .. } if details.is_empty() => vec![ErrorDetail::new("unfit-record", reason)],
+            Self::Value { reason, details, .. } if details.is_empty() => {
+                vec![ErrorDetail::new("unfit-record", reason)]
+            }
             Self::Value { details, .. } => details.to_vec(),
             Self::Check(error) => vec![ErrorDetail::clone(error)],
             Self::Checks { .. } | Self::PatternReads => vec![ErrorDetail::new("too-costly", self)],

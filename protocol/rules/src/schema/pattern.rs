@@ -1,8 +1,10 @@
-//! Patterns are those of the crate `regex`, which does not backtrack. Whatever depends on the version of Unicode is
-//! refused: `\p{…}`, `\b`, `\<`, `\>` and flags. `\d` and `\w` are ASCII, as in ECMA-262.
+//! Patterns are those of the crate `regex`, which does not backtrack. Whatever depends on the
+//! version of Unicode is refused: `\p{…}`, `\b`, `\<`, `\>` and flags. `\d` and `\w` are ASCII, as
+//! in ECMA-262.
 //!
-//! The crate builds the deterministic automaton of a pattern while it reads text. If the automaton does not fit its
-//! cache, matching becomes a hundred times slower. So a pattern is accepted only if its complete automaton is small.
+//! The crate builds the deterministic automaton of a pattern while it reads text. If the automaton
+//! does not fit its cache, matching becomes a hundred times slower. So a pattern is accepted only
+//! if its complete automaton is small.
 
 use std::collections::BTreeMap;
 
@@ -19,11 +21,12 @@ use super::{
 };
 use minidlt_core::types::RulesVersion;
 
-/// Limit: most patterns in a schema. From version 3 of the rules on, equal ones count once, and each leading look-ahead
-/// counts.
+/// Limit: most patterns in a schema. From version 3 of the rules on, equal ones count once, and
+/// each leading look-ahead counts.
 pub const MAX_PATTERNS: usize = 64;
 
-/// How much is checked while a schema is compiled. A schema that passes has the same engine, meaning and cost in each mode.
+/// How much is checked while a schema is compiled. A schema that passes has the same engine,
+/// meaning and cost in each mode.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
     /// It is on a ledger, so no automaton is built only to see its size.
@@ -71,7 +74,11 @@ impl PatternCompiler {
     pub fn check_basic(&mut self, pattern: &str) -> Result<u64, String> {
         let ascii = in_ascii(pattern, false)?;
         // It parses the pattern again after each class that it replaces.
-        let parsed = if self.mode == Mode::Metered { pattern.matches('\\').count() * ascii.len() } else { 0 };
+        let parsed = if self.mode == Mode::Metered {
+            pattern.matches('\\').count() * ascii.len()
+        } else {
+            0
+        };
         Ok(self.check(&ascii)? + LOOKS_PER_BYTE * parsed as u64 / 2)
     }
 
@@ -124,13 +131,16 @@ fn whole(error: &dyn std::error::Error) -> String {
     error.source().map_or_else(|| error.to_string(), whole)
 }
 
-/// Replaces the classes of ECMA-262 by explicit ones. Refuses what depends on the version of Unicode.
+/// Replaces the classes of ECMA-262 by explicit ones. Refuses what depends on the version of
+/// Unicode.
 fn in_ascii(pattern: &str, takes_look_aheads: bool) -> Result<String, &'static str> {
     let mut ascii = String::with_capacity(pattern.len());
     let mut rest = pattern.chars();
     while let Some(character) = rest.next() {
         match character {
-            '(' if takes_look_aheads && matches!(rest.as_str().get(..2), Some("?=" | "?!")) => ascii.push('('),
+            '(' if takes_look_aheads && matches!(rest.as_str().get(..2), Some("?=" | "?!")) => {
+                ascii.push('(')
+            }
             '(' if rest.as_str().starts_with('?') && !rest.as_str().starts_with("?:") => {
                 return Err("of the groups that begin with '(?' only '(?:' is taken");
             }

@@ -18,8 +18,8 @@ const LOOKS_PER_UNIT: u64 = 4;
 /// Far below the limits of `regex`, which depend on the size of a pointer and so must never decide.
 const MAX_UNITS: u64 = 1 << 15;
 
-/// The parser knows no look-aheads, but tells where they are. Each becomes a group named `y…` or `n…`; patterns
-/// themselves may not name groups.
+/// The parser knows no look-aheads, but tells where they are. Each becomes a group named `y…` or
+/// `n…`; patterns themselves may not name groups.
 pub fn parse(pattern: &str, budget: &mut Budget) -> Result<Hir, String> {
     let mut pattern = pattern.to_owned();
     loop {
@@ -43,7 +43,10 @@ pub fn nfa(patterns: &[Hir], is_reverse: bool, budget: &mut Budget) -> Result<NF
     budget.spend(LOOKS_PER_NFA + LOOKS_PER_UNIT * units)?;
     let groups = if is_reverse { WhichCaptures::None } else { WhichCaptures::All };
     let config = Config::new().reverse(is_reverse).which_captures(groups).nfa_size_limit(None);
-    Compiler::new().configure(config).build_many_from_hir(patterns).map_err(|error| error.to_string())
+    Compiler::new()
+        .configure(config)
+        .build_many_from_hir(patterns)
+        .map_err(|error| error.to_string())
 }
 
 /// The parts of a pattern and its ranges of bytes, with repetitions written out.
@@ -51,7 +54,8 @@ fn size(hir: &Hir) -> u64 {
     let own = match hir.kind() {
         HirKind::Literal(literal) => literal.0.len() as u64,
         HirKind::Class(Class::Unicode(class)) => {
-            let sequences = class.iter().flat_map(|range| Utf8Sequences::new(range.start(), range.end()));
+            let sequences =
+                class.iter().flat_map(|range| Utf8Sequences::new(range.start(), range.end()));
             sequences.map(|sequence| sequence.len() as u64).sum()
         }
         HirKind::Repetition(Repetition { min, max, sub, .. }) => {
@@ -87,11 +91,17 @@ impl LookAheads {
             HirKind::Capture(Capture { name: Some(name), .. }) => {
                 self.patterns.push(Hir::concat(within));
                 self.must_match.push(name.starts_with('y'));
-                Hir::capture(Capture { index: self.patterns.len() as u32, name: None, sub: Hir::empty().into() })
+                Hir::capture(Capture {
+                    index: self.patterns.len() as u32,
+                    name: None,
+                    sub: Hir::empty().into(),
+                })
             }
             HirKind::Capture(_) | HirKind::Concat(_) => Hir::concat(within),
             HirKind::Alternation(_) => Hir::alternation(within),
-            HirKind::Repetition(repetition) => Hir::repetition(repetition.with(Hir::concat(within))),
+            HirKind::Repetition(repetition) => {
+                Hir::repetition(repetition.with(Hir::concat(within)))
+            }
             _ => hir.clone(),
         }
     }

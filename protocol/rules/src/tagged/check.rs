@@ -1,5 +1,5 @@
-//! What a holder checks of a content before it endorses. That is no rule of blocks, because only holders can do it.
-//! A keeper repeats it when it decides, and its auditors do so after the commit.
+//! What a holder checks of a content before it endorses. That is no rule of blocks, because only
+//! holders can do it. A keeper repeats it when it decides, and its auditors do so after the commit.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -55,9 +55,9 @@ pub struct CheckReport {
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
-    /// Checks what the private records of a transaction say of their contents: tags, holders, and the signatures that
-    /// they need. `edits` are its public ones, and `author` is an organisation. The checks of their types must hold
-    /// throughout its `lifetime`.
+    /// Checks what the private records of a transaction say of their contents: tags, holders, and
+    /// the signatures that they need. `edits` are its public ones, and `author` is an organisation.
+    /// The checks of their types must hold throughout its `lifetime`.
     pub fn check(
         &self,
         edits: &[Edit],
@@ -86,13 +86,16 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let mut revisions = Vec::with_capacity(rows.len());
         let reading = rows.iter().enumerate().try_for_each(|(position, row)| {
             let revision = self.check_row(position, *row, author, lifetime);
-            revision.map(|revision| revisions.extend(revision)).map_err(|error| in_row(position, error))
+            revision
+                .map(|revision| revisions.extend(revision))
+                .map_err(|error| in_row(position, error))
         });
 
         let mut sizes = ExtractSizes::default();
         let mut candidates = Vec::with_capacity(revisions.len());
         for revision in &revisions {
-            let checked = self.check_terms(revision, author, *lifetime.start(), &mut sizes, &mut report);
+            let checked =
+                self.check_terms(revision, author, *lifetime.start(), &mut sizes, &mut report);
             candidates.push(checked.map_err(|error| in_row(revision.position, error))?);
         }
         // A missing content must not hide what is wrong with an earlier row.
@@ -102,8 +105,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let batch = self
             .batch(edits, &revisions, author)
             .map_err(|position| in_row(position, PrivateRefused::Duplicate.into()))?;
-        let mut checks = ContentChecks { holdings: self, lifetime, pool: MAX_CHECK_FUEL, is_partial: false };
-        for (RowEdit { position, row: (private, _), id, edit, held }, candidate) in revisions.iter().zip(candidates) {
+        let mut checks =
+            ContentChecks { holdings: self, lifetime, pool: MAX_CHECK_FUEL, is_partial: false };
+        for (RowEdit { position, row: (private, _), id, edit, held }, candidate) in
+            revisions.iter().zip(candidates)
+        {
             let from = Referrer {
                 edit,
                 held: held.as_ref(),
@@ -119,7 +125,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(report)
     }
 
-    /// The edits of a transaction that its references can name, or the position of a row whose record comes twice.
+    /// The edits of a transaction that its references can name, or the position of a row whose
+    /// record comes twice.
     fn batch<'e>(
         &self,
         public: &'e [Edit],
@@ -133,13 +140,16 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 return Err(*position);
             }
         }
-        let rules_of = |edit: &Edit| keyed_type(&edit.record_type, self.registry).ok().map(|(_, rules)| rules);
+        let rules_of =
+            |edit: &Edit| keyed_type(&edit.record_type, self.registry).ok().map(|(_, rules)| rules);
         let public = public.iter().filter(|edit| counts(edit));
-        batch.extend(public.filter_map(|edit| Some((edit.id(rules_of(edit)?, author).ok()?, edit))));
+        batch
+            .extend(public.filter_map(|edit| Some((edit.id(rules_of(edit)?, author).ok()?, edit))));
         Ok(batch)
     }
 
-    /// Checks a revision's holders, signers and moves. Returns its content, unless no check concerns that.
+    /// Checks a revision's holders, signers and moves. Returns its content, unless no check
+    /// concerns that.
     fn check_terms<'e>(
         &'e self,
         revision: &'e RowEdit<'_>,
@@ -158,7 +168,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             return Ok(Some(Candidate::joining(record_type, &content.record)));
         }
         if let Some(privacy) = privacy_of(name, rules, self.registry)
-            && holders_after(&privacy, &derivation, &private.holders_before())? != private.holders_after()
+            && holders_after(&privacy, &derivation, &private.holders_before())?
+                != private.holders_after()
         {
             return Err(PrivateRefused::OtherHolders.into());
         }
@@ -180,7 +191,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let checked = if names_due_endorsers(row.0, derivation, &demands) {
             Ok(())
         } else {
-            check_needs(row, &id.record_type, demands.iter().map(|demand| demand.policy.clone()), author)
+            check_needs(
+                row,
+                &id.record_type,
+                demands.iter().map(|demand| demand.policy.clone()),
+                author,
+            )
         };
         if self.occasion != Occasion::Audit {
             return Ok(checked?);
@@ -213,7 +229,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         sizes.add(derivation.transfers()?).then_some(()).ok_or(PrivateRefused::ManyMoves)
     }
 
-    /// Returns a revision, whose holders, signers, moves and content are still to be checked. Other rows are checked in full.
+    /// Returns a revision, whose holders, signers, moves and content are still to be checked. Other
+    /// rows are checked in full.
     fn check_row<'r>(
         &self,
         position: usize,
@@ -222,7 +239,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         lifetime: &RangeInclusive<Timestamp>,
     ) -> Result<Option<RowEdit<'r>>, HoldingsError> {
         let types = &self.registry.record_types;
-        let Some((name, record_type)) = private.record_type.as_ref().and_then(|it| types.get_key_value(it)) else {
+        let Some((name, record_type)) =
+            private.record_type.as_ref().and_then(|it| types.get_key_value(it))
+        else {
             return Ok(None);
         };
         let record_type = private.definition(self.registry).unwrap_or(record_type);
@@ -233,7 +252,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             }
             _ if !private.is_secret() => {
                 let candidate = Candidate::new(record_type, &content.record);
-                let held = candidate.run(|_| true, &Targets::default(), *lifetime.start(), &mut candidate.fuel());
+                let held = candidate.run(
+                    |_| true,
+                    &Targets::default(),
+                    *lifetime.start(),
+                    &mut candidate.fuel(),
+                );
                 check_lifetime(held, lifetime)?;
                 check_needs(row, name, record_type.policy_for_private(&content.record), author)?
             }
@@ -257,7 +281,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let registry = self.registry;
         let replaced = self.replaced(private, &scope)?;
         let owner = replaced.as_ref().map(|entry| entry.owner.clone());
-        let mut edit = Edit { owner, ..Edit::create(scope.record_type.clone(), content.record.clone()) };
+        let mut edit =
+            Edit { owner, ..Edit::create(scope.record_type.clone(), content.record.clone()) };
         edit.state_consent(
             replaced.as_ref().and_then(|entry| entry.consent.as_ref()),
             private.consent.clone(),
@@ -270,9 +295,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             check_size(&content.record)?;
         }
         if private.joining.contains(self.own) {
-            // It has neither the secret nor the old content, and relies on the other holders for the rest.
-            let named =
-                privacy.map(|privacy| privacy.named(&json(&content.record), &private.holders_before(), registry));
+            // It has neither the secret nor the old content, and relies on the other holders for
+            // the rest.
+            let named = privacy.map(|privacy| {
+                privacy.named(&json(&content.record), &private.holders_before(), registry)
+            });
             if named.is_none_or(|named| !named.contains(self.own)) {
                 return Err(PrivateRefused::OtherHolders.into());
             }
@@ -287,10 +314,13 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if registry.rules >= RulesVersion::FOURTH {
             edit.documents.clone_from(&content.attachments);
         }
-        let held = replaced.map(|last| HeldRecord { id: id.clone(), scope: scope.clone(), tag, last });
+        let held =
+            replaced.map(|last| HeldRecord { id: id.clone(), scope: scope.clone(), tag, last });
         match &held {
             Some(held) => self.add_replaced(&mut edit, row, held)?,
-            None if !self.is_isolated && self.has_other_tag(&scope, &id, &tag)? => return Err(OTHER_KEY.into()),
+            None if !self.is_isolated && self.has_other_tag(&scope, &id, &tag)? => {
+                return Err(OTHER_KEY.into());
+            }
             None if privacy.is_some() => self.check_new_key(&id, private, author)?,
             None => {}
         }
@@ -302,18 +332,33 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     }
 
     /// After the endorsement, a tag counts as right without its secret, which readers never get.
-    fn has_other_tag(&self, scope: &Scope, id: &RecordId, tag: &Hash) -> Result<bool, HoldingsError> {
+    fn has_other_tag(
+        &self,
+        scope: &Scope,
+        id: &RecordId,
+        tag: &Hash,
+    ) -> Result<bool, HoldingsError> {
         match self.tag(scope, id) {
-            Ok(None) | Err(HoldingsError::Refused(_)) if self.occasion != Occasion::Endorsement => Ok(false),
+            Ok(None) | Err(HoldingsError::Refused(_)) if self.occasion != Occasion::Endorsement => {
+                Ok(false)
+            }
             own => Ok(own?.ok_or(PrivateRefused::NotHere)? != *tag),
         }
     }
 
-    /// The entry that a revision replaces. Its holders are checked before any content is read, or others could test
-    /// guesses against that.
-    fn replaced(&self, private: &PrivateRecord, scope: &Scope) -> Result<Option<TagEntry>, HoldingsError> {
-        let Some((keyed, revision)) = private.keyed.and_then(|it| Some((it, it.replaces()?))) else { return Ok(None) };
-        let entry = self.table().get(scope, keyed.tag(), revision)?.ok_or(PrivateRefused::NotHere)?;
+    /// The entry that a revision replaces. Its holders are checked before any content is read, or
+    /// others could test guesses against that.
+    fn replaced(
+        &self,
+        private: &PrivateRecord,
+        scope: &Scope,
+    ) -> Result<Option<TagEntry>, HoldingsError> {
+        let Some((keyed, revision)) = private.keyed.and_then(|it| Some((it, it.replaces()?)))
+        else {
+            return Ok(None);
+        };
+        let entry =
+            self.table().get(scope, keyed.tag(), revision)?.ok_or(PrivateRefused::NotHere)?;
         if entry.holders_in(scope) != private.holders_before() {
             return Err(EditRefusal::OtherHolders.into());
         }
@@ -327,10 +372,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         (private, content): Row<'_>,
         held: &HeldRecord,
     ) -> Result<(), HoldingsError> {
-        let (entry, before) = self.revision(held, held.last.revision)?.ok_or(PrivateRefused::NotHere)?;
+        let (entry, before) =
+            self.revision(held, held.last.revision)?.ok_or(PrivateRefused::NotHere)?;
         if matches!(private.keyed, Some(PrivateEdit::Cancel { .. })) {
             if !are_same(&before.record, &content.record) {
-                return Err(PrivateRefused::Claim("a cancellation repeats the content that it replaces").into());
+                return Err(PrivateRefused::Claim(
+                    "a cancellation repeats the content that it replaces",
+                )
+                .into());
             }
             edit.content = None;
         }
@@ -339,8 +388,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             edit.documents.clear();
         } else if !private.joining.is_empty() {
             let repeated = self.attachments(held, &json(&content.record))?;
-            if !repeated.iter().all(|file| content.attachments.iter().any(|given| given.name == file.name)) {
-                return Err(PrivateRefused::Claim("a revision with a joining holder repeats the attachments").into());
+            if !repeated
+                .iter()
+                .all(|file| content.attachments.iter().any(|given| given.name == file.name))
+            {
+                return Err(PrivateRefused::Claim(
+                    "a revision with a joining holder repeats the attachments",
+                )
+                .into());
             }
             edit.documents.retain(|file| !repeated.contains(file));
         }
@@ -361,6 +416,7 @@ fn check_needs(
     Err(PrivateRefused::Claim(if content.attachments.is_empty() {
         "its `needs` are not the signatures that its type asks for"
     } else {
-        "its `needs` are not the signatures that its type asks for; attach files to a step only if that has `documents: true`"
+        "its `needs` are not the signatures that its type asks for; attach files to a step only if \
+         that has `documents: true`"
     }))
 }

@@ -1,4 +1,5 @@
-//! The last stage of a holder's check: the references of private contents, and the checks of their types.
+//! The last stage of a holder's check: the references of private contents, and the checks of their
+//! types.
 
 use std::ops::RangeInclusive;
 
@@ -8,7 +9,9 @@ use super::{
     targets::Referrer,
 };
 use crate::{
-    keyed::{Candidate, Derivation, EditRefusal, RecordId, Reference, Targets, needs_ledger, references},
+    keyed::{
+        Candidate, Derivation, EditRefusal, RecordId, Reference, Targets, needs_ledger, references,
+    },
     private::{PrivateRecord, PrivateRefused},
     registry::without_values,
     schema::SchemaMismatch,
@@ -16,8 +19,9 @@ use crate::{
 use minidlt_core::types::Timestamp;
 use minidlt_state::StateReader;
 
-/// A root does not fix the width of floats, so the keeper's copy of a content may be so many times larger or smaller than
-/// an auditor's. An audit therefore has more fuel, and ignores the limit of size.
+/// A root does not fix the width of floats, so the keeper's copy of a content may be so many times
+/// larger or smaller than an auditor's. An audit therefore has more fuel, and ignores the limit of
+/// size.
 const FLOAT_GROWTH: u64 = 3;
 
 /// The checks of one transaction.
@@ -65,13 +69,15 @@ impl<R: StateReader + ?Sized> ContentChecks<'_, '_, R> {
         let now = *self.lifetime.start();
         if private.joining.contains(holdings.own) {
             // It cannot tell which references are new, or which fields have changed.
-            let held = candidate.run(|uses| !needs_ledger(uses), &Targets::default(), now, &mut fuel);
+            let held =
+                candidate.run(|uses| !needs_ledger(uses), &Targets::default(), now, &mut fuel);
             held.map_err(EditRefusal::Schema)?;
         } else if !holdings.is_isolated && holdings.reads_as_keeper(&from.edit.record_type) {
             self.check_as_keeper(from, candidate, &mut fuel)?;
         } else if holdings.occasion == Occasion::Audit {
             // Up to rules 4, nothing tells when the holders have read the targets.
-            let held = candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut fuel);
+            let held =
+                candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut fuel);
             check_lifetime(held, self.lifetime)?;
             self.is_partial |= version.keyed.iter().any(|rules| !candidate.named(rules).is_empty());
         } else {
@@ -90,7 +96,10 @@ impl<R: StateReader + ?Sized> ContentChecks<'_, '_, R> {
         let named = self.check_references(from, candidate)?;
         let KeptTargets { targets, has_hidden } = self.holdings.kept_targets(&named, from, fuel)?;
         let held = candidate.run(|_| true, &targets, *self.lifetime.start(), fuel);
-        check_lifetime(if has_hidden { held.map_err(without_values) } else { held }, self.lifetime)?;
+        check_lifetime(
+            if has_hidden { held.map_err(without_values) } else { held },
+            self.lifetime,
+        )?;
         match targets.require(&named) {
             Err(_) if self.holdings.occasion == Occasion::Audit => self.is_partial = true,
             found => found?,
@@ -106,7 +115,10 @@ impl<R: StateReader + ?Sized> ContentChecks<'_, '_, R> {
     ) -> Result<(), HoldingsError> {
         let named = self.check_references(from, candidate)?;
         let targets = self.holdings.targets(&named, from, fuel)?;
-        check_lifetime(candidate.run(|_| true, &targets, *self.lifetime.start(), fuel), self.lifetime)?;
+        check_lifetime(
+            candidate.run(|_| true, &targets, *self.lifetime.start(), fuel),
+            self.lifetime,
+        )?;
         if self.holdings.own == from.author {
             targets.require(&named)?;
         }
@@ -119,10 +131,13 @@ impl<R: StateReader + ?Sized> ContentChecks<'_, '_, R> {
         from: &Referrer<'_>,
         candidate: &Candidate<'c>,
     ) -> Result<Vec<Reference<'c>>, HoldingsError> {
-        let Some(rules) = candidate.record_type().keyed.as_ref().filter(|rules| !rules.references.is_empty()) else {
+        let Some(rules) =
+            candidate.record_type().keyed.as_ref().filter(|rules| !rules.references.is_empty())
+        else {
             return Ok(vec![]);
         };
-        let record = from.edit.content.as_ref().or(from.edit.before.as_ref()).ok_or(EditRefusal::Nothing)?;
+        let record =
+            from.edit.content.as_ref().or(from.edit.before.as_ref()).ok_or(EditRefusal::Nothing)?;
         self.holdings.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
         Ok(candidate.named(rules))
     }
@@ -132,5 +147,9 @@ pub(super) fn check_lifetime(
     held: Result<Timestamp, SchemaMismatch>,
     lifetime: &RangeInclusive<Timestamp>,
 ) -> Result<(), PrivateRefused> {
-    if held.map_err(EditRefusal::Schema)? < *lifetime.end() { Err(PrivateRefused::Lifetime) } else { Ok(()) }
+    if held.map_err(EditRefusal::Schema)? < *lifetime.end() {
+        Err(PrivateRefused::Lifetime)
+    } else {
+        Ok(())
+    }
 }

@@ -16,8 +16,8 @@ use minidlt_state::StateError;
 /// The private contents that a node has.
 pub trait Contents {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError>;
-    /// Whether the organisation got by a share a content that is here, and that does not name it. A host has contents of
-    /// several organisations.
+    /// Whether the organisation got by a share a content that is here, and that does not name it. A
+    /// host has contents of several organisations.
     fn is_shared(&self, _: &ContentId) -> Result<bool, StateError> {
         Ok(true)
     }
@@ -27,29 +27,39 @@ pub trait Contents {
         Ok(false)
     }
 
-    /// The records with this key, of any owner, of which the node has a committed revision. An index that is not ready
-    /// answers [`PrivateRefused::NotHere`].
+    /// The records with this key, of any owner, of which the node has a committed revision. An
+    /// index that is not ready answers [`PrivateRefused::NotHere`].
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError>;
 
-    /// Whether the organisation should have a record of this type, and cannot tell its key because all its revisions are
-    /// missing. `owner` is `None` where keys are common.
-    fn has_unknown_key(&self, _record_type: &Name, _owner: Option<&Name>) -> Result<bool, HoldingsError> {
+    /// Whether the organisation should have a record of this type, and cannot tell its key because
+    /// all its revisions are missing. `owner` is `None` where keys are common.
+    fn has_unknown_key(
+        &self,
+        _record_type: &Name,
+        _owner: Option<&Name>,
+    ) -> Result<bool, HoldingsError> {
         Ok(false)
     }
 
-    /// Whether a revision of this type was missing when the request began, and is not written off. Unlike
-    /// [`Self::late_revisions`], this counts one that has arrived since: a lookup may have missed it.
+    /// Whether a revision of this type was missing when the request began, and is not written off.
+    /// Unlike [`Self::late_revisions`], this counts one that has arrived since: a lookup may have
+    /// missed it.
     fn awaits_any(&self, _record_type: &Name) -> Result<bool, HoldingsError> {
         Ok(false)
     }
 
-    /// The scopes of a type in which a record was purged: at least those that this organisation is in.
+    /// The scopes of a type in which a record was purged: at least those that this organisation is
+    /// in.
     fn purged_scopes(&self, _record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
         Ok(Rc::default())
     }
 
     /// The first revisions of a type that the organisation should have, and that have not arrived.
-    fn late_revisions(&self, _record_type: &Name, _limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+    fn late_revisions(
+        &self,
+        _record_type: &Name,
+        _limit: usize,
+    ) -> Result<Vec<ContentId>, HoldingsError> {
         Ok(vec![])
     }
 

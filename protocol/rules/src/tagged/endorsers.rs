@@ -1,5 +1,5 @@
-//! Which revisions with moves [name their endorsers](PrivateRecord::absentees) in `needs`, and whom. Authors and holders
-//! work this out alike, without the state.
+//! Which revisions with moves [name their endorsers](PrivateRecord::absentees) in `needs`, and
+//! whom. Authors and holders work this out alike, without the state.
 
 use std::collections::BTreeSet;
 
@@ -11,15 +11,17 @@ use crate::{
 };
 use minidlt_core::types::{Name, RulesVersion};
 
-/// Whether the keeper writes it, and the record has only controls and forced moves, before and after.
+/// Whether the keeper writes it, and the record has only controls and forced moves, before and
+/// after.
 fn is_act_of_authority(private: &PrivateRecord, derivation: &Derivation<'_>) -> bool {
     private.may_be_act_of_authority(derivation.author, derivation.registry)
-        && derivation
-            .moves()
-            .is_ok_and(|both| both.iter().flat_map(|moves| &moves.transfers).all(Transfer::needs_authority))
+        && derivation.moves().is_ok_and(|both| {
+            both.iter().flat_map(|moves| &moves.transfers).all(Transfer::needs_authority)
+        })
 }
 
-/// Whether it changes no field, so that naming its endorsers would upgrade a legacy record. An authority has none.
+/// Whether it changes no field, so that naming its endorsers would upgrade a legacy record. An
+/// authority has none.
 pub(super) fn is_renewal(private: &PrivateRecord, derivation: &Derivation<'_>) -> bool {
     derivation.repeats_content() && !is_act_of_authority(private, derivation)
 }
@@ -31,15 +33,18 @@ pub(super) fn needs_with_endorsers(
     demands: &[Demand],
 ) -> Option<Policy> {
     let Derivation { edit, author, registry, versions, .. } = *derivation;
-    let keeper = registry.keeper_of(&edit.record_type).filter(|_| registry.rules >= RulesVersion::FIFTH)?;
+    let keeper =
+        registry.keeper_of(&edit.record_type).filter(|_| registry.rules >= RulesVersion::FIFTH)?;
     let is_act = is_act_of_authority(private, derivation);
     let keeps_version = edit.before.is_some() && private.terms() == versions.before.number();
     if private.changes_holders() || !(keeps_version || is_act) {
         return None;
     }
-    let members = BTreeSet::from_iter(private.holders.iter().filter(|holder| registry.is_active(holder)));
+    let members =
+        BTreeSet::from_iter(private.holders.iter().filter(|holder| registry.is_active(holder)));
     let policies = Vec::from_iter(demands.iter().map(|demand| demand.policy.clone()));
-    let with_peers = |peers: &_| needs_with_peers(&policies, &private.holders, peers, author, registry);
+    let with_peers =
+        |peers: &_| needs_with_peers(&policies, &private.holders, peers, author, registry);
     if is_renewal(private, derivation) {
         return with_peers(&members);
     }
@@ -57,8 +62,13 @@ pub(super) fn needs_with_endorsers(
     }
 }
 
-/// Whether a private record names its endorsers, may do so, and has the `needs` that follow from the `demands` of its edit.
-pub(super) fn names_due_endorsers(private: &PrivateRecord, derivation: &Derivation<'_>, demands: &[Demand]) -> bool {
+/// Whether a private record names its endorsers, may do so, and has the `needs` that follow from
+/// the `demands` of its edit.
+pub(super) fn names_due_endorsers(
+    private: &PrivateRecord,
+    derivation: &Derivation<'_>,
+    demands: &[Demand],
+) -> bool {
     // Whoever signs for a file does not expect an upgrade.
     let only_attaches = is_renewal(private, derivation) && !derivation.edit.documents.is_empty();
     private.names_endorsers(derivation.registry)

@@ -14,7 +14,9 @@ use super::{
     view::RecordView,
 };
 use crate::{
-    keyed::{Comparison, Derivation, EditRefusal, RecordConsent, RowToCompare, Sheet, Verdict, json},
+    keyed::{
+        Comparison, Derivation, EditRefusal, RecordConsent, RowToCompare, Sheet, Verdict, json,
+    },
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
     registry::Policy,
 };
@@ -64,14 +66,29 @@ pub struct PrivateFields {
 impl PrivateFields {
     /// With the deadlines of a content whose checks hold `until` then.
     pub fn holding_until(self, until: Timestamp, now: Timestamp) -> Self {
-        let within = |lifetime: u64| (until < now.plus_millis(lifetime + SIGNING_MILLIS)).then_some(until);
-        Self { deadline: within(MAX_LIFETIME_MILLIS), proposal_deadline: within(PROPOSAL_LIFETIME_MILLIS), ..self }
+        let within =
+            |lifetime: u64| (until < now.plus_millis(lifetime + SIGNING_MILLIS)).then_some(until);
+        Self {
+            deadline: within(MAX_LIFETIME_MILLIS),
+            proposal_deadline: within(PROPOSAL_LIFETIME_MILLIS),
+            ..self
+        }
     }
 
     /// The record whose content has this root.
     pub fn record(&self, record_type: &Name, root: Hash) -> PrivateRecord {
-        let Self { keyed, needs, holders, readers, first_holders, joining, leaving, deadline, consent, .. } =
-            self.clone();
+        let Self {
+            keyed,
+            needs,
+            holders,
+            readers,
+            first_holders,
+            joining,
+            leaving,
+            deadline,
+            consent,
+            ..
+        } = self.clone();
         let record_type = Some(record_type.clone());
         PrivateRecord {
             root,
@@ -104,7 +121,8 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         self.private_fields_of(&derivation, compared, self.table.held(id)?.as_ref(), author, false)
     }
 
-    /// The same. `held` is the row's record, if that is private, and `is_upgrade` the result of [`Self::upgrade_legacy`].
+    /// The same. `held` is the row's record, if that is private, and `is_upgrade` the result of
+    /// [`Self::upgrade_legacy`].
     pub fn private_fields_of(
         &self,
         derivation: &Derivation<'_>,
@@ -135,16 +153,26 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         if fields.holders == fields.leaving || fields.holders.len() > MAX_HOLDERS {
             return Err(PrivateRefused::Claim("it would have no holder, or too many").into());
         }
-        fields.readers = privacy.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
-        fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
+        fields.readers =
+            privacy.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
+        fields.needs = needs(
+            name,
+            demands.iter().map(|demand| demand.policy.clone()),
+            &fields.holders,
+            self.author,
+        )?;
         fields.consent.clone_from(&compared.consent);
         let mut record = fields.record(name, Hash::ZERO);
-        // A legacy record names its endorsers only in its upgrade, and no other record does so in a renewal.
-        let is_legacy =
-            |held: &HeldRecord| holdings.table().is_legacy(&held.scope, &held.tag, held.last.revision, self.registry);
-        let may_name_endorsers =
-            is_upgrade || (!is_renewal(&record, derivation) && !held.map_or(Ok(false), is_legacy)?);
-        if may_name_endorsers && let Some(needs) = needs_with_endorsers(&record, derivation, demands) {
+        // A legacy record names its endorsers only in its upgrade, and no other record does so in a
+        // renewal.
+        let is_legacy = |held: &HeldRecord| {
+            holdings.table().is_legacy(&held.scope, &held.tag, held.last.revision, self.registry)
+        };
+        let may_name_endorsers = is_upgrade
+            || (!is_renewal(&record, derivation) && !held.map_or(Ok(false), is_legacy)?);
+        if may_name_endorsers
+            && let Some(needs) = needs_with_endorsers(&record, derivation, demands)
+        {
             record.needs = Some(needs.clone());
             fields.needs = Some(needs);
         }
@@ -154,14 +182,21 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         Ok(Some(fields.holding_until(compared.deadline, self.now)))
     }
 
-    /// Turns an unchanged row into the upgrade of its record, if that is a legacy record. Returns whether it did.
+    /// Turns an unchanged row into the upgrade of its record, if that is a legacy record. Returns
+    /// whether it did.
     pub fn upgrade_legacy(&self, compared: &mut Comparison) -> Result<bool, HoldingsError> {
-        let (Some(holdings), Some(id), Verdict::Unchanged) = (self.table.private, &compared.id, &compared.verdict)
+        let (Some(holdings), Some(id), Verdict::Unchanged) =
+            (self.table.private, &compared.id, &compared.verdict)
         else {
             return Ok(false);
         };
         let Some(held) = self.table.held(id)? else { return Ok(false) };
-        let is_legacy = holdings.table().is_legacy(&held.scope, &held.tag, held.last.revision, self.registry)?;
+        let is_legacy = holdings.table().is_legacy(
+            &held.scope,
+            &held.tag,
+            held.last.revision,
+            self.registry,
+        )?;
         if is_legacy {
             self.amend_unchanged(compared)?;
         }
@@ -220,11 +255,18 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
             None => before.to_vec(),
         };
         let holders = Vec::from_iter(before.iter().chain(&after).cloned().collect::<BTreeSet<_>>());
-        let keyed =
-            if self.cancel { PrivateEdit::Cancel { tag, replaces } } else { PrivateEdit::Amend { tag, replaces } };
+        let keyed = if self.cancel {
+            PrivateEdit::Cancel { tag, replaces }
+        } else {
+            PrivateEdit::Amend { tag, replaces }
+        };
         Ok(PrivateFields {
             keyed: Some(keyed),
-            first_holders: if holders == held.scope.holders { vec![] } else { held.scope.holders.clone() },
+            first_holders: if holders == held.scope.holders {
+                vec![]
+            } else {
+                held.scope.holders.clone()
+            },
             attachments: match &derivation.edit.content {
                 Some(content) if holders != before => holdings.attachments(held, &json(content))?,
                 _ => vec![],

@@ -49,7 +49,8 @@ pub enum Occasion {
     Audit,
 }
 
-/// The private records of the organisation `own`. Keep it for a whole request: it reads each secret once.
+/// The private records of the organisation `own`. Keep it for a whole request: it reads each secret
+/// once.
 pub struct Holdings<'a, R: ?Sized> {
     pub(super) reader: &'a R,
     pub(super) registry: &'a Registry,
@@ -66,7 +67,12 @@ pub struct Holdings<'a, R: ?Sized> {
 }
 
 impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
-    pub fn new(reader: &'a R, contents: &'a dyn Contents, own: &'a Name, registry: &'a Registry) -> Self {
+    pub fn new(
+        reader: &'a R,
+        contents: &'a dyn Contents,
+        own: &'a Name,
+        registry: &'a Registry,
+    ) -> Self {
         Self {
             reader,
             registry,
@@ -96,7 +102,8 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         Self { occasion, moment, ..self }
     }
 
-    /// For an audit that reads only a revision and the one that it replaces: no references, secret or earlier files.
+    /// For an audit that reads only a revision and the one that it replaces: no references, secret
+    /// or earlier files.
     pub fn isolated(self) -> Self {
         Self { occasion: Occasion::Audit, is_isolated: true, ..self }
     }
@@ -113,10 +120,14 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         if let Some(known) = self.secrets.borrow().get(scope) {
             return Ok(known.clone());
         }
-        let secret = self.table().get(scope, None, 1)?.filter(|_| scope.holders.contains(self.own)).map(|entry| {
-            let secret = self.contents.content(&entry.content())?.as_ref().and_then(TagSecret::of);
-            Ok::<_, HoldingsError>(secret.ok_or(PrivateRefused::NotHere)?)
-        });
+        let secret =
+            self.table().get(scope, None, 1)?.filter(|_| scope.holders.contains(self.own)).map(
+                |entry| {
+                    let secret =
+                        self.contents.content(&entry.content())?.as_ref().and_then(TagSecret::of);
+                    Ok::<_, HoldingsError>(secret.ok_or(PrivateRefused::NotHere)?)
+                },
+            );
         let secret = secret.transpose()?;
         self.secrets.borrow_mut().insert(scope.clone(), secret.clone());
         Ok(secret)
@@ -138,11 +149,17 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         let Location { owner, first_holders: holders, tag } = location;
         let id = RecordId::new(record_type, rules, key.into(), &owner);
         let scope = Scope { record_type: record_type.clone(), holders };
-        Ok(TagTable::at(self.reader, moment).last(&scope, Some(&tag))?.map(|last| HeldRecord { id, scope, tag, last }))
+        Ok(TagTable::at(self.reader, moment).last(&scope, Some(&tag))?.map(|last| HeldRecord {
+            id,
+            scope,
+            tag,
+            last,
+        }))
     }
 
-    /// The records of all owners with this key. Unless `holders` is empty, only those with these first or current
-    /// holders, among whom this organisation may be added. Only that finds a purged record of which it keeps nothing.
+    /// The records of all owners with this key. Unless `holders` is empty, only those with these
+    /// first or current holders, among whom this organisation may be added. Only that finds a
+    /// purged record of which it keeps nothing.
     pub fn namesakes(
         &self,
         (record_type, key): (&Name, &str),
@@ -152,11 +169,13 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         let Ok((_, rules)) = keyed_type(record_type, self.registry) else { return Ok(vec![]) };
         // Where holders never change, their secret finds all, also while the index is rebuilt.
         let needs_index = rules.private.is_some() || !holders.contains(self.own);
-        let mut locations = if needs_index { self.contents.locate(record_type, key)? } else { vec![] };
+        let mut locations =
+            if needs_index { self.contents.locate(record_type, key)? } else { vec![] };
         let scope = Scope { record_type: record_type.clone(), holders: holders.to_vec() };
         // A common key has the same tag for all owners.
         for owner in holders.iter().take(if rules.common { 1 } else { holders.len() }) {
-            let tag = match self.tag(&scope, &RecordId::new(record_type, rules, key.into(), owner)) {
+            let tag = match self.tag(&scope, &RecordId::new(record_type, rules, key.into(), owner))
+            {
                 // Without the secret, the records that are here can still be read and amended.
                 Err(HoldingsError::Refused(PrivateRefused::NotHere)) => {
                     locations = self.contents.locate(record_type, key)?;
@@ -167,16 +186,28 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
                 }
                 tag => tag?,
             };
-            locations.extend(tag.map(|tag| Location { owner: owner.clone(), first_holders: holders.to_vec(), tag }));
+            locations.extend(tag.map(|tag| Location {
+                owner: owner.clone(),
+                first_holders: holders.to_vec(),
+                tag,
+            }));
         }
         let others = without(holders, std::slice::from_ref(self.own));
         let is_wanted = |held: &HeldRecord| match holders {
-            [] => Ok::<_, StateError>(held.last.standing != Standing::Purged || self.keeps_some(held)?),
-            _ => Ok([&held.scope.holders, held.holders()].into_iter().any(|these| these == holders || these == others)),
+            [] => Ok::<_, StateError>(
+                held.last.standing != Standing::Purged || self.keeps_some(held)?,
+            ),
+            _ => Ok([&held.scope.holders, held.holders()]
+                .into_iter()
+                .any(|these| these == holders || these == others)),
         };
         // The index and the secret mostly lead to the same record, which is read once.
         let identity = |location: &Location| {
-            ((!rules.common).then(|| location.owner.clone()), location.first_holders.clone(), location.tag)
+            (
+                (!rules.common).then(|| location.owner.clone()),
+                location.first_holders.clone(),
+                location.tag,
+            )
         };
         locations.sort_by_cached_key(identity);
         locations.dedup_by_key(|location| identity(location));
@@ -200,7 +231,8 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
 
     /// Whether this organisation keeps a revision of a purged record.
     fn keeps_some(&self, held: &HeldRecord) -> Result<bool, StateError> {
-        let Some(purges) = self.partial_purges(held)?.filter(|purges| !purges.binds(self.own)) else {
+        let Some(purges) = self.partial_purges(held)?.filter(|purges| !purges.binds(self.own))
+        else {
             return Ok(false);
         };
         for revision in last_and_first(held.last.revision) {
@@ -212,7 +244,12 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     }
 
     /// A revision of a purged record, if this organisation got it and keeps it.
-    fn kept(&self, held: &HeldRecord, revision: u64, purges: &Purges) -> Result<Option<TagEntry>, StateError> {
+    fn kept(
+        &self,
+        held: &HeldRecord,
+        revision: u64,
+        purges: &Purges,
+    ) -> Result<Option<TagEntry>, StateError> {
         let found = self.table().with_holders(&held.scope, &held.tag, revision)?;
         let found = found.filter(|(_, holders)| !purges.erases_held_by(holders, self.own));
         let Some((entry, holders)) = found else { return Ok(None) };
@@ -220,14 +257,17 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         Ok((is_named || self.contents.is_shared(&entry.content())?).then_some(entry))
     }
 
-    /// The records that a name means to `owner`, by the rules for public ones. They differ only in their holders.
+    /// The records that a name means to `owner`, by the rules for public ones. They differ only in
+    /// their holders.
     pub(super) fn lookup(
         &self,
         (record_type, name, owner): (&Name, &str, &Name),
         (holders, moment): (&[Name], Moment),
         counts: impl Fn(&HeldRecord) -> bool,
     ) -> Result<Lookup<Vec<HeldRecord>>, HoldingsError> {
-        let Ok((_, rules)) = keyed_type(record_type, self.registry) else { return Ok(Lookup::Missing) };
+        let Ok((_, rules)) = keyed_type(record_type, self.registry) else {
+            return Ok(Lookup::Missing);
+        };
         let (key, named) = split_name(name, rules, self.registry);
         let id = RecordId::new(record_type, rules, key.into(), named.as_ref().unwrap_or(owner));
         let mut all = self.namesakes((record_type, key), holders, moment)?;
@@ -245,7 +285,10 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     }
 
     /// Of records with one name, the one that is meant.
-    pub(super) fn choose(&self, mut all: Vec<HeldRecord>) -> Result<Option<HeldRecord>, PrivateRefused> {
+    pub(super) fn choose(
+        &self,
+        mut all: Vec<HeldRecord>,
+    ) -> Result<Option<HeldRecord>, PrivateRefused> {
         prefer(&mut all, |held| held.holders().contains(self.own));
         if self.registry.rules >= Purges::CONSENT_SINCE {
             prefer(&mut all, |held| held.last.standing != Standing::Purged);
@@ -253,7 +296,9 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         if all.len() <= 1 {
             return Ok(all.pop());
         }
-        let listed = |held: &HeldRecord| held.holders().iter().map(Name::as_str).collect::<Vec<_>>().join(",");
+        let listed = |held: &HeldRecord| {
+            held.holders().iter().map(Name::as_str).collect::<Vec<_>>().join(",")
+        };
         Err(PrivateRefused::Ambiguous(all.iter().map(listed).collect::<Vec<_>>().join(" and by ")))
     }
 
@@ -264,8 +309,11 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         revision: u64,
     ) -> Result<Option<(TagEntry, PrivateContent)>, HoldingsError> {
         let (table, scope, tag) = (self.table(), &held.scope, Some(&held.tag));
-        let entry =
-            if revision == held.last.revision { Some(held.last.clone()) } else { table.get(scope, tag, revision)? };
+        let entry = if revision == held.last.revision {
+            Some(held.last.clone())
+        } else {
+            table.get(scope, tag, revision)?
+        };
         let Some(entry) = entry.filter(|_| revision <= held.last.revision) else { return Ok(None) };
         // A host may have the content for another of its members. An audit uses whatever is left.
         if self.occasion != Occasion::Audit
@@ -275,7 +323,8 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
                 return Err(EditRefusal::Purged.into());
             }
             let Some(entry) = self.kept(held, revision, &purges)? else { return Ok(None) };
-            let content = self.contents.content(&entry.content())?.ok_or(PrivateRefused::NotHere)?;
+            let content =
+                self.contents.content(&entry.content())?.ok_or(PrivateRefused::NotHere)?;
             return Ok(Some((entry, content)));
         }
         let holds = |entry: &TagEntry| entry.holders_in(scope).contains(self.own);
@@ -293,7 +342,8 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         if is_named { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
     }
 
-    /// The same for an answer, which must not leave out a missing share. No check of an edit waits for one.
+    /// The same for an answer, which must not leave out a missing share. No check of an edit waits
+    /// for one.
     pub(super) fn shown(
         &self,
         held: &HeldRecord,
@@ -321,7 +371,8 @@ pub(super) fn back_from(revision: u64) -> impl Iterator<Item = u64> {
     (1..=revision).rev().take(MAX_LOOKBACK as usize)
 }
 
-/// The same, and then the first ones: a former holder keeps its early revisions, however many the others add.
+/// The same, and then the first ones: a former holder keeps its early revisions, however many the
+/// others add.
 pub(super) fn last_and_first(last: u64) -> impl Iterator<Item = u64> {
     back_from(last).chain(back_from(last.saturating_sub(MAX_LOOKBACK).min(MAX_LOOKBACK)))
 }

@@ -1,4 +1,5 @@
-//! Private records with a key. The ledger knows each by a *tag*: a keyed hash of its key, under a secret of its holders.
+//! Private records with a key. The ledger knows each by a *tag*: a keyed hash of its key, under a
+//! secret of its holders.
 //!
 //! ```text
 //! by the content  ─▶ tag, fixed fields, states, references, `needs`    each holder's peer, before it endorses
@@ -6,8 +7,8 @@
 //! by the state ────▶ the tag is free, or the revision is current        on execution
 //! ```
 //!
-//! The secret is itself a private record, which nobody is shown. So it is registered only when each holder has it, and
-//! reaches their other nodes as any content does.
+//! The secret is itself a private record, which nobody is shown. So it is registered only when each
+//! holder has it, and reaches their other nodes as any content does.
 //!
 //! | module | holds |
 //! |---|---|

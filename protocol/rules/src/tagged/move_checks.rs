@@ -10,7 +10,8 @@ use crate::{
 };
 use minidlt_core::types::{Name, Timestamp};
 
-/// A joining holder lacks the old content. But the moves of its own accounts are new, and so are part of no agreed step.
+/// A joining holder lacks the old content. But the moves of its own accounts are new, and so are
+/// part of no agreed step.
 pub(super) fn check_joining_dates(
     own: &Name,
     derivation: &Derivation<'_>,
@@ -20,7 +21,12 @@ pub(super) fn check_joining_dates(
         return Ok(());
     }
     for transfer in derivation.transfers()? {
-        if transfer.from.iter().chain(&transfer.to).any(|account| organisation_of(account).as_ref() == Some(own)) {
+        if transfer
+            .from
+            .iter()
+            .chain(&transfer.to)
+            .any(|account| organisation_of(account).as_ref() == Some(own))
+        {
             transfer.check_due(created)?;
             transfer.check_open(derivation.registry)?;
         }
@@ -28,7 +34,8 @@ pub(super) fn check_joining_dates(
     Ok(())
 }
 
-/// Otherwise an owner could enlarge a reserving record by amendments, until no decision can hold its cancellation.
+/// Otherwise an owner could enlarge a reserving record by amendments, until no decision can hold
+/// its cancellation.
 pub(super) fn check_cancellable(
     private: &PrivateRecord,
     after: &Moves,

@@ -1,5 +1,5 @@
-//! The signatures that a private content asks for. They stand in the signed body, so that a rule of blocks can judge them,
-//! and all members read them. So they say as little as they can.
+//! The signatures that a private content asks for. They stand in the signed body, so that a rule of
+//! blocks can judge them, and all members read them. So they say as little as they can.
 
 use std::collections::BTreeSet;
 
@@ -16,9 +16,10 @@ enum Rest {
     Impossible,
 }
 
-/// One policy for all of these, in which the organisations are filled in. It lacks what each private record has, which is
-/// a peer of each holder and a submitter of its `author`, and all organisations that are no holders. Its parts are sorted,
-/// so their order does not tell which field named whom. `None` if nothing is left.
+/// One policy for all of these, in which the organisations are filled in. It lacks what each
+/// private record has, which is a peer of each holder and a submitter of its `author`, and all
+/// organisations that are no holders. Its parts are sorted, so their order does not tell which
+/// field named whom. `None` if nothing is left.
 pub fn needs(
     record_type: &Name,
     policies: impl IntoIterator<Item = Policy>,
@@ -31,13 +32,15 @@ pub fn needs(
         // Which one it is would tell of the content.
         Rest::Impossible => Err(PrivateRefused::TypeHolders {
             name: record_type.clone(),
-            missing: "each organisation that its policy asks for must be named by the record, and hold it".into(),
+            missing: "each organisation that its policy asks for must be named by the record, and \
+                      hold it"
+                .into(),
         }),
     }
 }
 
-/// The same for a record that only these `peers` endorse in any case. It has them, and the other peers that the policies name.
-/// `None` if it cannot be met, or would be too large.
+/// The same for a record that only these `peers` endorse in any case. It has them, and the other
+/// peers that the policies name. `None` if it cannot be met, or would be too large.
 pub(super) fn needs_with_peers(
     policies: &[Policy],
     holders: &[Name],
@@ -45,7 +48,10 @@ pub(super) fn needs_with_peers(
     author: &Name,
     registry: &Registry,
 ) -> Option<Policy> {
-    let peer_of = |holder: &&Name| Policy::Leaf { organisation: (*holder).clone(), role: NodeRole::Peer.into() };
+    let peer_of = |holder: &&Name| Policy::Leaf {
+        organisation: (*holder).clone(),
+        role: NodeRole::Peer.into(),
+    };
     let mut all = Vec::from_iter(peers.iter().map(peer_of));
     let is_implied = |holder: &Name| peers.contains(holder) || !registry.is_active(holder);
     match rest(&Policy::All { all: policies.to_vec() }, holders, author, &is_implied) {
@@ -57,19 +63,32 @@ pub(super) fn needs_with_peers(
 }
 
 /// `is_implied` tells the holders whose peers need no mention.
-fn rest(policy: &Policy, holders: &[Name], author: &Name, is_implied: &dyn Fn(&Name) -> bool) -> Rest {
+fn rest(
+    policy: &Policy,
+    holders: &[Name],
+    author: &Name,
+    is_implied: &dyn Fn(&Name) -> bool,
+) -> Rest {
     match policy {
         Policy::Named { .. } | Policy::SeveralNamed { .. } => Rest::Impossible,
-        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } if !holders.contains(organisation) => {
+        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. }
+            if !holders.contains(organisation) =>
+        {
             Rest::Impossible
         }
-        Policy::Leaf { organisation, role } if *role == NodeRole::Peer.into() && is_implied(organisation) => {
+        Policy::Leaf { organisation, role }
+            if *role == NodeRole::Peer.into() && is_implied(organisation) =>
+        {
             Rest::Nothing
         }
-        Policy::Leaf { organisation, role } if organisation == author && *role == Role::Submitter.into() => {
+        Policy::Leaf { organisation, role }
+            if organisation == author && *role == Role::Submitter.into() =>
+        {
             Rest::Nothing
         }
-        Policy::Leaf { .. } | Policy::Several { .. } | Policy::Majority { .. } => Rest::Policy(policy.clone()),
+        Policy::Leaf { .. } | Policy::Several { .. } | Policy::Majority { .. } => {
+            Rest::Policy(policy.clone())
+        }
         Policy::Any { .. } | Policy::All { .. } | Policy::AtLeast { .. } => {
             let (mut least, mut parts) = (policy.least(), Vec::new());
             for part in policy.parts() {
@@ -120,10 +139,18 @@ mod tests {
             let policies: Vec<Policy> = serde_json::from_value(policies).unwrap();
             needs(&holders[0], policies, &holders, &holders[0]).map(|needs| json!(needs)).ok()
         };
-        let by = |organisation: &str, role: &str| json!({"organisation": organisation, "role": role});
-        let (a, b, c, outsider) = (by("A", "admin"), by("B", "admin"), by("C", "admin"), by("D", "admin"));
+        let by =
+            |organisation: &str, role: &str| json!({"organisation": organisation, "role": role});
+        let (a, b, c, outsider) =
+            (by("A", "admin"), by("B", "admin"), by("C", "admin"), by("D", "admin"));
         let unnamed = json!({"organisation_in": "/agent", "role": "admin"});
-        let two = |organisation: &str| json!({"organisation": organisation, "role": "submitter", "count": 2});
+        let two = |organisation: &str| {
+            json!({
+                "organisation": organisation,
+                "role": "submitter",
+                "count": 2,
+            })
+        };
         for (policies, expected) in [
             (json!([two("A")]), Some(two("A"))),
             (json!([two("D")]), None),
@@ -134,7 +161,10 @@ mod tests {
             (json!([{"all": [c, b]}, b]), Some(json!({"all": [b, c]}))),
             (json!([{"any": [outsider, unnamed, b]}]), Some(b.clone())),
             (json!([{"at_least": 2, "of": [c, by("A", "peer"), b]}]), Some(json!({"any": [b, c]}))),
-            (json!([{"at_least": 2, "of": [c, outsider, b, a]}]), Some(json!({"at_least": 2, "of": [a, b, c]}))),
+            (
+                json!([{"at_least": 2, "of": [c, outsider, b, a]}]),
+                Some(json!({"at_least": 2, "of": [a, b, c]})),
+            ),
             (json!([{"at_least": 2, "of": [b, outsider]}]), None),
             (json!([by("D", "peer")]), None),
             (json!([unnamed]), None),

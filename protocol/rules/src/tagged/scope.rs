@@ -9,8 +9,8 @@ use minidlt_core::{
 };
 use minidlt_state::{self as state, StateError, StateReader, StateRow};
 
-/// Limit: most lists of holders of one type in which a node looks for the key of a row that is to be public. It does not
-/// look in further ones.
+/// Limit: most lists of holders of one type in which a node looks for the key of a row that is to
+/// be public. It does not look in further ones.
 pub const MAX_SCOPES: usize = 4_096;
 
 /// The records among which a key is unique, and which have one secret.
@@ -25,14 +25,20 @@ impl Scope {
     /// `None` if the record has no key.
     pub fn of(private: &PrivateRecord) -> Option<Self> {
         let record_type = private.keyed.and(private.record_type.clone())?;
-        let first = if private.first_holders.is_empty() { &private.holders } else { &private.first_holders };
+        let first = if private.first_holders.is_empty() {
+            &private.holders
+        } else {
+            &private.first_holders
+        };
         Some(Self { record_type, holders: first.clone() })
     }
 
-    /// What tells the record with this tag from all others. It covers the holders, so others cannot take a tag that they
-    /// see on its way.
+    /// What tells the record with this tag from all others. It covers the holders, so others cannot
+    /// take a tag that they see on its way.
     pub fn record(&self, tag: &Hash) -> Hash {
-        Hash::from_bytes(Sha256::digest(codec::encode(&(&self.record_type, &self.holders, tag))).into())
+        Hash::from_bytes(
+            Sha256::digest(codec::encode(&(&self.record_type, &self.holders, tag))).into(),
+        )
     }
 
     /// The same for a revision. `None` if it has no key.
@@ -40,15 +46,17 @@ impl Scope {
         Some(Self::of(private)?.record(private.keyed?.tag()?))
     }
 
-    /// The key of a revision in the state; without a tag, that of the secret. This names the holders, so the scopes of a
-    /// type can be listed.
+    /// The key of a revision in the state; without a tag, that of the secret. This names the
+    /// holders, so the scopes of a type can be listed.
     pub fn state_key(&self, tag: Option<&Hash>, revision: u64) -> Vec<u8> {
         self.keys(tag).of(revision)
     }
 
     /// Whether this is the key of a revision. Its value never changes.
     pub fn is_revision_key(key: &[u8]) -> bool {
-        let parts = key.strip_prefix(TAGS.as_bytes()).and_then(|rest| rest.split_at_checked(2 * size_of::<Hash>()));
+        let parts = key
+            .strip_prefix(TAGS.as_bytes())
+            .and_then(|rest| rest.split_at_checked(2 * size_of::<Hash>()));
         parts.is_some_and(|(record, _)| record.iter().all(u8::is_ascii_hexdigit))
     }
 
@@ -56,14 +64,21 @@ impl Scope {
         let Self { record_type, holders } = self;
         RevisionKeys(match tag {
             Some(tag) => [TAGS, &self.record(tag).to_string()].concat(),
-            None => secrets_of(record_type) + &holders.iter().map(Name::as_str).collect::<Vec<_>>().join(","),
+            None => {
+                secrets_of(record_type)
+                    + &holders.iter().map(Name::as_str).collect::<Vec<_>>().join(",")
+            }
         })
     }
 
     /// Whether any holders have a secret for a type. Otherwise it has no private records.
-    pub fn exists_for(reader: &(impl StateReader + ?Sized), record_type: &Name) -> Result<bool, StateError> {
+    pub fn exists_for(
+        reader: &(impl StateReader + ?Sized),
+        record_type: &Name,
+    ) -> Result<bool, StateError> {
         let from = secrets_of(record_type).into_bytes();
-        Ok(!state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), 1)?.is_empty())
+        Ok(!state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), 1)?
+            .is_empty())
     }
 
     /// Those of a type that have a secret, and among whose holders an organisation is.
@@ -73,10 +88,17 @@ impl Scope {
         holder: &Name,
     ) -> Result<Vec<Self>, StateError> {
         let from = secrets_of(record_type).into_bytes();
-        let rows = state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), MAX_SCOPES)?;
+        let rows = state::range(
+            reader,
+            u64::MAX,
+            &from,
+            &[from.as_slice(), &[u8::MAX]].concat(),
+            MAX_SCOPES,
+        )?;
         let scope = |(key, _): &StateRow| {
             let (holders, _) = std::str::from_utf8(key.get(from.len()..)?).ok()?.split_once('/')?;
-            let holders: Vec<Name> = holders.split(',').map(|name| name.parse().ok()).collect::<Option<_>>()?;
+            let holders: Vec<Name> =
+                holders.split(',').map(|name| name.parse().ok()).collect::<Option<_>>()?;
             holders.contains(holder).then(|| Self { record_type: record_type.clone(), holders })
         };
         Ok(rows.iter().filter_map(scope).collect())

@@ -1,5 +1,6 @@
-//! What the state has of private records with a key: one entry for each revision, which never changes. The current
-//! revision is the last one. So an earlier moment needs no earlier version of the tree.
+//! What the state has of private records with a key: one entry for each revision, which never
+//! changes. The current revision is the last one. So an earlier moment needs no earlier version of
+//! the tree.
 
 use std::{collections::BTreeSet, sync::OnceLock};
 
@@ -9,7 +10,10 @@ use super::scope::RevisionKeys;
 pub use super::scope::{MAX_SCOPES, Scope};
 use crate::{
     keyed::{EditRefusal, Moment, Origin, RecordConsent, VersionRefusal, terms_of},
-    private::{ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, Purges, private_id},
+    private::{
+        ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, Purges,
+        private_id,
+    },
     registry::Registry,
 };
 use minidlt_core::{
@@ -65,8 +69,10 @@ pub struct TagEntry {
 impl TagEntry {
     fn after(before: Option<Self>, standing: Standing, root: Hash, origin: &Origin<'_>) -> Self {
         let Origin { author, transaction, block: Moment { created, height }, .. } = *origin;
-        let (revision, owner, holders) = before
-            .map_or_else(|| (1, author.organisation.clone(), vec![]), |it| (it.revision + 1, it.owner, it.holders));
+        let (revision, owner, holders) = before.map_or_else(
+            || (1, author.organisation.clone(), vec![]),
+            |it| (it.revision + 1, it.owner, it.holders),
+        );
         Self {
             revision,
             owner,
@@ -84,7 +90,8 @@ impl TagEntry {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, StateError> {
-        codec::decode(bytes, MAX_TRANSACTION_BYTES).map_err(|error| StateError(format!("a private record: {error}")))
+        codec::decode(bytes, MAX_TRANSACTION_BYTES)
+            .map_err(|error| StateError(format!("a private record: {error}")))
     }
 
     pub fn content(&self) -> ContentId {
@@ -129,7 +136,12 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     }
 
     /// One revision of the record with this tag. Without a tag, the first is the secret.
-    pub fn get(&self, scope: &Scope, tag: Option<&Hash>, revision: u64) -> Result<Option<TagEntry>, StateError> {
+    pub fn get(
+        &self,
+        scope: &Scope,
+        tag: Option<&Hash>,
+        revision: u64,
+    ) -> Result<Option<TagEntry>, StateError> {
         self.entry(&scope.state_key(tag, revision))
     }
 
@@ -148,7 +160,10 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     }
 
     /// The value of a key that is written only once, at any moment.
-    pub(super) fn permanent<T: DeserializeOwned>(&self, key: &[u8]) -> Result<Option<T>, StateError> {
+    pub(super) fn permanent<T: DeserializeOwned>(
+        &self,
+        key: &[u8],
+    ) -> Result<Option<T>, StateError> {
         let decoded = self.value(key)?.map(|bytes| codec::decode(&bytes, bytes.len())).transpose();
         decoded.map_err(|error| StateError(format!("{}: {error}", key.escape_ascii())))
     }
@@ -159,7 +174,12 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     }
 
     /// The same. It takes only two reads if it has the expected number.
-    pub fn last_near(&self, scope: &Scope, tag: Option<&Hash>, expected: u64) -> Result<Option<TagEntry>, StateError> {
+    pub fn last_near(
+        &self,
+        scope: &Scope,
+        tag: Option<&Hash>,
+        expected: u64,
+    ) -> Result<Option<TagEntry>, StateError> {
         self.last_of(&scope.keys(tag), expected)
     }
 
@@ -176,13 +196,21 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
 
     /// The current holders of the record that this is a revision of.
     pub fn holders_of(&self, private: &PrivateRecord) -> Result<Vec<Name>, StateError> {
-        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(private.holders.clone()) };
-        Ok(self.last(&scope, keyed.tag())?.map_or_else(|| private.holders.clone(), |it| it.holders_in(&scope).to_vec()))
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else {
+            return Ok(private.holders.clone());
+        };
+        Ok(self
+            .last(&scope, keyed.tag())?
+            .map_or_else(|| private.holders.clone(), |it| it.holders_in(&scope).to_vec()))
     }
 
-    /// The holders against whom a change is [checked](CustodyChange::check_record): the current ones. Once these have
-    /// purged the record, any holders of the named revision can follow.
-    pub fn holders_for(&self, change: &CustodyChange, private: &PrivateRecord) -> Result<Vec<Name>, StateError> {
+    /// The holders against whom a change is [checked](CustodyChange::check_record): the current
+    /// ones. Once these have purged the record, any holders of the named revision can follow.
+    pub fn holders_for(
+        &self,
+        change: &CustodyChange,
+        private: &PrivateRecord,
+    ) -> Result<Vec<Name>, StateError> {
         if let CustodyChange::Purge(purge) = change
             && purge.holders.iter().all(|holder| private.holders.contains(holder))
             && self.partial_purges_of(private)?.is_some()
@@ -215,7 +243,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok(self.partial_purges(&scope.record(tag))?.unwrap_or_else(Purges::complete))
     }
 
-    /// The row that notes who has signed a purge. Only an amended record of a private type can have former holders.
+    /// The row that notes who has signed a purge. Only an amended record of a private type can have
+    /// former holders.
     pub fn note_signers(
         &self,
         purge: &Purge,
@@ -224,7 +253,9 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     ) -> Result<Option<StateRow>, StateError> {
         let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
         let Some((scope, tag)) = Scope::of(private).zip(tag) else { return Ok(None) };
-        if registry.privacy(&scope.record_type).is_none() || self.get(&scope, Some(tag), 2)?.is_none() {
+        if registry.privacy(&scope.record_type).is_none()
+            || self.get(&scope, Some(tag), 2)?.is_none()
+        {
             return Ok(None);
         }
         let mut purges = self.purges(&scope, tag)?;
@@ -232,17 +263,22 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok((purges != Purges::complete()).then(|| purges.row(&scope.record(tag))))
     }
 
-    /// One revision with all its holders, including those that join or leave with it. `None` after the last.
+    /// One revision with all its holders, including those that join or leave with it. `None` after
+    /// the last.
     pub fn with_holders(
         &self,
         scope: &Scope,
         tag: &Hash,
         revision: u64,
     ) -> Result<Option<(TagEntry, Vec<Name>)>, StateError> {
-        let entry = self.get(scope, Some(tag), revision)?.filter(|entry| entry.standing != Standing::Purged);
+        let entry = self
+            .get(scope, Some(tag), revision)?
+            .filter(|entry| entry.standing != Standing::Purged);
         let Some(entry) = entry else { return Ok(None) };
         let before = self.get(scope, Some(tag), revision - 1)?;
-        let holders = BTreeSet::from_iter(before.iter().chain([&entry]).flat_map(|entry| entry.holders_in(scope)));
+        let holders = BTreeSet::from_iter(
+            before.iter().chain([&entry]).flat_map(|entry| entry.holders_in(scope)),
+        );
         let holders = holders.into_iter().cloned().collect();
         Ok(Some((entry, holders)))
     }
@@ -254,7 +290,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         tag: &Hash,
         first: u64,
     ) -> impl Iterator<Item = Result<(TagEntry, Vec<Name>), StateError>> {
-        (first..=u64::MAX).map_while(move |revision| self.with_holders(scope, tag, revision).transpose())
+        (first..=u64::MAX)
+            .map_while(move |revision| self.with_holders(scope, tag, revision).transpose())
     }
 
     /// What a private record writes, or why it fails. Nothing if it has no key.
@@ -263,11 +300,15 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         (private, index): (&PrivateRecord, Option<u16>),
         origin: &Origin<'_>,
     ) -> Result<Result<Option<StateRow>, PrivateRefused>, StateError> {
-        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else {
+            return Ok(Ok(None));
+        };
         let keys = scope.keys(keyed.tag());
         let last = self.last_of(&keys, keyed.replaces().unwrap_or(1))?;
         let conflict = match (&last, keyed.replaces()) {
-            (Some(_), _) if keyed == PrivateEdit::Secret => return Ok(Err(PrivateRefused::SecretTaken)),
+            (Some(_), _) if keyed == PrivateEdit::Secret => {
+                return Ok(Err(PrivateRefused::SecretTaken));
+            }
             (None, None) => None,
             (None, Some(_)) => Some(EditRefusal::Missing),
             (Some(last), _) if last.standing == Standing::Purged => Some(EditRefusal::Purged),
@@ -287,23 +328,40 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         if !self.allows_absence(private, &scope, last.as_ref(), origin)? {
             return Ok(Err(EditRefusal::from(VersionRefusal::HolderAbsent).into()));
         }
-        let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };
-        let holders = Some(private.holders_after()).filter(|after| *after != scope.holders).unwrap_or_default();
+        let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) {
+            Standing::Cancelled
+        } else {
+            Standing::Active
+        };
+        let holders = Some(private.holders_after())
+            .filter(|after| *after != scope.holders)
+            .unwrap_or_default();
         let (readers, consent) = (private.readers.clone(), private.consent.clone());
-        let entry =
-            TagEntry { holders, readers, index, consent, ..TagEntry::after(last, standing, private.root, origin) };
+        let entry = TagEntry {
+            holders,
+            readers,
+            index,
+            consent,
+            ..TagEntry::after(last, standing, private.root, origin)
+        };
         Ok(Ok(Some(write(&keys, &entry))))
     }
 
-    /// What the purge of the private record `id` writes, or why it fails. Nothing if that has no key.
+    /// What the purge of the private record `id` writes, or why it fails. Nothing if that has no
+    /// key.
     pub fn purge(
         &self,
         (id, private): (&Hash, &PrivateRecord),
         origin: &Origin<'_>,
     ) -> Result<Result<Option<StateRow>, &'static str>, StateError> {
-        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else {
+            return Ok(Ok(None));
+        };
         // The loser of a race has the tag of the winner.
-        if self.get(&scope, keyed.tag(), keyed.revision())?.is_none_or(|entry| entry.content().record != *id) {
+        if self
+            .get(&scope, keyed.tag(), keyed.revision())?
+            .is_none_or(|entry| entry.content().record != *id)
+        {
             return Ok(Err("that transaction failed, so it is no private record"));
         }
         let last = self.last(&scope, keyed.tag())?.filter(|last| last.standing != Standing::Purged);
@@ -313,7 +371,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         {
             return Ok(Err(NOT_CURRENT));
         }
-        let end = last.map(|last| TagEntry::after(Some(last), Standing::Purged, Hash::ZERO, origin));
+        let end =
+            last.map(|last| TagEntry::after(Some(last), Standing::Purged, Hash::ZERO, origin));
         Ok(Ok(end.map(|end| write(&scope.keys(keyed.tag()), &end))))
     }
 
@@ -331,11 +390,16 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
 }
 
 /// A revision keeps its record's version, or has the current one.
-fn version_conflict(private: &PrivateRecord, last: &TagEntry, registry: &Registry) -> Option<EditRefusal> {
+fn version_conflict(
+    private: &PrivateRecord,
+    last: &TagEntry,
+    registry: &Registry,
+) -> Option<EditRefusal> {
     let name = private.record_type.as_ref()?;
     let named = private.terms();
     let found = registry.record_types.get(name).filter(|current| current.terms != named)?.terms;
-    let own = registry.type_versions(name).find(|number| *number >= terms_of(last.consent.as_ref()))?;
+    let own =
+        registry.type_versions(name).find(|number| *number >= terms_of(last.consent.as_ref()))?;
     (named != own).then_some(EditRefusal::StaleTerms { named, found })
 }
 
@@ -343,8 +407,12 @@ fn write(keys: &RevisionKeys, entry: &TagEntry) -> StateRow {
     (keys.of(entry.revision), Some(codec::encode(entry)))
 }
 
-/// The last of items that are numbered from 1 without gaps. The steps double until they overshoot, and then halve.
-fn find_last<T>(expected: u64, read: impl Fn(u64) -> Result<Option<T>, StateError>) -> Result<Option<T>, StateError> {
+/// The last of items that are numbered from 1 without gaps. The steps double until they overshoot,
+/// and then halve.
+fn find_last<T>(
+    expected: u64,
+    read: impl Fn(u64) -> Result<Option<T>, StateError>,
+) -> Result<Option<T>, StateError> {
     let start = expected.max(1);
     let mut last = None;
     let mut highest_found = 0;

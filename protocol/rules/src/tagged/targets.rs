@@ -11,9 +11,9 @@ use super::{
 };
 use crate::{
     keyed::{
-        EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, REVISION_BYTES, RecordId, RecordTable,
-        Reference, Target, Targets, books::BalanceId, keyed_type, pay_for_reading, references, resolve, split_name,
-        terms_of,
+        EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, REVISION_BYTES, RecordId,
+        RecordTable, Reference, Target, Targets, books::BalanceId, keyed_type, pay_for_reading,
+        references, resolve, split_name, terms_of,
     },
     registry::VERSIONS_SINCE,
 };
@@ -55,22 +55,26 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         named: &[Reference<'_>],
         from: &Referrer<'_>,
     ) -> Result<Result<(), EditRefusal>, HoldingsError> {
-        let rules = EditVersions::of(from.edit, self.registry).ok().map(|versions| versions.before.rules);
-        let kept = rules.zip(from.edit.before.as_ref()).and_then(|(rules, before)| references(rules, before).ok());
+        let rules =
+            EditVersions::of(from.edit, self.registry).ok().map(|versions| versions.before.rules);
+        let kept = rules
+            .zip(from.edit.before.as_ref())
+            .and_then(|(rules, before)| references(rules, before).ok());
         let (kept, public) = (kept.unwrap_or_default(), RecordTable::at(self.reader, from.moment));
         let (owner, none) = (from.edit.owner(from.author), EarlierLinks::default());
         for reference in named.iter().filter(|reference| !kept.contains(reference)) {
-            let refusal = match resolve(&public, [reference.clone()], owner, &none, None, self.registry)? {
-                Ok(_) => continue,
-                Err(refusal @ EditRefusal::ReferenceKey { .. }) => refusal,
-                Err(refusal) => match (self.status_of(reference, from)?, refusal) {
-                    (Some(Standing::Active), _) => continue,
-                    (Some(Standing::Cancelled), EditRefusal::NoTarget { field, target }) => {
-                        EditRefusal::CancelledTarget { field, target }
-                    }
-                    (_, refusal) => refusal,
-                },
-            };
+            let refusal =
+                match resolve(&public, [reference.clone()], owner, &none, None, self.registry)? {
+                    Ok(_) => continue,
+                    Err(refusal @ EditRefusal::ReferenceKey { .. }) => refusal,
+                    Err(refusal) => match (self.status_of(reference, from)?, refusal) {
+                        (Some(Standing::Active), _) => continue,
+                        (Some(Standing::Cancelled), EditRefusal::NoTarget { field, target }) => {
+                            EditRefusal::CancelledTarget { field, target }
+                        }
+                        (_, refusal) => refusal,
+                    },
+                };
             return Ok(Err(refusal));
         }
         Ok(Ok(()))
@@ -83,19 +87,29 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         from: &Referrer<'_>,
     ) -> Result<Option<Standing>, HoldingsError> {
         let owner = from.edit.owner(from.author);
-        if let Some(id) = [owner, from.author].into_iter().find_map(|owner| self.in_batch(reference, owner, from)) {
-            return Ok(Some(if from.batch[&id].content.is_some() { Standing::Active } else { Standing::Cancelled }));
+        if let Some(id) =
+            [owner, from.author].into_iter().find_map(|owner| self.in_batch(reference, owner, from))
+        {
+            return Ok(Some(if from.batch[&id].content.is_some() {
+                Standing::Active
+            } else {
+                Standing::Cancelled
+            }));
         }
         if self.reads_as_keeper(&from.edit.record_type) {
             return self.kept_status(reference, from);
         }
         let among = (self.target_holders(from), from.moment);
         Ok(match self.lookup((target, name, owner), among, |held| self.is_shared(held, from))? {
-            Lookup::Found(_, all) => all.iter().map(|held| held.last.standing).min_by_key(|it| *it != Standing::Active),
+            Lookup::Found(_, all) => {
+                all.iter().map(|held| held.last.standing).min_by_key(|it| *it != Standing::Active)
+            }
             Lookup::Missing | Lookup::Ambiguous(_) => {
-                let are_private =
-                    [&from.edit.record_type, *target].iter().all(|it| self.registry.privacy(it).is_some());
-                let is_trusted = self.own != from.author || self.has_bought(from.author, reference, from)?;
+                let are_private = [&from.edit.record_type, *target]
+                    .iter()
+                    .all(|it| self.registry.privacy(it).is_some());
+                let is_trusted =
+                    self.own != from.author || self.has_bought(from.author, reference, from)?;
                 (is_trusted && are_private).then_some(Standing::Active)
             }
         })
@@ -117,10 +131,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.registry.privacy(&from.edit.record_type).is_some() { &[] } else { from.holders }
     }
 
-    /// Only records that the author holds count. Otherwise it could probe those that this organisation has with others.
+    /// Only records that the author holds count. Otherwise it could probe those that this
+    /// organisation has with others.
     fn is_shared(&self, held: &HeldRecord, from: &Referrer<'_>) -> bool {
         // What a former holder keeps of a purged record is no target.
-        let is_remnant = held.last.standing == Standing::Purged && self.target_holders(from).is_empty();
+        let is_remnant =
+            held.last.standing == Standing::Purged && self.target_holders(from).is_empty();
         !is_remnant && (self.own == from.author || held.holders().contains(from.author))
     }
 
@@ -133,7 +149,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         counts: impl Fn(&HeldRecord) -> bool,
     ) -> Result<Option<RecordId>, HoldingsError> {
         let Ok((_, rules)) = keyed_type(target, self.registry) else { return Ok(None) };
-        let cancelled = match RecordTable::at(self.reader, moment).find((target, rules), name, owner, self.registry)? {
+        let cancelled = match RecordTable::at(self.reader, moment).find(
+            (target, rules),
+            name,
+            owner,
+            self.registry,
+        )? {
             Lookup::Found(id, found) if !found.cancelled => return Ok(Some(id)),
             Lookup::Found(id, _) => Some(id),
             Lookup::Missing | Lookup::Ambiguous(_) => None,
@@ -142,8 +163,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(if let Lookup::Found(id, _) = private { Some(id) } else { cancelled })
     }
 
-    /// Reads those of these records that both this organisation and the author's have. The author leaves existing links
-    /// and bought assets that it lacks to a keeper.
+    /// Reads those of these records that both this organisation and the author's have. The author
+    /// leaves existing links and bought assets that it lacks to a keeper.
     pub(super) fn targets(
         &self,
         named: &[Reference<'_>],
@@ -157,7 +178,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let holders = self.target_holders(from);
         let origins = self.origins(named, from, fuel)?;
         let mut targets = Targets::read(from.edit, named, self.registry, fuel, |at| {
-            let link = |moment| self.link(&named[at], owner, (holders, moment), |held| self.is_shared(held, from));
+            let link = |moment| {
+                self.link(&named[at], owner, (holders, moment), |held| self.is_shared(held, from))
+            };
             // A record that took the same key later must not redirect a reference.
             let kept = origins.get(&at).map(|origin| link(origin.moment)).transpose()?.flatten();
             let id = match kept.or_else(|| self.in_batch(&named[at], owner, from)) {
@@ -169,7 +192,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.own == from.author && self.checking_keeper(&from.edit.record_type).is_some() {
             for (at, reference) in named.iter().enumerate() {
                 if !targets.has(reference)
-                    && (origins.contains_key(&at) || self.has_bought(from.author, reference, from)?)
+                    && (origins.contains_key(&at)
+                        || self.has_bought(from.author, reference, from)?)
                 {
                     targets.skip(reference);
                 }
@@ -185,16 +209,24 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         from: &Referrer<'_>,
         fuel: &mut u64,
     ) -> Result<BTreeMap<usize, LinkOrigin>, HoldingsError> {
-        let (mut kept, mut since, mut bytes) = (BTreeSet::from_iter(0..named.len()), BTreeMap::new(), 0);
-        let (Some(held), Ok(versions)) = (from.held, EditVersions::of(from.edit, self.registry)) else {
+        let (mut kept, mut since, mut bytes) =
+            (BTreeSet::from_iter(0..named.len()), BTreeMap::new(), 0);
+        let (Some(held), Ok(versions)) = (from.held, EditVersions::of(from.edit, self.registry))
+        else {
             return Ok(since);
         };
         let mut revisions = back_from(held.last.revision);
-        while let Some(revision) = revisions.next().filter(|_| !kept.is_empty() && bytes < HISTORY_BYTES) {
+        while let Some(revision) =
+            revisions.next().filter(|_| !kept.is_empty() && bytes < HISTORY_BYTES)
+        {
             let Some((entry, content)) = self.readable_revision(held, revision)? else { break };
             let then = references(versions.before.rules, &content.record).unwrap_or_default();
             kept.retain(|at| then.contains(&named[*at]));
-            since.extend(kept.iter().map(|at| (*at, LinkOrigin { revision, moment: entry.moment(), is_exact: true })));
+            since.extend(
+                kept.iter().map(|at| {
+                    (*at, LinkOrigin { revision, moment: entry.moment(), is_exact: true })
+                }),
+            );
             bytes += REVISION_BYTES + content.size();
         }
         for (at, origin) in &mut since {
@@ -208,9 +240,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         {
             let then = references(versions.before.rules, &content.record).unwrap_or_default();
             kept.retain(|at| then.contains(&named[*at]));
-            since.extend(
-                kept.iter().map(|at| (*at, LinkOrigin { revision: 1, moment: first.moment(), is_exact: true })),
-            );
+            since.extend(kept.iter().map(|at| {
+                (*at, LinkOrigin { revision: 1, moment: first.moment(), is_exact: true })
+            }));
         }
         pay_for_reading(bytes, fuel);
         Ok(since)
@@ -229,30 +261,56 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     }
 
     /// A record as the transaction leaves it.
-    pub(super) fn target(&self, id: RecordId, from: &Referrer<'_>) -> Result<Option<Target>, HoldingsError> {
+    pub(super) fn target(
+        &self,
+        id: RecordId,
+        from: &Referrer<'_>,
+    ) -> Result<Option<Target>, HoldingsError> {
         let Some(edit) = from.batch.get(&id) else { return self.committed_target(&id, from) };
-        let content = edit.content.as_ref().or(edit.before.as_ref()).ok_or(EditRefusal::Nothing)?.clone();
+        let content =
+            edit.content.as_ref().or(edit.before.as_ref()).ok_or(EditRefusal::Nothing)?.clone();
         let terms = EditVersions::of(edit, self.registry)?.after.number();
-        let committed = if terms > 0 && edit.before.is_some() { self.committed_target(&id, from)? } else { None };
+        let committed = if terms > 0 && edit.before.is_some() {
+            self.committed_target(&id, from)?
+        } else {
+            None
+        };
         let first_terms = committed.map_or(terms, |committed| committed.first_terms);
         let bytes = REVISION_BYTES + content.as_bytes().len();
-        Ok(Some(Target { id, content, bytes, is_cancelled: edit.content.is_none(), terms, first_terms }))
+        Ok(Some(Target {
+            id,
+            content,
+            bytes,
+            is_cancelled: edit.content.is_none(),
+            terms,
+            first_terms,
+        }))
     }
 
-    fn committed_target(&self, id: &RecordId, from: &Referrer<'_>) -> Result<Option<Target>, HoldingsError> {
+    fn committed_target(
+        &self,
+        id: &RecordId,
+        from: &Referrer<'_>,
+    ) -> Result<Option<Target>, HoldingsError> {
         let public = Target::public(&RecordTable::at(self.reader, from.moment), id, self.registry)?;
         if public.as_ref().is_some_and(|found| !found.is_cancelled) {
             return Ok(public);
         }
-        let mut all = self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
-        all.retain(|held| held.id == *id && held.last.standing != Standing::Purged && self.is_shared(held, from));
+        let mut all =
+            self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
+        all.retain(|held| {
+            held.id == *id && held.last.standing != Standing::Purged && self.is_shared(held, from)
+        });
         self.choose(all)?.map_or(Ok(public), |held| self.private_target(held))
     }
 
     pub(super) fn private_target(&self, held: HeldRecord) -> Result<Option<Target>, HoldingsError> {
-        let Some((entry, content)) = self.revision(&held, held.last.revision)? else { return Ok(None) };
+        let Some((entry, content)) = self.revision(&held, held.last.revision)? else {
+            return Ok(None);
+        };
         let terms = terms_of(entry.consent.as_ref());
-        let first = if terms > 0 { self.table().get(&held.scope, Some(&held.tag), 1)? } else { None };
+        let first =
+            if terms > 0 { self.table().get(&held.scope, Some(&held.tag), 1)? } else { None };
         Ok(Some(Target {
             id: held.id,
             bytes: REVISION_BYTES + content.record.as_bytes().len(),

@@ -9,8 +9,8 @@ use super::{
 };
 use crate::{
     keyed::{
-        Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions, Targets,
-        TypeVersion, keyed_type, references,
+        Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision,
+        Revisions, Targets, TypeVersion, keyed_type, references,
     },
     private::PrivateRefused,
     registry::Registry,
@@ -29,7 +29,8 @@ pub struct RecordView<'a, R: ?Sized> {
     pub moment: Moment,
     /// `None`: only public records.
     pub private: Option<&'a Holdings<'a, R>>,
-    /// In order. Unless it is empty, names find only private records, as in [`Holdings::namesakes`].
+    /// In order. Unless it is empty, names find only private records, as in
+    /// [`Holdings::namesakes`].
     pub holders: &'a [Name],
 }
 
@@ -46,7 +47,8 @@ pub struct ViewedRecord {
 pub struct PrivateRevision {
     pub record: HeldRecord,
     pub entry: TagEntry,
-    /// The ledger's latest revision, if this is the latest that the organisation gets, and an earlier one.
+    /// The ledger's latest revision, if this is the latest that the organisation gets, and an
+    /// earlier one.
     pub superseded_by: Option<u64>,
 }
 
@@ -55,8 +57,22 @@ impl ViewedRecord {
         Self { id, revision, private: None }
     }
 
-    fn private(held: &HeldRecord, (entry, content): (TagEntry, PrivateContent), is_latest: bool) -> Self {
-        let TagEntry { revision, owner, standing, author, transaction, height, created, consent, .. } = entry.clone();
+    fn private(
+        held: &HeldRecord,
+        (entry, content): (TagEntry, PrivateContent),
+        is_latest: bool,
+    ) -> Self {
+        let TagEntry {
+            revision,
+            owner,
+            standing,
+            author,
+            transaction,
+            height,
+            created,
+            consent,
+            ..
+        } = entry.clone();
         // A purge has a number, but is no revision.
         let last = held.last.revision - u64::from(held.last.standing == Standing::Purged);
         let superseded_by = Some(last).filter(|last| is_latest && *last > revision);
@@ -91,7 +107,9 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
 
     /// The private records of all owners with the key of this one. No content is read.
     pub fn namesakes(&self, id: &RecordId) -> Result<Vec<HeldRecord>, HoldingsError> {
-        self.private.map_or(Ok(vec![]), |it| it.namesakes((&id.record_type, &id.key), self.holders, self.moment))
+        self.private.map_or(Ok(vec![]), |it| {
+            it.namesakes((&id.record_type, &id.key), self.holders, self.moment)
+        })
     }
 
     /// The private record that an id means. No content is read.
@@ -100,11 +118,12 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         if self.holders.is_empty() && self.public().standing(id)?.is_some() {
             return Ok(None);
         }
-        Ok(holdings.choose(self.namesakes(id)?.into_iter().filter(|held| held.id == *id).collect())?)
+        Ok(holdings
+            .choose(self.namesakes(id)?.into_iter().filter(|held| held.id == *id).collect())?)
     }
 
-    /// The latest revision of a private record that this organisation gets. `None` if it got none until then.
-    /// Only the last and the first [`MAX_LOOKBACK`] are searched.
+    /// The latest revision of a private record that this organisation gets. `None` if it got none
+    /// until then. Only the last and the first [`MAX_LOOKBACK`] are searched.
     pub fn latest(&self, held: &HeldRecord) -> Result<Option<ViewedRecord>, HoldingsError> {
         let Some(holdings) = self.private else { return Ok(None) };
         for revision in last_and_first(held.last.revision) {
@@ -112,7 +131,11 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
                 return Ok(Some(ViewedRecord::private(held, found, true)));
             }
         }
-        if held.last.revision > 2 * MAX_LOOKBACK { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
+        if held.last.revision > 2 * MAX_LOOKBACK {
+            Err(PrivateRefused::NotHere.into())
+        } else {
+            Ok(None)
+        }
     }
 
     pub fn get(&self, id: &RecordId) -> Result<Option<ViewedRecord>, HoldingsError> {
@@ -125,15 +148,18 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         }
     }
 
-    /// Which record a name means to the organisation `own`, as in [`RecordTable::find`]. It has a [`HeldRecord`] if it is
-    /// private. No private content is read, so with `holders` this also finds a purged one.
+    /// Which record a name means to the organisation `own`, as in [`RecordTable::find`]. It has a
+    /// [`HeldRecord`] if it is private. No private content is read, so with `holders` this also
+    /// finds a purged one.
     pub fn identify(
         &self,
         record_type: &Name,
         name: &str,
         own: &Name,
     ) -> Result<Lookup<Option<HeldRecord>>, HoldingsError> {
-        let Ok((_, rules)) = keyed_type(record_type, self.registry) else { return Ok(Lookup::Missing) };
+        let Ok((_, rules)) = keyed_type(record_type, self.registry) else {
+            return Ok(Lookup::Missing);
+        };
         let public = match self.holders {
             [] => self.public().find((record_type, rules), name, own, self.registry)?,
             _ => Lookup::Missing,
@@ -147,9 +173,16 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
     }
 
     /// The same with its latest revision.
-    pub fn find(&self, record_type: &Name, name: &str, own: &Name) -> Result<Lookup<ViewedRecord>, HoldingsError> {
+    pub fn find(
+        &self,
+        record_type: &Name,
+        name: &str,
+        own: &Name,
+    ) -> Result<Lookup<ViewedRecord>, HoldingsError> {
         let found = match self.identify(record_type, name, own)? {
-            Lookup::Found(id, held) => held.map_or_else(|| self.get(&id), |held| self.latest(&held))?,
+            Lookup::Found(id, held) => {
+                held.map_or_else(|| self.get(&id), |held| self.latest(&held))?
+            }
             Lookup::Missing => None,
             Lookup::Ambiguous(ids) => return Ok(Lookup::Ambiguous(ids)),
         };
@@ -157,28 +190,42 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
     }
 
     /// A revision of a record, up to this one. `None` if it was not for this organisation.
-    pub fn revision(&self, of: &ViewedRecord, revision: u64) -> Result<Option<ViewedRecord>, HoldingsError> {
+    pub fn revision(
+        &self,
+        of: &ViewedRecord,
+        revision: u64,
+    ) -> Result<Option<ViewedRecord>, HoldingsError> {
         if !(1..of.revision.revision).contains(&revision) {
             return Ok((revision == of.revision.revision).then(|| of.clone()));
         }
         Ok(match self.private.zip(of.private.as_ref()) {
-            Some((holdings, PrivateRevision { record, .. })) => {
-                holdings.shown(record, revision)?.map(|found| ViewedRecord::private(record, found, false))
+            Some((holdings, PrivateRevision { record, .. })) => holdings
+                .shown(record, revision)?
+                .map(|found| ViewedRecord::private(record, found, false)),
+            None => {
+                Some(ViewedRecord::public(of.id.clone(), self.public().replaced(&of.id, revision)?))
             }
-            None => Some(ViewedRecord::public(of.id.clone(), self.public().replaced(&of.id, revision)?)),
         })
     }
 
     /// The same for a private record, even if its latest revision is missing.
-    pub fn revision_of(&self, held: &HeldRecord, revision: u64) -> Result<Option<ViewedRecord>, HoldingsError> {
+    pub fn revision_of(
+        &self,
+        held: &HeldRecord,
+        revision: u64,
+    ) -> Result<Option<ViewedRecord>, HoldingsError> {
         let Some(holdings) = self.private.filter(|_| revision > 0) else { return Ok(None) };
         Ok(holdings.shown(held, revision)?.map(|found| ViewedRecord::private(held, found, false)))
     }
 
-    /// Fills in the links and the documents of a private revision. This reads up to [`MAX_LOOKBACK`] revisions.
+    /// Fills in the links and the documents of a private revision. This reads up to
+    /// [`MAX_LOOKBACK`] revisions.
     pub fn complete(&self, mut found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
-        let Some((holdings, private)) = self.private.zip(found.private.as_ref()) else { return Ok(found) };
-        let version = TypeVersion::of(&found.id.record_type, private.entry.consent.as_ref(), self.registry);
+        let Some((holdings, private)) = self.private.zip(found.private.as_ref()) else {
+            return Ok(found);
+        };
+        let version =
+            TypeVersion::of(&found.id.record_type, private.entry.consent.as_ref(), self.registry);
         let Some(TypeVersion { rules, .. }) = version else { return Ok(found) };
         let mut kept = references(rules, &found.revision.content).unwrap_or_default();
         let (mut since, mut documents) = (BTreeMap::new(), Vec::<Document>::new());
@@ -193,9 +240,18 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         };
         for revision in back_from(private.entry.revision) {
             let read = match holdings.revision(held, revision) {
-                // The join repeated the files, so a holder does not need what it missed as a reader.
-                Err(HoldingsError::Refused(PrivateRefused::NotHere)) if has_joined && was_reader(revision)? => None,
-                Err(HoldingsError::Refused(PrivateRefused::NotHere)) if is_written_off(revision)? => None,
+                // The join repeated the files, so a holder does not need what it missed as a
+                // reader.
+                Err(HoldingsError::Refused(PrivateRefused::NotHere))
+                    if has_joined && was_reader(revision)? =>
+                {
+                    None
+                }
+                Err(HoldingsError::Refused(PrivateRefused::NotHere))
+                    if is_written_off(revision)? =>
+                {
+                    None
+                }
                 read => read?,
             };
             let Some((entry, content)) = read else { continue };
@@ -209,13 +265,21 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
                 if documents.len() < MAX_ATTACHMENTS
                     && !documents.iter().any(|it| it.name == name && it.sha256 == sha256)
                 {
-                    documents.insert(0, Document { name, bytes, sha256, transaction: entry.content().record });
+                    documents.insert(
+                        0,
+                        Document { name, bytes, sha256, transaction: entry.content().record },
+                    );
                 }
             }
         }
         let mut links = BTreeSet::new();
         for (reference, moment) in since {
-            links.extend(holdings.link(&reference, &found.revision.owner, (&[], moment), |_| true)?);
+            links.extend(holdings.link(
+                &reference,
+                &found.revision.owner,
+                (&[], moment),
+                |_| true,
+            )?);
         }
         (found.revision.links, found.revision.documents) = (Vec::from_iter(links), documents);
         Ok(found)
@@ -227,14 +291,17 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         edit: &Edit,
         look: impl FnOnce(&Holdings<'a, R>, &Referrer<'_>) -> Result<T, HoldingsError>,
     ) -> Result<Option<T>, HoldingsError> {
-        let (Some(holdings), Ok((_, rules))) = (self.private, keyed_type(&edit.record_type, self.registry)) else {
+        let (Some(holdings), Ok((_, rules))) =
+            (self.private, keyed_type(&edit.record_type, self.registry))
+        else {
             return Ok(None);
         };
         let id = edit.id(rules, holdings.own)?;
         let held = self.held(&id)?;
         let (held, batch) = (held.as_ref(), &BTreeMap::new());
         let holders = held.map_or(self.holders, HeldRecord::holders);
-        let is_private = !holders.is_empty() || (rules.private.is_some() && self.public().standing(&id)?.is_none());
+        let is_private = !holders.is_empty()
+            || (rules.private.is_some() && self.public().standing(&id)?.is_none());
         let from = Referrer {
             edit,
             held,
@@ -259,7 +326,9 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
         let Some((holdings, held)) = self.private.zip(self.held(id)?) else {
             return Ok(self.public().earlier(id, revision)?);
         };
-        Ok(holdings.revision(&held, revision)?.map(|found| ViewedRecord::private(&held, found, false).revision))
+        Ok(holdings
+            .revision(&held, revision)?
+            .map(|found| ViewedRecord::private(&held, found, false).revision))
     }
 
     fn has_private(&self) -> bool {
@@ -268,7 +337,11 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
 
     fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, HoldingsError> {
         let public = if self.holders.is_empty() { self.public().other_owners(id)? } else { vec![] };
-        let private = self.namesakes(id)?.into_iter().filter(|held| held.id != *id).filter_map(|held| held.id.owner);
+        let private = self
+            .namesakes(id)?
+            .into_iter()
+            .filter(|held| held.id != *id)
+            .filter_map(|held| held.id.owner);
         Ok(Vec::from_iter(private.chain(public).collect::<BTreeSet<_>>()))
     }
 
@@ -280,7 +353,8 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, HoldingsError> {
         if !named.is_empty()
-            && let Some(checked) = self.as_referrer(edit, |holdings, from| holdings.check_targets(&named, from))?
+            && let Some(checked) =
+                self.as_referrer(edit, |holdings, from| holdings.check_targets(&named, from))?
         {
             return Ok(checked);
         }
@@ -295,7 +369,8 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
         registry: &Registry,
         fuel: &mut u64,
     ) -> Result<Targets, HoldingsError> {
-        let private = self.as_referrer(edit, |holdings, from| holdings.targets(named, from, fuel))?;
+        let private =
+            self.as_referrer(edit, |holdings, from| holdings.targets(named, from, fuel))?;
         Ok(private.map_or_else(|| self.public().targets(named, edit, of, registry, fuel), Ok)?)
     }
 }

@@ -24,7 +24,8 @@ impl<'a> Journal<'a> {
         if transaction.private_records().iter().any(PrivateRecord::is_secret) {
             return Ok(());
         }
-        let (registry, types) = (self.registry, transaction.effect.kind().record_types().into_iter());
+        let (registry, types) =
+            (self.registry, transaction.effect.kind().record_types().into_iter());
         let types = types.filter_map(|name| registry.record_types.get_key_value(name));
         let mut types = types.filter(|(_, found)| found.tally_since.is_some()).peekable();
         if types.peek().is_none() {
@@ -32,12 +33,18 @@ impl<'a> Journal<'a> {
         }
         let body = transaction.body().map_err(|error| StateError(error.to_string()))?;
         for (name, found) in types {
-            let parties = self.parties.entry(name).or_insert_with(|| Parties::of((name, found), registry));
+            let parties =
+                self.parties.entry(name).or_insert_with(|| Parties::of((name, found), registry));
             // Parties with the same records share an excerpt.
             let mut leaves = BTreeMap::new();
             for (organisation, records) in parties.concerned(&body) {
                 let leaf = leaves.entry(records.clone()).or_insert_with(|| {
-                    let excerpt = Excerpt::new(transaction.id, (&body, &transaction.endorsements), name, &records);
+                    let excerpt = Excerpt::new(
+                        transaction.id,
+                        (&body, &transaction.endorsements),
+                        name,
+                        &records,
+                    );
                     merkle::leaf_hash(&codec::encode(&excerpt))
                 });
                 let account = Account { record_type: name.clone(), organisation };
@@ -56,7 +63,11 @@ impl<'a> Journal<'a> {
         writes: &mut Writes,
     ) -> Result<(), StateError> {
         self.postings.into_iter().try_for_each(|(account, (digest, places))| {
-            account.post(reader, (Posting { height, created, digest: digest.finish(), balance: None }, &places), writes)
+            account.post(
+                reader,
+                (Posting { height, created, digest: digest.finish(), balance: None }, &places),
+                writes,
+            )
         })
     }
 }

@@ -1,12 +1,12 @@
-//! Tallies: for each type that asks for one and each organisation, a commitment to all records that concern it. A
-//! statement proves by it that none is left out.
+//! Tallies: for each type that asks for one and each organisation, a commitment to all records that
+//! concern it. A statement proves by it that none is left out.
 //!
 //! ```text
 //! transaction ─▶ Excerpt, for each organisation ─▶ Posting, for each block ─▶ leaf of a Merkle tree ─▶ Tally, in the state
 //! ```
 //!
-//! Postings have the times of their blocks, and the tree only grows. So today's root proves any past period, and needs no
-//! old version of the state, old header or former validator.
+//! Postings have the times of their blocks, and the tree only grows. So today's root proves any
+//! past period, and needs no old version of the state, old header or former validator.
 //!
 //! | module | holds |
 //! |---|---|

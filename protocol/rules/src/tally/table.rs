@@ -1,4 +1,5 @@
-//! What the state has of tallies. They are in the tree of records, whose proofs of absence give no other entry away.
+//! What the state has of tallies. They are in the tree of records, whose proofs of absence give no
+//! other entry away.
 
 use std::fmt;
 
@@ -76,10 +77,18 @@ impl Account {
     }
 
     /// The tree of its postings after a block. The state has only the latest tally.
-    pub fn frontier(&self, reader: &(impl StateReader + ?Sized), height: Height) -> Result<Frontier, StateError> {
-        let latest = state::value(reader, u64::MAX, &self.key())?.as_deref().map(decode::<Tally>).transpose()?;
+    pub fn frontier(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        height: Height,
+    ) -> Result<Frontier, StateError> {
+        let latest = state::value(reader, u64::MAX, &self.key())?
+            .as_deref()
+            .map(decode::<Tally>)
+            .transpose()?;
         let frontier = self.frontier_at(reader, latest.map_or(0, |it| it.count), height)?;
-        let is_sound = latest.is_none_or(|it| it.count > frontier.count() || it.root == frontier.root());
+        let is_sound =
+            latest.is_none_or(|it| it.count > frontier.count() || it.root == frontier.root());
         is_sound
             .then_some(frontier)
             .ok_or_else(|| StateError(format!("the postings of {self} do not lead to its root")))
@@ -100,11 +109,20 @@ impl Account {
 
 /// The methods of [`PostingLog`], for programs that do not import it.
 impl Account {
-    pub fn posting(&self, reader: &(impl StateReader + ?Sized), number: u64) -> Result<Posting, StateError> {
+    pub fn posting(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        number: u64,
+    ) -> Result<Posting, StateError> {
         PostingLog::posting(self, reader, number)
     }
 
-    pub fn roots(&self, reader: &(impl StateReader + ?Sized), from: u64, to: u64) -> Result<Vec<Hash>, StateError> {
+    pub fn roots(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        from: u64,
+        to: u64,
+    ) -> Result<Vec<Hash>, StateError> {
         PostingLog::roots(self, reader, from, to)
     }
 
@@ -131,10 +149,11 @@ impl fmt::Display for Account {
     }
 }
 
-/// Once there is a tally or a book, this keeps the tree of records from being empty. The proof that it is would show two entries
-/// of the state.
+/// Once there is a tally or a book, this keeps the tree of records from being empty. The proof that
+/// it is would show two entries of the state.
 pub fn mark(registry: &Registry) -> Option<StateRow> {
-    let has_any = !registry.books.is_empty() || registry.record_types.values().any(|found| found.tally_since.is_some());
+    let has_any = !registry.books.is_empty()
+        || registry.record_types.values().any(|found| found.tally_since.is_some());
     has_any.then(|| (format!("{TAGS}tally\0").into_bytes(), Some(codec::encode(&true))))
 }
 
@@ -145,7 +164,8 @@ pub struct PurgeEntry {
     pub transaction: Hash,
 }
 
-/// The key of the [`PurgeEntry`] for the private record of transaction `id`. All revisions of a record have the same.
+/// The key of the [`PurgeEntry`] for the private record of transaction `id`. All revisions of a
+/// record have the same.
 pub fn purge_key(id: &Hash, private: &PrivateRecord) -> String {
     format!("purge/{}", Scope::record_of(private).unwrap_or(*id))
 }

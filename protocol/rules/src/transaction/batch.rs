@@ -12,15 +12,19 @@ use crate::{
 };
 use minidlt_core::limits::{MAX_BATCH_RECORDS, MAX_RECORDS};
 
-/// Revisions of private records with the same holders, and public edits: all of these, or none. Its rows are numbered
-/// from 0, the edits first.
+/// Revisions of private records with the same holders, and public edits: all of these, or none. Its
+/// rows are numbered from 0, the edits first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "PrivateBatch")]
 pub struct Batch {
     pub private: Vec<PrivateRecord>,
     /// They have no documents.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled"
+    )]
     pub edits: Vec<Edit>,
 }
 
@@ -32,12 +36,15 @@ impl Batch {
             || !(2..=MAX_RECORDS).contains(&(private.len() + edits.len()))
         {
             return Err(format!(
-                "a batch has 2 to {MAX_RECORDS} records, of which 1 to {MAX_BATCH_RECORDS} are private"
+                "a batch has 2 to {MAX_RECORDS} records, of which 1 to {MAX_BATCH_RECORDS} are \
+                 private"
             ));
         }
         // Organisations that never see a proposed batch would have to keep them.
         if let Some(at) = edits.iter().position(|edit| !edit.documents.is_empty()) {
-            return Err(format!("record {at} is public and has documents; submit it outside the batch"));
+            return Err(format!(
+                "record {at} is public and has documents; submit it outside the batch"
+            ));
         }
         let (mut records, mut demands) = (BTreeSet::new(), BTreeSet::new());
         for (record, at) in private.iter().zip(edits.len()..) {
@@ -46,8 +53,12 @@ impl Batch {
             let why = match Scope::record_of(record) {
                 None => "has no key, so it cannot be in a batch",
                 Some(id) if !records.insert(id) => "is in the batch twice",
-                _ if record.holders != private[0].holders => "has other holders than the rest of the batch",
-                _ if demands.len() > MAX_DEMANDS => "makes the batch need too many different signatures; divide it",
+                _ if record.holders != private[0].holders => {
+                    "has other holders than the rest of the batch"
+                }
+                _ if demands.len() > MAX_DEMANDS => {
+                    "makes the batch need too many different signatures; divide it"
+                }
                 _ => continue,
             };
             return Err(format!("record {at} {why}"));

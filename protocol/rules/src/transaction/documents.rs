@@ -1,5 +1,6 @@
-//! Documents: files that belong to public records, and that every node keeps. The signed body has their names, sizes and
-//! digests. The files travel and are stored as the attachments of a private record are, with all organisations as holders.
+//! Documents: files that belong to public records, and that every node keeps. The signed body has
+//! their names, sizes and digests. The files travel and are stored as the attachments of a private
+//! record are, with all organisations as holders.
 
 use serde_json::json;
 
@@ -24,7 +25,9 @@ impl Operation {
     pub fn documents(&self) -> Vec<Attachment> {
         match self {
             Self::Record { documents, .. } => documents.clone(),
-            Self::Revise(edits) => edits.iter().flat_map(|edit| edit.documents.iter().cloned()).collect(),
+            Self::Revise(edits) => {
+                edits.iter().flat_map(|edit| edit.documents.iter().cloned()).collect()
+            }
             _ => vec![],
         }
     }
@@ -32,9 +35,12 @@ impl Operation {
     /// The same, if their names, sizes and number are allowed.
     pub(super) fn checked_documents(&self) -> Result<Box<[Attachment]>, Refusal> {
         let documents = self.documents();
-        check_names(&documents, |_| false).map_err(|error| Refusal::Malformed(error.to_string()))?;
+        check_names(&documents, |_| false)
+            .map_err(|error| Refusal::Malformed(error.to_string()))?;
         if documents.iter().any(|one| one.bytes > MAX_DOCUMENT_BYTES) {
-            return Err(Refusal::Malformed(format!("a document has more than {MAX_DOCUMENT_BYTES} bytes")));
+            return Err(Refusal::Malformed(format!(
+                "a document has more than {MAX_DOCUMENT_BYTES} bytes"
+            )));
         }
         Ok(documents.into())
     }
@@ -49,7 +55,8 @@ impl Body {
 }
 
 impl Transaction {
-    /// What a vault keeps for its documents. Every node derives the same. `None` if it has no documents.
+    /// What a vault keeps for its documents. Every node derives the same. `None` if it has no
+    /// documents.
     pub fn documents(&self) -> Option<PrivateContent> {
         self.has_documents().then(|| content(self.id, &self.author, self.documents.to_vec()))
     }
@@ -58,8 +65,8 @@ impl Transaction {
         !self.documents.is_empty()
     }
 
-    /// Explains whose peers have confirmed that they hold its documents. It takes more than a third of all organisations,
-    /// so one of them is honest, and the others can fetch the files there.
+    /// Explains whose peers have confirmed that they hold its documents. It takes more than a third
+    /// of all organisations, so one of them is honest, and the others can fetch the files there.
     pub(super) fn explain_documents(&self, registry: &Registry) -> Option<Explanation> {
         if !self.has_documents() {
             return None;
@@ -71,7 +78,11 @@ impl Transaction {
         let able: Vec<Name> = able.cloned().collect();
         let at_least = (hosts().count() / 3 + 1).min(able.len()).clamp(1, MAX_CONFIRMATIONS);
         let policy = Policy::AtLeast { at_least, of: each(&able, peer) };
-        Some(policy.explain(&PolicyContext { registry, signers: &self.signers(registry), contents: &[] }))
+        Some(policy.explain(&PolicyContext {
+            registry,
+            signers: &self.signers(registry),
+            contents: &[],
+        }))
     }
 }
 

@@ -14,7 +14,9 @@ use crate::{
 };
 use minidlt_core::{
     codec::{self, Profile},
-    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_RECORDS, MAX_TRANSACTION_BYTES, contracts::MAX_MODULE_BYTES},
+    limits::{
+        MAX_BULK_TRANSACTION_BYTES, MAX_RECORDS, MAX_TRANSACTION_BYTES, contracts::MAX_MODULE_BYTES,
+    },
     types::{Hash, Identity, Name},
 };
 
@@ -48,13 +50,21 @@ impl Effect {
                 let records = check_contents(&contents, size)?;
                 Ok(Self::Records { record_type, records })
             }
-            Operation::Revise(edits) => {
-                Ok(Self::Revise { edits: Edits::of(&edits).map_err(Refusal::Malformed)?, private: vec![] })
-            }
+            Operation::Revise(edits) => Ok(Self::Revise {
+                edits: Edits::of(&edits).map_err(Refusal::Malformed)?,
+                private: vec![],
+            }),
             Operation::Batch(batch) => {
                 batch.check_form().map_err(Refusal::Malformed)?;
-                let edits = if batch.edits.is_empty() { Ok(Edits::default()) } else { Edits::of(&batch.edits) };
-                Ok(Self::Revise { edits: edits.map_err(Refusal::Malformed)?, private: batch.private })
+                let edits = if batch.edits.is_empty() {
+                    Ok(Edits::default())
+                } else {
+                    Edits::of(&batch.edits)
+                };
+                Ok(Self::Revise {
+                    edits: edits.map_err(Refusal::Malformed)?,
+                    private: batch.private,
+                })
             }
             Operation::Private(private) => {
                 private.check_form().map_err(Refusal::Malformed)?;
@@ -68,7 +78,9 @@ impl Effect {
                 decision.check_form().map_err(Refusal::Malformed)?;
                 Ok(Self::Decide(decision))
             }
-            Operation::Evidence(evidence) => Ok(Self::Evidence(Box::new(evidence.accuse(network)?))),
+            Operation::Evidence(evidence) => {
+                Ok(Self::Evidence(Box::new(evidence.accuse(network)?)))
+            }
             Operation::Change(_) | Operation::Withdraw(_) if size > MAX_TRANSACTION_BYTES => {
                 Err(Refusal::Oversized { size, limit: MAX_TRANSACTION_BYTES })
             }
@@ -116,8 +128,8 @@ impl Effect {
         }
     }
 
-    /// The roles of which this author needs at least one. Empty if none is needed; a contract's own policy says who may
-    /// call it.
+    /// The roles of which this author needs at least one. Empty if none is needed; a contract's own
+    /// policy says who may call it.
     pub(super) fn roles(&self, author: &Identity, registry: &Registry) -> &'static [Role] {
         match self {
             Self::Records { .. } | Self::Revise { .. } => &[Role::Submitter],
@@ -129,9 +141,9 @@ impl Effect {
         }
     }
 
-    /// Whether the change may be what an organisation needs before its nodes can work again, or its users can submit: another
-    /// CA, another node, another key or address of one, or other gateways or roles of a user. Such a change may be submitted
-    /// through any node.
+    /// Whether the change may be what an organisation needs before its nodes can work again, or its
+    /// users can submit: another CA, another node, another key or address of one, or other gateways
+    /// or roles of a user. Such a change may be submitted through any node.
     pub(super) fn may_mend_a_gateway(&self) -> bool {
         let Self::Change(change) = self else { return false };
         matches!(
@@ -162,7 +174,8 @@ fn check_contents(contents: &[Content], size: usize) -> Result<Records, Refusal>
     }
     let mut records = Records { count: contents.len(), values: 0, bytes: 0 };
     for (at, content) in contents.iter().enumerate() {
-        let malformed = |error| Refusal::Malformed(format!("record {at} is not JSON in CBOR: {error}"));
+        let malformed =
+            |error| Refusal::Malformed(format!("record {at} is not JSON in CBOR: {error}"));
         records.values += codec::scan(content.as_bytes(), Profile::Json).map_err(malformed)?;
         records.bytes += content.as_bytes().len();
     }

@@ -1,5 +1,5 @@
-//! What kind of operation a transaction has, and what it names. The same for a transaction as it is stored and as it was
-//! checked.
+//! What kind of operation a transaction has, and what it names. The same for a transaction as it is
+//! stored and as it was checked.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,8 @@ impl<'a> Kind<'a> {
         Self::Batch { record_types: types.into_iter().collect(), has_edits }
     }
 
-    /// The operation's name in JSON, followed by the name of the change, or by those of a batch's parts.
+    /// The operation's name in JSON, followed by the name of the change, or by those of a batch's
+    /// parts.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
         let (kind, change) = match self {
             Self::Record { .. } => ("record", None),
@@ -58,7 +59,9 @@ impl<'a> Kind<'a> {
     pub fn record_types(&self) -> Vec<&'a Name> {
         match *self {
             Self::Record { record_type } => record_type.into_iter().collect(),
-            Self::Revise { ref record_types } | Self::Batch { ref record_types, .. } => record_types.clone(),
+            Self::Revise { ref record_types } | Self::Batch { ref record_types, .. } => {
+                record_types.clone()
+            }
             Self::Private(private) => private.record_type.iter().collect(),
             Self::Custody(_)
             | Self::Evidence
@@ -76,7 +79,11 @@ impl<'a> Kind<'a> {
             Self::Contract(change) => Some(change.name()),
             Self::Invoke { contract } => Some(contract),
             Self::Record { .. } | Self::Revise { .. } | Self::Private(_) | Self::Custody(_) => None,
-            Self::Batch { .. } | Self::Evidence | Self::Change(_) | Self::Withdraw | Self::Decide => None,
+            Self::Batch { .. }
+            | Self::Evidence
+            | Self::Change(_)
+            | Self::Withdraw
+            | Self::Decide => None,
         }
     }
 }
@@ -90,7 +97,9 @@ impl Operation {
             Self::Change(change) => Kind::Change(change),
             Self::Contract(change) => Kind::Contract(change),
             Self::Private(private) => Kind::Private(private),
-            Self::Batch(batch) => Kind::batch(batch.edits.iter().map(|edit| &edit.record_type), &batch.private),
+            Self::Batch(batch) => {
+                Kind::batch(batch.edits.iter().map(|edit| &edit.record_type), &batch.private)
+            }
             Self::Revise(edits) => {
                 let types: BTreeSet<&Name> = edits.iter().map(|edit| &edit.record_type).collect();
                 Kind::Revise { record_types: types.into_iter().collect() }

@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::{Effect, Refusal, Transaction, TransactionBytes, open, without_key};
 use crate::{
     keyed::{self, EditRefusal, EditRefused, Edits},
-    private::{ContentId, CustodyChange, PrivateRecord, PrivateRefused, Share, check_root, private_id},
+    private::{
+        ContentId, CustodyChange, PrivateRecord, PrivateRefused, Share, check_root, private_id,
+    },
     record_type::TypeRefused,
     registry::{Privacy, Registry, Tenants},
     tagged::{Holdings, HoldingsError},
@@ -44,17 +46,28 @@ impl WithContent {
     }
 }
 
-/// The private record `id` in a committed transaction, which is given with its own id. This decodes a whole batch.
-pub fn private_record((transaction, bytes): (Hash, &TransactionBytes), id: &Hash) -> Option<PrivateRecord> {
+/// The private record `id` in a committed transaction, which is given with its own id. This decodes
+/// a whole batch.
+pub fn private_record(
+    (transaction, bytes): (Hash, &TransactionBytes),
+    id: &Hash,
+) -> Option<PrivateRecord> {
     let operation = open(bytes.as_slice()).ok()?.1.operation;
-    operation.private_ids(transaction).find(|(found, _)| found == id).map(|(_, private)| private.clone())
+    operation
+        .private_ids(transaction)
+        .find(|(found, _)| found == id)
+        .map(|(_, private)| private.clone())
 }
 
 pub(crate) fn check_count(records: usize, contents: &[PrivateContent]) -> Result<(), Refusal> {
     match (records, contents.len()) {
         (records, given) if records == given => Ok(()),
-        (0, _) => Err(Refusal::Malformed("it holds no private record, and came with a content".into())),
-        (_, given) => Err(Refusal::Malformed(format!("it needs {records} private contents, and came with {given}"))),
+        (0, _) => {
+            Err(Refusal::Malformed("it holds no private record, and came with a content".into()))
+        }
+        (_, given) => Err(Refusal::Malformed(format!(
+            "it needs {records} private contents, and came with {given}"
+        ))),
     }
 }
 
@@ -83,16 +96,30 @@ impl Transaction {
 
     /// Its private records with their ids.
     pub fn private_ids(&self) -> impl Iterator<Item = (Hash, &PrivateRecord)> {
-        self.private_records().iter().enumerate().map(|(at, private)| (private_id(&self.id, self.index(at)), private))
+        self.private_records()
+            .iter()
+            .enumerate()
+            .map(|(at, private)| (private_id(&self.id, self.index(at)), private))
     }
 
-    /// Of the private records that the rules of blocks cannot tell apart, the first, with its position.
+    /// Of the private records that the rules of blocks cannot tell apart, the first, with its
+    /// position.
     pub(super) fn distinct_private(&self) -> impl Iterator<Item = (usize, &PrivateRecord)> {
         let mut seen = BTreeSet::new();
         self.private_records().iter().enumerate().filter(move |&(_, private)| {
-            let PrivateRecord { record_type, keyed, needs, readers, joining, leaving, consent, .. } = private;
+            let PrivateRecord {
+                record_type, keyed, needs, readers, joining, leaving, consent, ..
+            } = private;
             let is_new = keyed.is_none_or(|keyed| keyed.replaces().is_none());
-            seen.insert((record_type, is_new, needs, readers, (joining, leaving), consent, private.has_parties()))
+            seen.insert((
+                record_type,
+                is_new,
+                needs,
+                readers,
+                (joining, leaving),
+                consent,
+                private.has_parties(),
+            ))
         })
     }
 
@@ -104,10 +131,13 @@ impl Transaction {
             {
                 return Err(EditRefused::PrivateTypes(registry.rules).into());
             }
-            if registry.rules < keyed::SINCE && (private.keyed.is_some() || private.needs.is_some()) {
+            if registry.rules < keyed::SINCE && (private.keyed.is_some() || private.needs.is_some())
+            {
                 return Err(EditRefused::Rules(registry.rules).into());
             }
-            private.permit(&self.author, registry).map_err(|refused| refused.in_row(self.row(at)))?;
+            private
+                .permit(&self.author, registry)
+                .map_err(|refused| refused.in_row(self.row(at)))?;
             match &private.record_type {
                 Some(name) if private.keyed.is_none() => without_key(name, registry).map(drop),
                 Some(name) if private.accepting_type(name, registry)?.keyed.is_none() => {
@@ -118,25 +148,32 @@ impl Transaction {
         })
     }
 
-    /// The organisations whose nodes serve the [absentees](PrivateRecord::absentees) of any of its records.
+    /// The organisations whose nodes serve the [absentees](PrivateRecord::absentees) of any of its
+    /// records.
     pub fn absent_hosts(&self, registry: &Registry) -> BTreeSet<Name> {
-        let absentees = self.distinct_private().flat_map(|(_, private)| private.absentees(registry));
+        let absentees =
+            self.distinct_private().flat_map(|(_, private)| private.absentees(registry));
         absentees.map(|holder| registry.host_of(holder).clone()).collect()
     }
 
     /// Whether it gives a private record to a further organisation.
     pub fn is_share(&self) -> bool {
-        matches!(&self.effect, Effect::Custody(change) if matches!(**change, CustodyChange::Share(_)))
+        matches!(
+            &self.effect,
+            Effect::Custody(change) if matches!(**change, CustodyChange::Share(_))
+        )
     }
 
-    /// The contents that a peer of these organisations must hold to endorse this: those of its private records in their
-    /// order, the one that is shared, the extracts of a restatement, or that of its documents.
+    /// The contents that a peer of these organisations must hold to endorse this: those of its
+    /// private records in their order, the one that is shared, the extracts of a restatement, or
+    /// that of its documents.
     pub fn contents_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> Vec<ContentId> {
         let tenants = tenants.into();
         match &self.effect {
-            _ if self.holders().is_some_and(|holders| tenants.contains_any(holders)) => {
-                self.private_ids().map(|(record, private)| ContentId { record, root: private.root }).collect()
-            }
+            _ if self.holders().is_some_and(|holders| tenants.contains_any(holders)) => self
+                .private_ids()
+                .map(|(record, private)| ContentId { record, root: private.root })
+                .collect(),
             Effect::Custody(change) => match &**change {
                 CustodyChange::Share(Share { record, root, with }) if tenants.contains(with) => {
                     vec![ContentId { record: *record, root: *root }]
@@ -144,13 +181,15 @@ impl Transaction {
                 CustodyChange::Share(_) | CustodyChange::Purge(_) => vec![],
             },
             Effect::Decide(decision)
-                if decision.restatement().is_some() && tenants.contains(&self.author.organisation) =>
+                if decision.restatement().is_some()
+                    && tenants.contains(&self.author.organisation) =>
             {
                 let extracts = decision.records(self.id, &self.author.organisation);
                 extracts.map(|(record, private)| ContentId { record, root: private.root }).collect()
             }
             _ => Vec::from_iter(
-                self.documents().and_then(|it| Some(ContentId { record: self.id, root: it.root().ok()? })),
+                self.documents()
+                    .and_then(|it| Some(ContentId { record: self.id, root: it.root().ok()? })),
             ),
         }
     }
@@ -161,14 +200,19 @@ impl Transaction {
     }
 
     /// [`Self::check_contents`] for a transaction with a single content.
-    pub fn check_content(&self, id: &ContentId, content: &PrivateContent, registry: &Registry) -> Result<(), Refusal> {
+    pub fn check_content(
+        &self,
+        id: &ContentId,
+        content: &PrivateContent,
+        registry: &Registry,
+    ) -> Result<(), Refusal> {
         let contents = std::slice::from_ref(content);
         check_count(self.private_records().len().max(1), contents)?;
         self.check_contents(std::slice::from_ref(id), contents, registry)
     }
 
-    /// Checks that these are the contents that the author signed, and that they fit their types. `ids` are from
-    /// [`Self::contents_for`].
+    /// Checks that these are the contents that the author signed, and that they fit their types.
+    /// `ids` are from [`Self::contents_for`].
     pub fn check_contents(
         &self,
         ids: &[ContentId],
@@ -177,8 +221,12 @@ impl Transaction {
     ) -> Result<(), Refusal> {
         check_count(ids.len(), contents)?;
         ids.iter().zip(contents).enumerate().try_for_each(|(at, (id, content))| {
-            let Some(private) = self.private_records().get(at) else { return Ok(check_root(&id.root, content)?) };
-            private.check_content(&self.author, content).map_err(|refused| refused.in_row(self.row(at)))?;
+            let Some(private) = self.private_records().get(at) else {
+                return Ok(check_root(&id.root, content)?);
+            };
+            private
+                .check_content(&self.author, content)
+                .map_err(|refused| refused.in_row(self.row(at)))?;
             private.check_type(content, registry).map_err(|refused| match refused {
                 // In this form it is redacted for other nodes.
                 TypeRefused::SchemaMismatch { name, reason, .. }
@@ -199,9 +247,9 @@ impl Transaction {
     ) -> Result<Result<(), Refusal>, StateError> {
         let rows: Vec<_> = self.private_records().iter().zip(contents).collect();
         let edits = if rows.is_empty() { Ok(vec![]) } else { self.edits() };
-        match edits
-            .map(|edits| holdings.check(&edits, &rows, &self.author.organisation, &(self.created..=self.expires)))
-        {
+        match edits.map(|edits| {
+            holdings.check(&edits, &rows, &self.author.organisation, &(self.created..=self.expires))
+        }) {
             Ok(Ok(())) => Ok(Ok(())),
             Ok(Err(HoldingsError::State(error))) => Err(error),
             Ok(Err(HoldingsError::Refused(refused))) => Ok(Err(refused.into())),

@@ -5,13 +5,16 @@ use serde_json::{Value, json};
 
 use super::Operation;
 
-/// An operation as in [`readable`], which becomes text without an intermediate value. Only a module needs one.
+/// An operation as in [`readable`], which becomes text without an intermediate value. Only a module
+/// needs one.
 pub struct Readable<'a>(pub &'a Operation);
 
 impl Serialize for Readable<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.0 {
-            Operation::Contract(_) => readable(self.0).map_err(S::Error::custom)?.serialize(serializer),
+            Operation::Contract(_) => {
+                readable(self.0).map_err(S::Error::custom)?.serialize(serializer)
+            }
             operation => operation.serialize(serializer),
         }
     }

@@ -1,7 +1,8 @@
 //! Public records without a key.
 //!
-//! Clients and indexes rely on these never failing, so their checks with `now` are rules of blocks, too. They run with
-//! the transaction's `created`, and the time until which they hold is its *deadline*.
+//! Clients and indexes rely on these never failing, so their checks with `now` are rules of blocks,
+//! too. They run with the transaction's `created`, and the time until which they hold is its
+//! *deadline*.
 
 use super::{Effect, Refusal, Transaction, without_key};
 use crate::{
@@ -21,28 +22,48 @@ pub(super) struct KnownFit {
 }
 
 impl Transaction {
-    /// Checks that the records fit their type in this registry, unless that is known for the rules in force.
+    /// Checks that the records fit their type in this registry, unless that is known for the rules
+    /// in force.
     pub(super) fn check_records(&self, registry: &Registry) -> Result<Option<KnownFit>, Refusal> {
-        let Effect::Records { record_type: Some(name), records } = &self.effect else { return Ok(None) };
+        let Effect::Records { record_type: Some(name), records } = &self.effect else {
+            return Ok(None);
+        };
         let (of, rules) = (without_key(name, registry)?, registry.rules);
         let (schema, revision) = (of.schema.clone(), of.has_checks().then_some(of.revision));
         let is_judged_alike = self.fits_by == rules || schema.check_bounds().is_ok();
-        if is_judged_alike && self.fits.as_ref().is_some_and(|it| it.schema == schema && it.revision == revision) {
+        if is_judged_alike
+            && self.fits.as_ref().is_some_and(|it| it.schema == schema && it.revision == revision)
+        {
             return Ok(self.fits.clone());
         }
-        let misfit = |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
-        let (contents, mut fuel, mut deadline) = (self.contents()?, of.check_fuel(records), NO_DEADLINE);
-        let fit = if rules.is_first() { schema.check(&contents) } else { schema.check_exactly(&contents) };
+        let misfit =
+            |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
+        let (contents, mut fuel, mut deadline) =
+            (self.contents()?, of.check_fuel(records), NO_DEADLINE);
+        let fit = if rules.is_first() {
+            schema.check(&contents)
+        } else {
+            schema.check_exactly(&contents)
+        };
         fit.map_err(misfit)?;
         for (at, content) in contents.iter().enumerate().filter(|_| revision.is_some()) {
-            let held = Candidate::new(of, content).run(|_| true, &Targets::default(), self.created, &mut fuel);
+            let held = Candidate::new(of, content).run(
+                |_| true,
+                &Targets::default(),
+                self.created,
+                &mut fuel,
+            );
             deadline = deadline.min(held.map_err(|reason| misfit((at, reason)))?);
         }
         Ok(Some(KnownFit { schema, revision, deadline }))
     }
 
     /// The same, and that their checks still hold at this time.
-    pub(super) fn check_records_at(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
+    pub(super) fn check_records_at(
+        &self,
+        registry: &Registry,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
         let passed = self.check_records(registry)?.filter(|fit| fit.deadline < now);
         passed.map_or(Ok(()), |fit| Err(TypeRefused::Deadline { deadline: fit.deadline }.into()))
     }

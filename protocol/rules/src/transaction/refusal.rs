@@ -28,7 +28,11 @@ pub enum Refusal {
     Oversized { size: usize, limit: usize },
     #[error("the transaction is for network {theirs}, this is {ours}")]
     WrongNetwork { theirs: Hash, ours: Hash },
-    #[error("the transaction expired at {}, it is {} now; prepare and sign it anew", rfc3339(*expires), rfc3339(*now))]
+    #[error(
+        "the transaction expired at {}, it is {} now; prepare and sign it anew",
+        rfc3339(*expires),
+        rfc3339(*now)
+    )]
     Expired { expires: Timestamp, now: Timestamp },
     #[error(
         "the transaction was created at {}, which is in the future ({} now); check the clock",
@@ -41,14 +45,15 @@ pub enum Refusal {
     #[error("{author} may not submit through {gateway}; use one of its gateways: {allowed}")]
     GatewayNotPermitted { author: Identity, gateway: Identity, allowed: String },
     #[error(
-        "{author} has not the role '{role}' that this operation needs; an admin of {organisation} can give it, in a list of \
-         all its roles: minidlt user change {author} --roles …,{role}",
+        "{author} has not the role '{role}' that this operation needs; an admin of {organisation} \
+         can give it, in a list of all its roles: minidlt user change {author} --roles …,{role}",
         organisation = author.organisation
     )]
     NotPermitted { author: Identity, role: Role },
     #[error(
-        "roles of the network's own, and 'count' in a policy, need version {OWN_ROLES_SINCE} of the rules, and version {0} \
-         is in force; correct the role, or have the members agree on newer rules (minidlt rules adopt {OWN_ROLES_SINCE})"
+        "roles of the network's own, and 'count' in a policy, need version {OWN_ROLES_SINCE} of \
+         the rules, and version {0} is in force; correct the role, or have the members agree on \
+         newer rules (minidlt rules adopt {OWN_ROLES_SINCE})"
     )]
     OwnRoles(RulesVersion),
     #[error("the change is not possible: {0}")]
@@ -64,11 +69,14 @@ pub enum Refusal {
     #[error(transparent)]
     Withdrawal(#[from] WithdrawalRefused),
     #[error(
-        "documents for all members are possible from version 3 of the rules on, and version {0} is in force; the members can \
-         agree on newer ones (minidlt rules adopt 3)"
+        "documents for all members are possible from version 3 of the rules on, and version {0} is \
+         in force; the members can agree on newer ones (minidlt rules adopt 3)"
     )]
     DocumentsTooEarly(RulesVersion),
-    #[error("peers of more than a third of the organisations must confirm that they hold its documents; missing: {0}")]
+    #[error(
+        "peers of more than a third of the organisations must confirm that they hold its \
+         documents; missing: {0}"
+    )]
     DocumentsNotHeld(String),
     #[error("the key of {0} was replaced after this was signed; sign it anew")]
     KeyReplaced(Identity),
@@ -90,11 +98,17 @@ pub enum Refusal {
     MempoolFull(&'static str),
     #[error("{0} has its whole share of the mempool waiting; try again later")]
     UserShareFull(Identity),
-    #[error("{0} has used its share of this node's time for costly schemas, records and contracts; try again later")]
+    #[error(
+        "{0} has used its share of this node's time for costly schemas, records and contracts; try \
+         again later"
+    )]
     CpuShareUsed(Name),
     #[error("this node is collecting as many endorsements as it can; try again later")]
     CollectingFull,
-    #[error("{0} has its whole share of the endorsements that this node collects under way; try again later")]
+    #[error(
+        "{0} has its whole share of the endorsements that this node collects under way; try again \
+         later"
+    )]
     CollectingShareFull(Identity),
     #[error("it cannot be signed: {0}")]
     NotSigned(#[from] NotSigned),

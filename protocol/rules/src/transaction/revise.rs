@@ -8,8 +8,8 @@ use super::{
 };
 use crate::{
     keyed::{
-        self, Consent, Edit, EditRefusal, EditRefused, EditVersions, Edits, KeptPlan, Moment, Origin, Plan, Validation,
-        books::Journal,
+        self, Consent, Edit, EditRefusal, EditRefused, EditVersions, Edits, KeptPlan, Moment,
+        Origin, Plan, Validation, books::Journal,
     },
     record_type::{self, MAX_BLOCK_CHECK_COST},
     registry::{RecordType, Registry},
@@ -24,11 +24,12 @@ impl Transaction {
         if self.effect.edits().is_none() {
             return Ok(vec![]);
         }
-        let mut edits = match Body::decode(body_in(self.bytes.as_slice())).map(|body| body.operation) {
-            Ok(Operation::Revise(edits)) => edits,
-            Ok(Operation::Batch(batch)) => batch.edits,
-            _ => return Err(Refusal::Malformed("its edits cannot be read again".into())),
-        };
+        let mut edits =
+            match Body::decode(body_in(self.bytes.as_slice())).map(|body| body.operation) {
+                Ok(Operation::Revise(edits)) => edits,
+                Ok(Operation::Batch(batch)) => batch.edits,
+                _ => return Err(Refusal::Malformed("its edits cannot be read again".into())),
+            };
         // `Edits::of` scanned them when these bytes were parsed.
         edits
             .iter_mut()
@@ -49,13 +50,16 @@ impl Transaction {
         }
         self.versions.check_count(registry)?;
         if self.sum_by_type(registry, RecordType::revision_cost) > MAX_BLOCK_CHECK_COST {
-            return Err(EditRefused::TooMany("checking its records takes more than a whole block may").into());
+            return Err(EditRefused::TooMany(
+                "checking its records takes more than a whole block may",
+            )
+            .into());
         }
         Ok(())
     }
 
-    /// Checks the edits against their types, and returns what they need. [`Self::verify`] keeps the result, so this is
-    /// done again only if a type has changed. `None` for other operations.
+    /// Checks the edits against their types, and returns what they need. [`Self::verify`] keeps the
+    /// result, so this is done again only if a type has changed. `None` for other operations.
     pub(super) fn consent(&self, registry: &Registry) -> Result<Option<Arc<Consent>>, Refusal> {
         let Some(sizes) = self.effect.edits() else { return Ok(None) };
         if self.is_derived_by(registry) {
@@ -67,17 +71,23 @@ impl Transaction {
 
     /// The same, and keeps the result with the plan for execution.
     pub(super) fn derive_edits(&mut self, registry: &Registry) -> Result<(), Refusal> {
-        let Some(sizes) = self.effect.edits().filter(|_| !self.is_derived_by(registry)) else { return Ok(()) };
+        let Some(sizes) = self.effect.edits().filter(|_| !self.is_derived_by(registry)) else {
+            return Ok(());
+        };
         let (consent, plan) = self.validate_edits(sizes, registry)?;
         self.consent = Some(consent.into());
         // Proposals would take up the memory for plans for weeks.
         let may_wait_long = self.expires > self.created.plus_millis(MAX_LIFETIME_MILLIS);
-        self.plan = if may_wait_long { None } else { KeptPlan::new(plan, self.size()).map(Arc::new) };
+        self.plan =
+            if may_wait_long { None } else { KeptPlan::new(plan, self.size()).map(Arc::new) };
         Ok(())
     }
 
     fn is_derived_by(&self, registry: &Registry) -> bool {
-        self.consent.as_ref().zip(self.effect.edits()).is_some_and(|(known, sizes)| known.holds_for(sizes, registry))
+        self.consent
+            .as_ref()
+            .zip(self.effect.edits())
+            .is_some_and(|(known, sizes)| known.holds_for(sizes, registry))
     }
 
     /// The plan that [`Self::verify`] has kept, if any, and if the definitions are still the same.
@@ -85,7 +95,11 @@ impl Transaction {
         self.plan.as_deref().filter(|_| self.is_derived_by(registry)).map(|kept| &kept.plan)
     }
 
-    fn validate_edits(&self, sizes: &Edits, registry: &Registry) -> Result<(Consent, Plan), Refusal> {
+    fn validate_edits(
+        &self,
+        sizes: &Edits,
+        registry: &Registry,
+    ) -> Result<(Consent, Plan), Refusal> {
         self.permit_edits(sizes, registry)?;
         let edits = self.edits()?;
         check_public(&edits, registry)?;
@@ -104,7 +118,8 @@ impl Transaction {
         })
     }
 
-    /// Why its edits, or its private record, would fail if they were executed now, so that the submitter learns of it at once.
+    /// Why its edits, or its private record, would fail if they were executed now, so that the
+    /// submitter learns of it at once.
     pub fn conflict(
         &self,
         reader: &(impl StateReader + ?Sized),
@@ -112,12 +127,21 @@ impl Transaction {
         now: Timestamp,
     ) -> Result<Option<Refusal>, StateError> {
         let (head, block) = (Moment::LATEST, Moment::after(now));
-        let origin =
-            Origin { author: &self.author, transaction: self.id, created: self.created, head, block, registry };
-        match self.kept_or_new_plan(registry).and_then(|plan| check_parties(&plan.edits, registry).map(|()| plan)) {
-            Ok(plan) => {
-                Ok(self.execute_plan(&plan, &origin, reader, &mut Writes::new(), &mut Journal::default())?.err())
-            }
+        let origin = Origin {
+            author: &self.author,
+            transaction: self.id,
+            created: self.created,
+            head,
+            block,
+            registry,
+        };
+        match self
+            .kept_or_new_plan(registry)
+            .and_then(|plan| check_parties(&plan.edits, registry).map(|()| plan))
+        {
+            Ok(plan) => Ok(self
+                .execute_plan(&plan, &origin, reader, &mut Writes::new(), &mut Journal::default())?
+                .err()),
             Err(refusal) => Ok(Some(refusal)),
         }
     }
@@ -162,7 +186,8 @@ impl Transaction {
             Ok(rows) => rows,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let applied = plan.execute(self.check_fuel(origin.registry), origin, reader, writes, books)?;
+        let applied =
+            plan.execute(self.check_fuel(origin.registry), origin, reader, writes, books)?;
         Ok(applied.map(|()| writes.extend(rows)).map_err(Refusal::from))
     }
 
@@ -177,7 +202,9 @@ impl Transaction {
         // The records are distinct, so none reads what another writes.
         for (at, private) in self.private_records().iter().enumerate() {
             match table.execute((private, self.index(at)), origin)? {
-                Ok(row) => rows.extend(row.into_iter().chain(table.upgrade_row(private, origin.registry)?)),
+                Ok(row) => {
+                    rows.extend(row.into_iter().chain(table.upgrade_row(private, origin.registry)?))
+                }
                 Err(refused) => return Ok(Err(refused.in_row(self.row(at)).into())),
             }
         }
@@ -185,7 +212,8 @@ impl Transaction {
     }
 }
 
-/// In a private type, only records from before it was private have public edits. The error names no key.
+/// In a private type, only records from before it was private have public edits. The error names no
+/// key.
 fn check_public(edits: &[Edit], registry: &Registry) -> Result<(), EditRefused> {
     edits.iter().enumerate().try_for_each(|(at, edit)| match registry.privacy(&edit.record_type) {
         Some(privacy) if !privacy.converted || edit.replaces.is_none() => {
@@ -198,8 +226,9 @@ fn check_public(edits: &[Edit], registry: &Registry) -> Result<(), EditRefused> 
 fn check_parties(edits: &[Edit], registry: &Registry) -> Result<(), Refusal> {
     edits.iter().enumerate().try_for_each(|(at, edit @ Edit { record_type, content, .. })| {
         let rules = EditVersions::of(edit, registry).ok().map(|versions| versions.after.rules);
-        let checked =
-            rules.zip(content.as_ref()).map(|(rules, content)| keyed::check_parties(rules, content, registry));
+        let checked = rules
+            .zip(content.as_ref())
+            .map(|(rules, content)| keyed::check_parties(rules, content, registry));
         Ok(checked.unwrap_or(Ok(())).map_err(|error| error.of(at, record_type))?)
     })
 }

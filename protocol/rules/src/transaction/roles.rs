@@ -28,23 +28,36 @@ impl Effect {
             Self::Change(change) => {
                 let named = change.policies_set().iter().map(|set| &set.policy);
                 let issuers = change.books_set().iter().flat_map(|set| &set.issue);
-                named.chain(issuers).chain(change.types_set().iter().flat_map(SetRecordType::policies)).collect()
+                named
+                    .chain(issuers)
+                    .chain(change.types_set().iter().flat_map(SetRecordType::policies))
+                    .collect()
             }
             Self::Contract(change) => match &**change {
-                ContractChange::Deploy(deploy) => [&deploy.policy].into_iter().chain(&deploy.invokers).collect(),
-                ContractChange::Update(update) => update.policy.iter().chain(&update.invokers).collect(),
+                ContractChange::Deploy(deploy) => {
+                    [&deploy.policy].into_iter().chain(&deploy.invokers).collect()
+                }
+                ContractChange::Update(update) => {
+                    update.policy.iter().chain(&update.invokers).collect()
+                }
                 _ => vec![],
             },
             Self::Invoke(invoke) => invoke.needs.iter().collect(),
-            Self::Revise { private, .. } => private.iter().flat_map(|private| &private.needs).collect(),
-            Self::Records { .. } | Self::Custody(_) | Self::Evidence(_) | Self::Withdraw(_) | Self::Decide(_) => vec![],
+            Self::Revise { private, .. } => {
+                private.iter().flat_map(|private| &private.needs).collect()
+            }
+            Self::Records { .. }
+            | Self::Custody(_)
+            | Self::Evidence(_)
+            | Self::Withdraw(_)
+            | Self::Decide(_) => vec![],
         }
     }
 }
 
 impl Transaction {
-    /// Refuses roles of the network's own and `count` under older rules, whose programs cannot read them. This is a rule
-    /// of blocks.
+    /// Refuses roles of the network's own and `count` under older rules, whose programs cannot read
+    /// them. This is a rule of blocks.
     pub(super) fn check_roles_are_readable(&self, registry: &Registry) -> Result<(), Refusal> {
         let is_unreadable = registry.rules < OWN_ROLES_SINCE
             && (self.effect.given_roles().is_some_and(|roles| roles.iter().any(Role::is_own))
@@ -57,7 +70,11 @@ impl Transaction {
         match &self.effect {
             Effect::Change(change) => Ok(check_roles_of(change, registry)?),
             Effect::Contract(change) => {
-                let held = self.effect.policies().iter().try_for_each(|policy| policy.check_roles(registry));
+                let held = self
+                    .effect
+                    .policies()
+                    .iter()
+                    .try_for_each(|policy| policy.check_roles(registry));
                 Ok(held.map_err(|reason| ContractRefused::BadPolicy {
                     name: change.name().clone(),
                     what: "policy",
@@ -68,17 +85,20 @@ impl Transaction {
         }
     }
 
-    /// Refuses records without a key that name an organisation with too few users of a role, so that nobody waits for
-    /// those. This is a check on arrival only.
+    /// Refuses records without a key that name an organisation with too few users of a role, so
+    /// that nobody waits for those. This is a check on arrival only.
     pub(super) fn check_signers_exist(&self, registry: &Registry) -> Result<(), Refusal> {
         let Effect::Records { record_type: Some(name), .. } = &self.effect else { return Ok(()) };
         let policy = registry.record_types.get(name).and_then(|found| found.policy.as_ref());
-        let Some(policy) = policy.filter(|it| it.looks_into_records() && it.since() >= OWN_ROLES_SINCE) else {
+        let Some(policy) =
+            policy.filter(|it| it.looks_into_records() && it.since() >= OWN_ROLES_SINCE)
+        else {
             return Ok(());
         };
         let filled = |content: &Content| policy.for_content(&content.to_json().unwrap_or_default());
         for policy in self.contents()?.iter().map(filled).collect::<BTreeSet<_>>() {
-            Demand { record_type: name.clone(), rule: String::new(), policy }.check_meetable(registry)?;
+            Demand { record_type: name.clone(), rule: String::new(), policy }
+                .check_meetable(registry)?;
         }
         Ok(())
     }
@@ -95,7 +115,8 @@ fn check_roles_of(change: &Change, registry: &Registry) -> Result<(), ChangeRefu
         let held = set.issue.iter().try_for_each(|policy| policy.check_roles(registry));
         held.map_err(|reason| ChangeRefused::BadIssuer { name: set.name.clone(), reason })?;
     }
-    for set in change.types_set().iter().filter(|set| set.standing.unwrap_or_default().is_active()) {
+    for set in change.types_set().iter().filter(|set| set.standing.unwrap_or_default().is_active())
+    {
         let held = set.policies().try_for_each(|policy| policy.check_roles(registry));
         held.map_err(|reason| ChangeRefused::BadTypePolicy { name: set.name.clone(), reason })?;
     }

@@ -1,6 +1,8 @@
-//! The schemas and the checks that a transaction sets. All its types share the looks for compiling that one type has.
+//! The schemas and the checks that a transaction sets. All its types share the looks for compiling
+//! that one type has.
 //!
-//! A type that is set alone may always keep the schema that it has, whatever newer rules say about it.
+//! A type that is set alone may always keep the schema that it has, whatever newer rules say about
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -20,8 +22,8 @@ impl Transaction {
         if let Effect::Change(change) = &self.effect { change.types_set() } else { &[] }
     }
 
-    /// The types whose schemas must be compiled. Of several, those are all: their total cost is checked only once, so
-    /// it must not depend on the registry.
+    /// The types whose schemas must be compiled. Of several, those are all: their total cost is
+    /// checked only once, so it must not depend on the registry.
     pub(super) fn new_schemas(&self, registry: &Registry) -> &[SetRecordType] {
         match self.types_set() {
             [only] if current_schema(only, registry) == Some(&only.schema) => &[],
@@ -37,8 +39,8 @@ impl Transaction {
         self.types_with_checks().next().is_some()
     }
 
-    /// Checks changed rules against the schemas of the types that they refer to. Those can change at any time, so this
-    /// is a check on arrival only.
+    /// Checks changed rules against the schemas of the types that they refer to. Those can change
+    /// at any time, so this is a check on arrival only.
     pub(super) fn check_refs(&self, registry: &Registry) -> Result<(), ChangeRefused> {
         if !self.sets_checks() {
             return Ok(());
@@ -54,7 +56,10 @@ impl Transaction {
         let shapes = |name: &Name| new.get(name).or_else(|| Some(types.get(name)?.schema.shape()));
         let mut looks = MAX_CHECKS_COMPILE_COST;
         for set in self.types_with_checks() {
-            if types.get(&set.name).is_none_or(|now| now.type_checks().all().ne(set.type_checks().all())) {
+            if types
+                .get(&set.name)
+                .is_none_or(|now| now.type_checks().all().ne(set.type_checks().all()))
+            {
                 let context = NewChecks { name: &set.name, shapes: &shapes, looks: &mut looks };
                 let checks = set.type_checks().compile(&new[&set.name], Some(context));
                 let checks = checks.map_err(|error| self.bad_check(set, error))?;
@@ -64,7 +69,8 @@ impl Transaction {
         Ok(())
     }
 
-    /// Compiles the checks of each type that has some. The result depends on no registry, so it can be kept.
+    /// Compiles the checks of each type that has some. The result depends on no registry, so it can
+    /// be kept.
     pub(super) fn compile_own_checks(&self) -> Result<Vec<Ambiguities>, ChangeRefused> {
         if !self.ambiguities.is_empty() {
             return Ok(self.ambiguities.clone());
@@ -73,14 +79,20 @@ impl Transaction {
         let compile = |set: &SetRecordType| {
             let context = NewChecks { name: &set.name, shapes: &|_| None, looks: &mut looks };
             let checks = set.type_checks().compile(&shape_of(set), Some(context));
-            checks.map(|checks| Ambiguities::of(&checks)).map_err(|error| self.bad_check(set, error))
+            checks
+                .map(|checks| Ambiguities::of(&checks))
+                .map_err(|error| self.bad_check(set, error))
         };
         self.types_with_checks().map(compile).collect()
     }
 
-    /// Compiles its checks and new schemas, and returns the rules that take those. A block with a bad one is invalid.
-    /// It is not committed as failed, because the engine's message, which would be in the result, may differ between nodes.
-    pub(super) fn check_schema(&self, registry: &Registry) -> Result<Option<RulesVersion>, ChangeRefused> {
+    /// Compiles its checks and new schemas, and returns the rules that take those. A block with a
+    /// bad one is invalid. It is not committed as failed, because the engine's message, which would
+    /// be in the result, may differ between nodes.
+    pub(super) fn check_schema(
+        &self,
+        registry: &Registry,
+    ) -> Result<Option<RulesVersion>, ChangeRefused> {
         for (set, ambiguities) in self.types_with_checks().zip(self.compile_own_checks()?) {
             self.refuse_new(&ambiguities, set, registry)?;
         }
@@ -94,14 +106,14 @@ impl Transaction {
         Ok(Some(registry.rules))
     }
 
-    /// Skips compiling its schemas. Only for a stored proposal: it was checked when it came, and its bytes are checked
-    /// again when it is submitted.
+    /// Skips compiling its schemas. Only for a stored proposal: it was checked when it came, and
+    /// its bytes are checked again when it is submitted.
     pub fn with_schema_taken(self, registry: &Registry) -> Self {
         Self { schema_taken_by: Some(registry.rules), ..self }
     }
 
-    /// Checks that the bounds in a new schema are applied exactly, which the first version of the rules does not do for
-    /// large ones.
+    /// Checks that the bounds in a new schema are applied exactly, which the first version of the
+    /// rules does not do for large ones.
     pub(super) fn check_bounds(&self, registry: &Registry) -> Result<(), ChangeRefused> {
         let mut concerned = self.new_schemas(registry).iter().filter(|_| registry.rules.is_first());
         Ok(concerned.try_for_each(|set| Schema::check_bounds_of(&set.schema))?)
@@ -115,7 +127,9 @@ impl Transaction {
     ) -> Result<(), ChangeRefused> {
         let refusal = |error| self.bad_check(set, error);
         set.type_checks().check_rules(registry.rules).map_err(refusal)?;
-        ambiguities.refuse_new(registry.record_types.get(&set.name), registry.rules).map_err(refusal)
+        ambiguities
+            .refuse_new(registry.record_types.get(&set.name), registry.rules)
+            .map_err(refusal)
     }
 
     fn bad_check(&self, set: &SetRecordType, mut error: CheckError) -> ChangeRefused {
@@ -126,7 +140,8 @@ impl Transaction {
     }
 }
 
-/// A change with trivial schemas for the new ones. Dry runs are frequent, and need only know that a schema differs.
+/// A change with trivial schemas for the new ones. Dry runs are frequent, and need only know that a
+/// schema differs.
 pub(super) fn without_new_schemas(change: &Change, registry: &Registry) -> Change {
     let mut change = change.clone();
     for set in change.types_set_mut() {

@@ -52,7 +52,11 @@ pub enum Operation {
         record_type: Option<Name>,
         contents: Vec<Content>,
         /// The files that belong to them, which all members get.
-        #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            deserialize_with = "crate::optional::filled"
+        )]
         documents: Vec<Attachment>,
     },
     /// Reports that a validator equivocated.
@@ -63,7 +67,8 @@ pub enum Operation {
     Contract(Box<ContractChange>),
     /// Calls a contract.
     Invoke(Box<Invoke>),
-    // New ones come last: a body may name its operation by the number, and ledgers may hold such bodies.
+    // New ones come last: a body may name its operation by the number, and ledgers may hold such
+    // bodies.
     /// Stores the root of a record whose content only some organisations hold.
     Private(Box<PrivateRecord>),
     /// Changes who holds the content of such a record.
@@ -114,16 +119,23 @@ impl Operation {
     pub fn private_ids(&self, transaction: Hash) -> impl Iterator<Item = (Hash, &PrivateRecord)> {
         let is_batch = matches!(self, Self::Batch(_));
         let all = self.private_records().iter().zip(0..u16::MAX);
-        all.map(move |(private, index)| (private_id(&transaction, is_batch.then_some(index)), private))
+        all.map(move |(private, index)| {
+            (private_id(&transaction, is_batch.then_some(index)), private)
+        })
     }
 }
 
 impl Body {
-    /// All that its holders store for it, with the ids: its private records, or the extracts of a decision.
+    /// All that its holders store for it, with the ids: its private records, or the extracts of a
+    /// decision.
     pub fn stored(&self, transaction: Hash) -> Vec<(Hash, PrivateRecord)> {
         match &self.operation {
-            Operation::Decide(decision) => decision.records(transaction, &self.author.organisation).collect(),
-            other => other.private_ids(transaction).map(|(id, private)| (id, private.clone())).collect(),
+            Operation::Decide(decision) => {
+                decision.records(transaction, &self.author.organisation).collect()
+            }
+            other => {
+                other.private_ids(transaction).map(|(id, private)| (id, private.clone())).collect()
+            }
         }
     }
 }
@@ -180,27 +192,38 @@ pub fn statement_of<'a>(network: &Hash, body: &'a [u8]) -> Statement<'a> {
 const BEFORE_BODY: &[u8] = b"\x64body";
 const BEFORE_SIGNATURE: &[u8] = b"\x69signature\x58\x40";
 
-/// The encoded body in a transaction. The canonical encoding begins with it: a map, the key `body`, and a byte string.
+/// The encoded body in a transaction. The canonical encoding begins with it: a map, the key `body`,
+/// and a byte string.
 pub(super) fn body_in(transaction: &[u8]) -> &[u8] {
     let string = transaction.get(1 + BEFORE_BODY.len()..).unwrap_or_default();
-    // The length is in the first byte (up to 23), or in the 1, 2 or 4 bytes after it (RFC 8949, section 3).
+    // The length is in the first byte (up to 23), or in the 1, 2 or 4 bytes after it (RFC 8949,
+    // section 3).
     let (head, length) = match string {
         [0x58, one, ..] => (2, usize::from(*one)),
         [0x59, one, two, ..] => (3, usize::from(u16::from_be_bytes([*one, *two]))),
-        [0x5a, one, two, three, four, ..] => (5, u32::from_be_bytes([*one, *two, *three, *four]) as usize),
+        [0x5a, one, two, three, four, ..] => {
+            (5, u32::from_be_bytes([*one, *two, *three, *four]) as usize)
+        }
         [short, ..] => (1, usize::from(short & 0x1f)),
         [] => (0, 0),
     };
     string.get(head..head + length).unwrap_or_default()
 }
 
-/// Decodes the canonical encoding of a transaction without endorsements. `None` for any other bytes. Most transactions
-/// have no endorsements, and this takes a fraction of the time of [`codec::decode_canonical`].
+/// Decodes the canonical encoding of a transaction without endorsements. `None` for any other
+/// bytes. Most transactions have no endorsements, and this takes a fraction of the time of
+/// [`codec::decode_canonical`].
 fn without_endorsements(bytes: &[u8]) -> Option<SignedTransaction> {
     const MAP_OF_TWO: u8 = 0xa2;
     let (rest, signature) = bytes.split_last_chunk()?;
-    let string = rest.strip_prefix(&[MAP_OF_TWO])?.strip_prefix(BEFORE_BODY)?.strip_suffix(BEFORE_SIGNATURE)?;
-    Some(SignedTransaction::new(codec::byte_string(string)?.to_vec(), Signature::from_bytes(*signature)))
+    let string = rest
+        .strip_prefix(&[MAP_OF_TWO])?
+        .strip_prefix(BEFORE_BODY)?
+        .strip_suffix(BEFORE_SIGNATURE)?;
+    Some(SignedTransaction::new(
+        codec::byte_string(string)?.to_vec(),
+        Signature::from_bytes(*signature),
+    ))
 }
 
 /// The encoded bytes of a [`SignedTransaction`]. Clones share them.
@@ -237,13 +260,16 @@ impl<'de> Deserialize<'de> for TransactionBytes {
     }
 }
 
-/// Decodes both layers: the envelope, which must have the canonical encoding, and the body inside, which need not.
+/// Decodes both layers: the envelope, which must have the canonical encoding, and the body inside,
+/// which need not.
 pub fn open(bytes: &[u8]) -> Result<(SignedTransaction, Body), Refusal> {
     let malformed = |error: CodecError| match error {
         CodecError::Oversized { size, limit } => Refusal::Oversized { size, limit },
         other => Refusal::Malformed(other.to_string()),
     };
-    let signed = match without_endorsements(bytes).filter(|_| bytes.len() <= MAX_BULK_TRANSACTION_BYTES) {
+    let signed = match without_endorsements(bytes)
+        .filter(|_| bytes.len() <= MAX_BULK_TRANSACTION_BYTES)
+    {
         Some(signed) => signed,
         None => codec::decode_canonical(bytes, MAX_BULK_TRANSACTION_BYTES).map_err(malformed)?,
     };
@@ -251,7 +277,9 @@ pub fn open(bytes: &[u8]) -> Result<(SignedTransaction, Body), Refusal> {
         return Err(Refusal::Malformed(format!("more than {MAX_ENDORSEMENTS} endorsements")));
     }
     let mut endorsers = BTreeSet::new();
-    if let Some(twice) = signed.endorsements.iter().find(|endorsement| !endorsers.insert(&endorsement.endorser)) {
+    if let Some(twice) =
+        signed.endorsements.iter().find(|endorsement| !endorsers.insert(&endorsement.endorser))
+    {
         return Err(Refusal::Malformed(format!("{} endorses it twice", twice.endorser)));
     }
     let body = Body::decode(&signed.body).map_err(malformed)?;

@@ -1,4 +1,5 @@
-//! Which signatures of a transaction were [withdrawn](crate::withdrawal): in earlier blocks, or earlier in its own.
+//! Which signatures of a transaction were [withdrawn](crate::withdrawal): in earlier blocks, or
+//! earlier in its own.
 
 use std::collections::BTreeMap;
 
@@ -21,21 +22,24 @@ impl Transaction {
         find_mark(&self.id, signer, || self.is_offer_of(signer), reader, registry)
     }
 
-    /// Whether this user is its author, and it only revises one record, with a consent. That need not list the user's
-    /// organisation: a wrong row can name other parties. No type is read, so a change of types revives no offer.
+    /// Whether this user is its author, and it only revises one record, with a consent. That need
+    /// not list the user's organisation: a wrong row can name other parties. No type is read, so a
+    /// change of types revives no offer.
     fn is_offer_of(&self, user: &Identity) -> bool {
         let edits = self.edits().unwrap_or_default();
         let is_offer = match (&edits[..], self.private_records()) {
             ([edit], []) => edit.replaces.is_some() && edit.consent.is_some(),
             ([], [private]) => {
-                private.keyed.is_some_and(|keyed| keyed.replaces().is_some()) && private.consent.is_some()
+                private.keyed.is_some_and(|keyed| keyed.replaces().is_some())
+                    && private.consent.is_some()
             }
             _ => false,
         };
         self.author == *user && is_offer
     }
 
-    /// The refusal for the first of its signatures that the latest state has as withdrawn. A rule of blocks.
+    /// The refusal for the first of its signatures that the latest state has as withdrawn. A rule
+    /// of blocks.
     pub fn withdrawn(
         &self,
         reader: &(impl StateReader + ?Sized),
@@ -74,14 +78,18 @@ impl BlockWithdrawals {
     /// Takes the block's next transaction, unless an earlier one withdraws a signature of it.
     pub fn admit(&mut self, next: &Transaction, registry: &Registry) -> Result<(), Refusal> {
         for (withdrawal, author) in self.0.get(&next.id).into_iter().flatten() {
-            let is_replaced = withdrawal.replaces_offer(author, registry) && next.is_offer_of(&withdrawal.user);
+            let is_replaced =
+                withdrawal.replaces_offer(author, registry) && next.is_offer_of(&withdrawal.user);
             let void = next.signed_by().find(|signer| voids(author, signer, registry));
             if let Some(signer) = void.or(is_replaced.then_some(&next.author)) {
                 return Err(WithdrawalRefused::Withdrawn(signer.clone()).into());
             }
         }
         if let Effect::Withdraw(withdrawal) = &next.effect {
-            self.0.entry(withdrawal.proposal).or_default().push((Withdrawal::clone(withdrawal), next.author.clone()));
+            self.0
+                .entry(withdrawal.proposal)
+                .or_default()
+                .push((Withdrawal::clone(withdrawal), next.author.clone()));
         }
         Ok(())
     }

@@ -9,8 +9,9 @@ const ZERO: u8 = 0x80;
 const POSITIVE: u8 = 0x81;
 const EXPONENT_BIAS: i32 = 0x8000;
 
-/// Bytes that sort like the values: the sign, the position of the point (2 bytes), the significant digits, and a zero
-/// byte. All are inverted for a negative value. No amount is a prefix of another.
+/// Bytes that sort like the values: the sign, the position of the point (2 bytes), the significant
+/// digits, and a zero byte. All are inverted for a negative value. No amount is a prefix of
+/// another.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Amount(Vec<u8>);
 
@@ -28,7 +29,9 @@ impl Amount {
         let mut bytes = vec![POSITIVE, 0, 0];
         bytes.extend(decimal.bytes().filter(u8::is_ascii_digit).skip_while(|digit| *digit == b'0'));
         let point = EXPONENT_BIAS + exponent + bytes[3..].len() as i32 - places as i32;
-        let Some(last) = bytes[3..].iter().rposition(|digit| *digit != b'0') else { return Self(vec![ZERO]) };
+        let Some(last) = bytes[3..].iter().rposition(|digit| *digit != b'0') else {
+            return Self(vec![ZERO]);
+        };
         bytes[1..3].copy_from_slice(&(point as u16).to_be_bytes());
         bytes.truncate(3 + last + 1);
         bytes.push(0);
@@ -48,8 +51,11 @@ impl Amount {
         match self.0.as_slice() {
             [ZERO] => Some("0".into()),
             [POSITIVE, high, low, digits @ .., _] => {
-                let length = usize::try_from(i32::from(u16::from_be_bytes([*high, *low])) - EXPONENT_BIAS).ok()?;
-                (digits.len() <= length).then(|| format!("{:0<length$}", String::from_utf8_lossy(digits)))
+                let length =
+                    usize::try_from(i32::from(u16::from_be_bytes([*high, *low])) - EXPONENT_BIAS)
+                        .ok()?;
+                (digits.len() <= length)
+                    .then(|| format!("{:0<length$}", String::from_utf8_lossy(digits)))
             }
             _ => Some(format!("-{}", self.clone().negated().whole()?)),
         }

@@ -1,5 +1,5 @@
-//! The fields that a schema declares as amounts or times. Only a schema can tell that `4.10` is a price, and so equal to
-//! `4.1`, rather than an article number.
+//! The fields that a schema declares as amounts or times. Only a schema can tell that `4.10` is a
+//! price, and so equal to `4.1`, rather than an article number.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -10,7 +10,8 @@ use super::amount::Amount;
 use crate::registry::{MAX_FIELD_BYTES, RecordType};
 use minidlt_core::{calendar::in_utc, decimal::Decimal};
 
-/// Limit: most steps taken to find a schema's amounts and times, outermost fields first. The rest count as undeclared.
+/// Limit: most steps taken to find a schema's amounts and times, outermost fields first. The rest
+/// count as undeclared.
 const MAX_FORMAT_STEPS: usize = 20_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,9 +23,12 @@ pub enum Format {
 impl Format {
     fn of(schema: &Value) -> Option<Self> {
         // pydantic describes a `Decimal` as a number, or a string with a pattern.
-        let is_pattern = |one: &Value| one["pattern"].as_str().is_some_and(|text| text.starts_with(PYDANTIC_DECIMAL));
+        let is_pattern = |one: &Value| {
+            one["pattern"].as_str().is_some_and(|text| text.starts_with(PYDANTIC_DECIMAL))
+        };
         let choices = list(&schema["anyOf"]);
-        let is_either = choices.iter().any(|one| one["type"] == "number") && choices.iter().any(is_pattern);
+        let is_either =
+            choices.iter().any(|one| one["type"] == "number") && choices.iter().any(is_pattern);
         match schema["format"].as_str() {
             Some("date-time") => Some(Self::DateTime),
             Some("decimal") => Some(Self::Decimal),
@@ -47,9 +51,11 @@ impl Formats {
         let mut open = VecDeque::from([(String::new(), root)]);
         while let Some((path, schema)) = open.pop_front() {
             formats.extend(Format::of(schema).map(|format| (path.clone(), format)));
-            let reference = schema["$ref"].as_str().filter(|to| followed.insert((path.clone(), *to)));
+            let reference =
+                schema["$ref"].as_str().filter(|to| followed.insert((path.clone(), *to)));
             let target = reference.and_then(|to| root.pointer(to.strip_prefix('#')?));
-            let parts = ["allOf", "anyOf", "oneOf"].into_iter().flat_map(|keyword| list(&schema[keyword]));
+            let parts =
+                ["allOf", "anyOf", "oneOf"].into_iter().flat_map(|keyword| list(&schema[keyword]));
             for part in parts.chain(schema.get("items")).chain(target) {
                 open.push_front((path.clone(), part));
                 steps += 1;
@@ -80,7 +86,9 @@ impl Formats {
                 }
             }
             _ => {
-                if let (Some(Format::Decimal), Ok(amount)) = (self.get(field), Decimal::try_from(&*value)) {
+                if let (Some(Format::Decimal), Ok(amount)) =
+                    (self.get(field), Decimal::try_from(&*value))
+                {
                     *value = amount.to_string().into();
                 }
             }
@@ -91,10 +99,14 @@ impl Formats {
     pub fn are_equal(&self, field: &str, one: &Value, other: &Value) -> bool {
         match (one, other, self.get(field)) {
             (Value::Array(one), Value::Array(other), _) => {
-                one.len() == other.len() && one.iter().zip(other).all(|(one, other)| self.are_equal(field, one, other))
+                one.len() == other.len()
+                    && one.iter().zip(other).all(|(one, other)| self.are_equal(field, one, other))
             }
             (Value::Object(one), Value::Object(other), _) => {
-                let is_equal = |(name, value): (&String, &Value)| match (other.get(name), member_path(field, name)) {
+                let is_equal = |(name, value): (&String, &Value)| match (
+                    other.get(name),
+                    member_path(field, name),
+                ) {
                     (Some(found), Some(path)) => self.are_equal(&path, value, found),
                     (found, _) => found == Some(value),
                 };
@@ -115,7 +127,8 @@ impl Formats {
 /// `None` if no query can name it.
 fn member_path(path: &str, name: &str) -> Option<String> {
     let dot = if path.is_empty() { "" } else { "." };
-    (!name.is_empty() && path.len() + dot.len() + name.len() <= MAX_FIELD_BYTES).then(|| [path, dot, name].concat())
+    (!name.is_empty() && path.len() + dot.len() + name.len() <= MAX_FIELD_BYTES)
+        .then(|| [path, dot, name].concat())
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -136,9 +149,23 @@ mod tests {
                 "a": {"$ref": "#"},
                 "b": {"$ref": "#"},
                 "at": {"anyOf": [{"format": "date-time"}, {"type": "null"}]},
-                "lines": {"items": {"properties": {"price": {"$ref": "#/$defs/price"}, "article": {"type": "string"}}}},
-                "total": {"anyOf": [{"type": "number"}, {"type": "string", "pattern": r"^(?!^[-+.]*$)[+-]?0*\d*\.?\d*$"}]},
-                "code": {"anyOf": [{"type": "number"}, {"type": "string", "pattern": "^[A-Z0-9.-]+$"}]},
+                "lines": {
+                    "items": {
+                        "properties": {
+                            "price": {"$ref": "#/$defs/price"},
+                            "article": {"type": "string"},
+                        },
+                    },
+                },
+                "total": {
+                    "anyOf": [
+                        {"type": "number"},
+                        {"type": "string", "pattern": r"^(?!^[-+.]*$)[+-]?0*\d*\.?\d*$"},
+                    ],
+                },
+                "code": {
+                    "anyOf": [{"type": "number"}, {"type": "string", "pattern": "^[A-Z0-9.-]+$"}],
+                },
             },
             "$defs": {"price": {"format": "decimal"}},
         }));

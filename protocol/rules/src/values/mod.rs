@@ -1,5 +1,6 @@
-//! Amounts and times that are written as text. Queries, reloads and SQL views compare them by value, as defined here.
-//! The rules of blocks do not: for them, another spelling is another content.
+//! Amounts and times that are written as text. Queries, reloads and SQL views compare them by
+//! value, as defined here. The rules of blocks do not: for them, another spelling is another
+//! content.
 
 mod amount;
 mod formats;

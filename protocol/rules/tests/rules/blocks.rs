@@ -1,10 +1,12 @@
-//! The rules of blocks. Tests every refusal, and that a certified block is refused after any single change.
+//! The rules of blocks. Tests every refusal, and that a certified block is refused after any single
+//! change.
 
 use std::sync::LazyLock;
 
 use minidlt_protocol::{
     block::{
-        Block, BlockError, CertifiedBlock, CertifiedBlockError, DecidedBlock, Head, Header, SharedTransaction, build,
+        Block, BlockError, CertifiedBlock, CertifiedBlockError, DecidedBlock, Head, Header,
+        SharedTransaction, build,
     },
     codec,
     limits::{CLOCK_WINDOW_MILLIS, MAX_BLOCK_BYTES, MAX_BLOCK_TRANSACTIONS},
@@ -19,8 +21,9 @@ use serde_json::json;
 use crate::common::{ADMIN, AUDITOR, BROKER, NOW, Network, TRADER, key, network, node};
 
 static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
-static TRANSACTIONS: LazyLock<Vec<SharedTransaction>> =
-    LazyLock::new(|| (0..4).map(|n| NETWORK.transaction(if n % 2 == 0 { TRADER } else { BROKER }, n)).collect());
+static TRANSACTIONS: LazyLock<Vec<SharedTransaction>> = LazyLock::new(|| {
+    (0..4).map(|n| NETWORK.transaction(if n % 2 == 0 { TRADER } else { BROKER }, n)).collect()
+});
 
 fn header() -> Header {
     NETWORK.certified(&NETWORK.head, &TRANSACTIONS, &[]).block.header
@@ -69,11 +72,15 @@ fn block_time_must_be_near_the_validators_clock() {
         header.check_fresh(Round::new(round), now)?;
         header.check_clock(&NETWORK.head, now, now.plus_millis(CLOCK_WINDOW_MILLIS))
     };
-    let (window, refused) = (CLOCK_WINDOW_MILLIS, |created, now| Err(BlockError::ClockWindow { created, now }));
+    let (window, refused) =
+        (CLOCK_WINDOW_MILLIS, |created, now| Err(BlockError::ClockWindow { created, now }));
     assert_eq!(at(NOW.plus_millis(window), 0, NOW), Ok(()));
     assert_eq!(at(NOW.minus_millis(window), 0, NOW), Ok(()));
     assert_eq!(at(NOW.plus_millis(window + 1), 0, NOW), refused(NOW.plus_millis(window + 1), NOW));
-    assert_eq!(at(NOW.minus_millis(window + 1), 0, NOW), refused(NOW.minus_millis(window + 1), NOW));
+    assert_eq!(
+        at(NOW.minus_millis(window + 1), 0, NOW),
+        refused(NOW.minus_millis(window + 1), NOW)
+    );
     mismatch(at(NOW.minus_millis(window + 1), 4, NOW), "round");
     mismatch(at(NOW, 4, NOW), "round");
     let old = Header { created: NOW.minus_millis(window + 1), ..header() };
@@ -91,7 +98,11 @@ fn block_time_may_equal_the_last_if_all_clocks_went_back() {
     let head = Head { created: NOW, ..NETWORK.head.clone() };
     let hour_ago = NOW.minus_millis(3_600_000);
     let at = |created| {
-        Header { created, ..header() }.check_clock(&head, hour_ago, hour_ago.plus_millis(CLOCK_WINDOW_MILLIS))
+        Header { created, ..header() }.check_clock(
+            &head,
+            hour_ago,
+            hour_ago.plus_millis(CLOCK_WINDOW_MILLIS),
+        )
     };
     assert_eq!(at(NOW), Ok(()), "the head's own time is the least there can be");
     let created = NOW.plus_millis(1);
@@ -110,14 +121,23 @@ fn transactions_of_a_block_are_checked() {
     assert_eq!(check(&[], &|_| {}), Ok(()), "a block may be empty");
     mismatch(check(&TRANSACTIONS, &|h| h.transactions_root = Hash::ZERO), "transactions root");
     let twice = [&TRANSACTIONS[..], &TRANSACTIONS[..1]].concat();
-    assert_eq!(check(&twice, &|_| {}), Err(BlockError::Repeated { position: 4, id: TRANSACTIONS[0].id }));
+    assert_eq!(
+        check(&twice, &|_| {}),
+        Err(BlockError::Repeated { position: 4, id: TRANSACTIONS[0].id })
+    );
     let position = 0;
     let late = TRANSACTIONS[0].expires.plus_millis(1);
     let reason = Refusal::Expired { expires: TRANSACTIONS[0].expires, now: late };
-    assert_eq!(check(&TRANSACTIONS, &|h| h.created = late), Err(BlockError::Transaction { position, reason }));
+    assert_eq!(
+        check(&TRANSACTIONS, &|h| h.created = late),
+        Err(BlockError::Transaction { position, reason })
+    );
     let early = NOW.minus_millis(CLOCK_WINDOW_MILLIS + 1);
     let reason = Refusal::FarFuture { created: NOW, now: early };
-    assert_eq!(check(&TRANSACTIONS, &|h| h.created = early), Err(BlockError::Transaction { position, reason }));
+    assert_eq!(
+        check(&TRANSACTIONS, &|h| h.created = early),
+        Err(BlockError::Transaction { position, reason })
+    );
     let unauthorised = [NETWORK.transaction(AUDITOR, 1)];
     match check(&unauthorised, &|_| {}) {
         Err(BlockError::Transaction { position: 0, reason: Refusal::NotPermitted { .. } }) => {}
@@ -139,18 +159,34 @@ fn transaction_with_other_endorsements_is_a_repetition() {
 fn block_with_too_many_or_too_large_transactions_is_refused() {
     let many = vec![TRANSACTIONS[0].clone(); MAX_BLOCK_TRANSACTIONS + 1];
     let count = MAX_BLOCK_TRANSACTIONS + 1;
-    assert_eq!(header().check_transactions(plain(&many), &NETWORK.registry), Err(BlockError::TooMany { count }));
+    assert_eq!(
+        header().check_transactions(plain(&many), &NETWORK.registry),
+        Err(BlockError::TooMany { count })
+    );
     let text = json!("x".repeat(500_000));
-    let large = SignedTransaction::sign(&NETWORK.body_of(TRADER.0, 1, &[text.clone(), text]), &key(TRADER.1));
+    let large = SignedTransaction::sign(
+        &NETWORK.body_of(TRADER.0, 1, &[text.clone(), text]),
+        &key(TRADER.1),
+    );
     let large = vec![NETWORK.shared(&large); 5];
     let size = large.iter().map(|t| t.size()).sum();
     assert!(size > MAX_BLOCK_BYTES);
-    assert_eq!(header().check_transactions(plain(&large), &NETWORK.registry), Err(BlockError::TooLarge { size }));
+    assert_eq!(
+        header().check_transactions(plain(&large), &NETWORK.registry),
+        Err(BlockError::TooLarge { size })
+    );
 }
 
 #[test]
 fn built_block_follows_the_head() {
-    let compact = build(&NETWORK.head, RulesVersion::FIRST, Round::ZERO, node(1), NOW.minus_millis(5), &TRANSACTIONS);
+    let compact = build(
+        &NETWORK.head,
+        RulesVersion::FIRST,
+        Round::ZERO,
+        node(1),
+        NOW.minus_millis(5),
+        &TRANSACTIONS,
+    );
     assert_eq!(compact.header.created, NOW, "a clock that lags does not take the chain back");
     assert_eq!(compact.header.check_follows(&NETWORK.head, &NETWORK.validators), Ok(()));
     assert_eq!(compact.header.check_transactions(plain(&TRANSACTIONS), &NETWORK.registry), Ok(()));
@@ -166,11 +202,20 @@ fn certified_chain_is_accepted_and_read_back() {
     let lists = [TRANSACTIONS[..2].to_vec(), Vec::new(), TRANSACTIONS[2..].to_vec()];
     let mut ledger = NETWORK.ledger();
     for certified in NETWORK.chain(&lists) {
-        let decided = DecidedBlock::certified(certified.clone(), &NETWORK.id, &ledger.head, &NETWORK.registry).unwrap();
+        let decided = DecidedBlock::certified(
+            certified.clone(),
+            &NETWORK.id,
+            &ledger.head,
+            &NETWORK.registry,
+        )
+        .unwrap();
         assert_eq!(decided.block(), certified.block);
         assert_eq!(decided.hash, certified.block.header.hash(&NETWORK.id));
         ledger.execute(&decided);
-        assert!(certify(certified).is_ok() == (ledger.head.height == Height::new(1)), "each follows one head only");
+        assert!(
+            certify(certified).is_ok() == (ledger.head.height == Height::new(1)),
+            "each follows one head only"
+        );
     }
 }
 
@@ -215,9 +260,15 @@ fn certificate_with_signatures_of_other_votes_is_refused() {
     ];
     for vote in others {
         let mut forged = honest.clone();
-        let sign = |at| CommitSignature { voter: node(at), signature: key(at + 1).sign(&vote.statement(&NETWORK.id)) };
+        let sign = |at| CommitSignature {
+            voter: node(at),
+            signature: key(at + 1).sign(&vote.statement(&NETWORK.id)),
+        };
         forged.certificate.signatures = (0..3).map(sign).collect();
-        assert!(matches!(certify(forged), Err(CertifiedBlockError::Certificate { .. })), "{vote:?}");
+        assert!(
+            matches!(certify(forged), Err(CertifiedBlockError::Certificate { .. })),
+            "{vote:?}"
+        );
     }
 }
 
@@ -238,13 +289,17 @@ fn mutations() -> Vec<Mutation> {
         ("a transaction left out", |c| drop(c.block.transactions.pop())),
         ("a transaction twice", |c| c.block.transactions.push(c.block.transactions[0].clone())),
         ("transactions in another order", |c| c.block.transactions.swap(0, 1)),
-        ("a transaction replaced", |c| c.block.transactions[0] = NETWORK.transaction(TRADER, 9).bytes.clone()),
+        ("a transaction replaced", |c| {
+            c.block.transactions[0] = NETWORK.transaction(TRADER, 9).bytes.clone()
+        }),
         ("no transactions", |c| c.block.transactions.clear()),
         ("certificate's height", |c| c.certificate.height = Height::new(2)),
         ("certificate's round", |c| c.certificate.round = Round::new(1)),
         ("certificate's block", |c| c.certificate.block = Hash::ZERO),
         ("a signature left out", |c| drop(c.certificate.signatures.pop())),
-        ("a signature twice", |c| c.certificate.signatures.push(c.certificate.signatures[2].clone())),
+        ("a signature twice", |c| {
+            c.certificate.signatures.push(c.certificate.signatures[2].clone())
+        }),
         ("signatures in another order", |c| c.certificate.signatures.swap(0, 1)),
         ("signatures exchanged", |c| {
             let first = c.certificate.signatures[0].signature;
@@ -252,7 +307,9 @@ fn mutations() -> Vec<Mutation> {
             c.certificate.signatures[1].signature = first;
         }),
         ("another voter's name", |c| c.certificate.signatures[2].voter = node(3)),
-        ("no voter's name", |c| c.certificate.signatures[2].voter = crate::common::identity("trader@Org01")),
+        ("no voter's name", |c| {
+            c.certificate.signatures[2].voter = crate::common::identity("trader@Org01")
+        }),
     ]
 }
 

@@ -1,5 +1,5 @@
-//! Evidence of equivocation. Tests every refusal, that each pair of statements has only one valid order, and what the
-//! state keeps.
+//! Evidence of equivocation. Tests every refusal, that each pair of statements has only one valid
+//! order, and what the state keeps.
 
 use std::{
     collections::BTreeSet,
@@ -12,7 +12,9 @@ use minidlt_protocol::{
     consensus::Equivocation,
     contract::Engine,
     crypto::{CryptoError, Domain, Signature, Statement},
-    evidence::{Evidence, EvidenceError, EvidenceRecord, EvidenceRejected, Kind, Subject, decode, state_key},
+    evidence::{
+        Evidence, EvidenceError, EvidenceRecord, EvidenceRejected, Kind, Subject, decode, state_key,
+    },
     limits::MAX_EVIDENCE_PER_VALIDATOR,
     registry::NodeRole,
     state::{self, ExecutionResult, StateError, prove},
@@ -26,7 +28,8 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use crate::common::{
-    AUDITOR, Ledger, NOW, Network, STRANGER, TRADER, Unreadable, header_after, high_s, identity, key, node, node_key,
+    AUDITOR, Ledger, NOW, Network, STRANGER, TRADER, Unreadable, header_after, high_s, identity,
+    key, node, node_key,
 };
 
 static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
@@ -63,14 +66,18 @@ fn subject(at: u8, kind: Kind) -> Subject {
 
 #[test]
 fn evidence_may_come_from_all_members_records_not_from_nodes() {
-    let accusation = |author, gateway| admit(&NETWORK.accusing(author, 1, NETWORK.lie(3, 1)), gateway);
+    let accusation =
+        |author, gateway| admit(&NETWORK.accusing(author, 1, NETWORK.lie(3, 1)), gateway);
     let taken = accusation(AUDITOR, 3).expect("no role is needed");
     let Effect::Evidence(found) = &taken.effect else { panic!("{:?}", taken.effect) };
     assert_eq!(found.subject, subject(3, Kind::Prevote));
     assert_eq!(taken.records(), 0);
     assert!(accusation(NODE, 1).is_ok());
     assert!(accusation(NODE, 2).is_ok(), "a node needs no gateway");
-    assert!(matches!(accusation(TRADER, 3), Err(Refusal::GatewayNotPermitted { .. })), "a user keeps to its own");
+    assert!(
+        matches!(accusation(TRADER, 3), Err(Refusal::GatewayNotPermitted { .. })),
+        "a user keeps to its own"
+    );
     assert_eq!(accusation(STRANGER, 0), Err(Refusal::UnknownAuthor(identity(STRANGER.0))));
     let by_other = NETWORK.accusing((NODE.0, 3), 1, NETWORK.lie(3, 1));
     assert_eq!(admit(&by_other, 0), Err(Refusal::BadSignature(CryptoError::SignatureMismatch)));
@@ -80,7 +87,11 @@ fn evidence_may_come_from_all_members_records_not_from_nodes() {
     let expected = Refusal::NodeAuthor(identity(NODE.0));
     assert_eq!(admit(&record, 1), Err(expected.clone()));
     let parsed = Transaction::parse(TransactionBytes::from(&record), &NETWORK.id).unwrap();
-    assert_eq!(parsed.authorise(&NETWORK.registry, None), Err(expected.clone()), "in a block neither");
+    assert_eq!(
+        parsed.authorise(&NETWORK.registry, None),
+        Err(expected.clone()),
+        "in a block neither"
+    );
     assert_eq!(parsed.verify(&NETWORK.registry), Err(expected.clone()), "in a receipt neither");
     assert_eq!((expected.kind(), expected.is_transient()), ("node-author", false));
 }
@@ -103,16 +114,25 @@ fn statements_that_do_not_exclude_each_other_are_refused() {
     later.signature = node_key(3).sign(&later.vote.statement(&NETWORK.id));
     let (_, b) = apart(votes(first(), later));
     assert_eq!(b, Subject { round: Round::new(1), ..subject(3, Kind::Prevote) }, "two rounds");
-    let (a, b) = apart(Evidence::Proposals { first: NETWORK.proposal(3, 1, 1), second: NETWORK.proposal(2, 1, 2) });
+    let (a, b) = apart(Evidence::Proposals {
+        first: NETWORK.proposal(3, 1, 1),
+        second: NETWORK.proposal(2, 1, 2),
+    });
     assert_eq!((a, b), (subject(3, Kind::Proposal), subject(2, Kind::Proposal)));
-    let (_, b) = apart(Evidence::Proposals { first: NETWORK.proposal(3, 1, 1), second: NETWORK.proposal(3, 2, 2) });
+    let (_, b) = apart(Evidence::Proposals {
+        first: NETWORK.proposal(3, 1, 1),
+        second: NETWORK.proposal(3, 2, 2),
+    });
     assert_eq!(b.height, Height::new(2));
 }
 
 #[test]
 fn equal_or_unordered_statements_are_refused() {
     let (nil, one, two) = (prevote(3, None), prevote(3, Some(1)), prevote(3, Some(2)));
-    assert_eq!(refused(votes(one.clone(), one.clone())), EvidenceError::Same(subject(3, Kind::Prevote)));
+    assert_eq!(
+        refused(votes(one.clone(), one.clone())),
+        EvidenceError::Same(subject(3, Kind::Prevote))
+    );
     let mut respelled = one.clone();
     respelled.signature = high_s(&respelled.signature);
     assert_eq!(
@@ -124,10 +144,14 @@ fn equal_or_unordered_statements_are_refused() {
     assert_eq!(refused(votes(two, one)), EvidenceError::OutOfOrder);
     let proposal = |block| NETWORK.proposal(3, 1, block);
     let proposals = |first, second| Evidence::Proposals { first, second };
-    assert_eq!(refused(proposals(proposal(1), proposal(1))), EvidenceError::Same(subject(3, Kind::Proposal)));
+    assert_eq!(
+        refused(proposals(proposal(1), proposal(1))),
+        EvidenceError::Same(subject(3, Kind::Proposal))
+    );
     assert_eq!(refused(proposals(proposal(2), proposal(1))), EvidenceError::OutOfOrder);
     // Proposing the same block with and without a polka is also equivocation.
-    let again = Proposal { round: Round::new(2), polka_round: Some(Round::new(1)), ..proposal(1).proposal };
+    let again =
+        Proposal { round: Round::new(2), polka_round: Some(Round::new(1)), ..proposal(1).proposal };
     let fresh = Proposal { polka_round: None, ..again.clone() };
     let sign = |proposal: Proposal| {
         let signature = node_key(3).sign(&proposal.statement(&NETWORK.id));
@@ -147,23 +171,44 @@ fn evidence_with_a_bad_signature_is_refused() {
         refused(votes(a, b))
     };
     let foreign = |vote: &Vote| node_key(3).sign(&vote.statement(&Hash::ZERO));
-    let as_message =
-        |vote: &Vote| node_key(3).sign(&Statement::new(Domain::Message, &NETWORK.id, [codec::encode(vote)]));
+    let as_message = |vote: &Vote| {
+        node_key(3).sign(&Statement::new(Domain::Message, &NETWORK.id, [codec::encode(vote)]))
+    };
     for (second, which) in [(false, "first"), (true, "second")] {
         let mismatch = bad(which, CryptoError::SignatureMismatch);
-        assert_eq!(with(&|v| v.signature = node_key(2).sign(&v.vote.statement(&NETWORK.id)), second), mismatch);
-        assert_eq!(with(&|v| v.signature = foreign(&v.vote), second), mismatch, "of another network");
-        assert_eq!(with(&|v| v.signature = as_message(&v.vote), second), mismatch, "of another domain");
+        assert_eq!(
+            with(&|v| v.signature = node_key(2).sign(&v.vote.statement(&NETWORK.id)), second),
+            mismatch
+        );
+        assert_eq!(
+            with(&|v| v.signature = foreign(&v.vote), second),
+            mismatch,
+            "of another network"
+        );
+        assert_eq!(
+            with(&|v| v.signature = as_message(&v.vote), second),
+            mismatch,
+            "of another domain"
+        );
         assert_eq!(with(&|v| v.signature = Signature::from_bytes([0; 64]), second), mismatch);
-        assert_eq!(with(&|v| v.signature = high_s(&v.signature), second), bad(which, CryptoError::HighS));
+        assert_eq!(
+            with(&|v| v.signature = high_s(&v.signature), second),
+            bad(which, CryptoError::HighS)
+        );
         let both = with(&|v| v.voter = node(2), second);
         assert!(matches!(both, EvidenceError::Apart { .. }), "in another's name: {both:?}");
     }
     let (mut first, mut second) = (prevote(3, None), prevote(3, Some(7)));
     (first.voter, second.voter) = (node(2), node(2));
-    assert_eq!(refused(votes(first, second)), bad("first", CryptoError::SignatureMismatch), "both in another's name");
-    let vote_as_proposal = SignedProposal { signature: prevote(3, Some(1)).signature, ..NETWORK.proposal(3, 1, 1) };
-    let proposals = Evidence::Proposals { first: vote_as_proposal, second: NETWORK.proposal(3, 1, 2) };
+    assert_eq!(
+        refused(votes(first, second)),
+        bad("first", CryptoError::SignatureMismatch),
+        "both in another's name"
+    );
+    let vote_as_proposal =
+        SignedProposal { signature: prevote(3, Some(1)).signature, ..NETWORK.proposal(3, 1, 1) };
+    let proposals =
+        Evidence::Proposals { first: vote_as_proposal, second: NETWORK.proposal(3, 1, 2) };
     assert_eq!(refused(proposals), bad("first", CryptoError::SignatureMismatch));
     assert_eq!(Refusal::from(EvidenceError::OutOfOrder).kind(), "bad-evidence");
     assert!(!Refusal::from(EvidenceError::OutOfOrder).is_transient());
@@ -180,12 +225,17 @@ fn without_a_voter() -> minidlt_protocol::registry::Registry {
 fn evidence_against_a_node_that_does_not_vote_is_refused() {
     let by_user = |block| {
         let vote = prevote(3, block).vote;
-        SignedVote { voter: identity(TRADER.0), signature: key(TRADER.1).sign(&vote.statement(&NETWORK.id)), vote }
+        SignedVote {
+            voter: identity(TRADER.0),
+            signature: key(TRADER.1).sign(&vote.statement(&NETWORK.id)),
+            vote,
+        }
     };
     let not_a_voter = |who| EvidenceError::NotAValidator(identity(who));
     assert_eq!(refused(votes(by_user(None), by_user(Some(7)))), not_a_voter(TRADER.0));
 
-    // A peer that is not a validator cannot equivocate. This is also found by checks that skip signatures.
+    // A peer that is not a validator cannot equivocate. This is also found by checks that skip
+    // signatures.
     let registry = without_a_voter();
     let signed = NETWORK.accusing(NODE, 1, NETWORK.lie(3, 1));
     let parsed = Transaction::parse(TransactionBytes::from(&signed), &NETWORK.id).unwrap();
@@ -208,7 +258,10 @@ fn false_evidence_makes_a_block_invalid() {
     let mut block = NETWORK.certified(&NETWORK.head, &[], &[]).block;
     block.transactions = vec![TransactionBytes::from(&NETWORK.accusing(AUDITOR, 1, swapped))];
     let reason = Refusal::BadEvidence(EvidenceError::OutOfOrder);
-    assert_eq!(block.parse(&NETWORK.id).unwrap_err(), BlockError::Transaction { position: 0, reason });
+    assert_eq!(
+        block.parse(&NETWORK.id).unwrap_err(),
+        BlockError::Transaction { position: 0, reason }
+    );
 }
 
 #[test]
@@ -245,7 +298,10 @@ fn reason(reason: EvidenceRejected) -> ExecutionResult {
 }
 
 /// Executes a block with these transactions.
-fn commit(ledger: &mut Ledger, signed: &[SignedTransaction]) -> (Vec<SharedTransaction>, Vec<ExecutionResult>) {
+fn commit(
+    ledger: &mut Ledger,
+    signed: &[SignedTransaction],
+) -> (Vec<SharedTransaction>, Vec<ExecutionResult>) {
     let list: Vec<_> = signed.iter().map(|signed| NETWORK.shared(signed)).collect();
     let certified = NETWORK.certified(&ledger.head, &list, &[0, 1, 2]);
     (list, ledger.take(&NETWORK, &certified).outcomes)
@@ -259,7 +315,11 @@ fn evidence_is_recorded_once() {
     let lie = || NETWORK.lie(3, 1);
     let (list, outcomes) = commit(
         &mut ledger,
-        &[NETWORK.accusing(AUDITOR, 1, lie()), NETWORK.signed(TRADER, 1), NETWORK.accusing(NODE, 1, lie())],
+        &[
+            NETWORK.accusing(AUDITOR, 1, lie()),
+            NETWORK.signed(TRADER, 1),
+            NETWORK.accusing(NODE, 1, lie()),
+        ],
     );
     let by = list[0].id;
     assert_eq!(
@@ -267,7 +327,12 @@ fn evidence_is_recorded_once() {
         [ExecutionResult::Ok, ExecutionResult::Ok, reason(EvidenceRejected::Known { by })],
         "in one block already"
     );
-    let entry = EvidenceRecord { height: Height::new(1), round: Round::ZERO, kind: Kind::Prevote, transaction: by };
+    let entry = EvidenceRecord {
+        height: Height::new(1),
+        round: Round::ZERO,
+        kind: Kind::Prevote,
+        transaction: by,
+    };
     assert_eq!(recorded(&ledger, 3), std::slice::from_ref(&entry));
     assert_ne!(ledger.head.state_root, before);
 
@@ -276,7 +341,11 @@ fn evidence_is_recorded_once() {
     let other = votes(prevote(3, Some(8)), prevote(3, Some(9)));
     let (_, outcomes) = commit(&mut ledger, &[NETWORK.accusing(AUDITOR, 2, other)]);
     assert_eq!(outcomes, [reason(EvidenceRejected::Known { by })]);
-    assert_eq!((ledger.head.state_version, ledger.head.state_root), (version, root), "nothing was written");
+    assert_eq!(
+        (ledger.head.state_version, ledger.head.state_root),
+        (version, root),
+        "nothing was written"
+    );
 
     // Another phase is another equivocation. Each validator has its own list.
     let precommit = |block| NETWORK.vote(3, Phase::Precommit, 1, block);
@@ -301,8 +370,11 @@ fn evidence_is_recorded_once() {
 fn evidence_about_a_future_height_is_not_recorded() {
     let mut ledger = NETWORK.ledger();
     let evidence = |height| NETWORK.accusing(AUDITOR, height, NETWORK.lie(3, height));
-    let ahead = |height| reason(EvidenceRejected::Ahead { height: Height::new(height), block: Height::new(1) });
-    let (_, outcomes) = commit(&mut ledger, &[evidence(2), evidence(u64::MAX), evidence(1), evidence(0)]);
+    let ahead = |height| {
+        reason(EvidenceRejected::Ahead { height: Height::new(height), block: Height::new(1) })
+    };
+    let (_, outcomes) =
+        commit(&mut ledger, &[evidence(2), evidence(u64::MAX), evidence(1), evidence(0)]);
     assert_eq!(outcomes, [ahead(2), ahead(u64::MAX), ExecutionResult::Ok, ExecutionResult::Ok]);
     // The same evidence may be submitted again when its height is reached.
     let (_, outcomes) = commit(&mut ledger, &[NETWORK.accusing(AUDITOR, 9, NETWORK.lie(3, 2))]);
@@ -315,16 +387,27 @@ fn evidence_of_one_validator_is_limited_and_the_first_is_kept() {
     let votes_of = |round: u32| {
         let sign = |block| {
             let vote = Vote { round: Round::new(round), ..prevote(3, block).vote };
-            SignedVote { voter: node(3), signature: node_key(3).sign(&vote.statement(&NETWORK.id)), vote }
+            SignedVote {
+                voter: node(3),
+                signature: node_key(3).sign(&vote.statement(&NETWORK.id)),
+                vote,
+            }
         };
         NETWORK.accusing(AUDITOR, u64::from(round), votes(sign(None), sign(Some(1))))
     };
     let all: Vec<_> = (0..=MAX_EVIDENCE_PER_VALIDATOR as u32).map(votes_of).collect();
     let (list, outcomes) = commit(&mut ledger, &all);
-    assert!(outcomes[..MAX_EVIDENCE_PER_VALIDATOR].iter().all(|outcome| *outcome == ExecutionResult::Ok));
+    assert!(
+        outcomes[..MAX_EVIDENCE_PER_VALIDATOR]
+            .iter()
+            .all(|outcome| *outcome == ExecutionResult::Ok)
+    );
     assert_eq!(outcomes[MAX_EVIDENCE_PER_VALIDATOR], reason(EvidenceRejected::Enough(node(3))));
     let kept: Vec<Hash> = recorded(&ledger, 3).iter().map(|one| one.transaction).collect();
-    assert_eq!(kept, list[..MAX_EVIDENCE_PER_VALIDATOR].iter().map(|shared| shared.id).collect::<Vec<_>>());
+    assert_eq!(
+        kept,
+        list[..MAX_EVIDENCE_PER_VALIDATOR].iter().map(|shared| shared.id).collect::<Vec<_>>()
+    );
     let (_, outcomes) = commit(&mut ledger, &[NETWORK.accusing(AUDITOR, 99, NETWORK.lie(2, 1))]);
     assert_eq!(outcomes, [ExecutionResult::Ok], "of others there is room");
 }
@@ -334,7 +417,10 @@ fn replay_of_a_chain_with_evidence_gives_the_same_roots() {
     let lists = [
         vec![NETWORK.shared(&NETWORK.accusing(NODE, 1, NETWORK.lie(3, 1)))],
         vec![],
-        vec![NETWORK.shared(&NETWORK.accusing(AUDITOR, 1, NETWORK.lie(3, 1))), NETWORK.transaction(TRADER, 1)],
+        vec![
+            NETWORK.shared(&NETWORK.accusing(AUDITOR, 1, NETWORK.lie(3, 1))),
+            NETWORK.transaction(TRADER, 1),
+        ],
         vec![NETWORK.shared(&NETWORK.accusing(AUDITOR, 2, NETWORK.lie(2, 4)))],
     ];
     let chain = NETWORK.chain(&lists);
@@ -348,7 +434,8 @@ fn replay_of_a_chain_with_evidence_gives_the_same_roots() {
     let certain = [&chain[..], &NETWORK.chain(&[&lists[..], &[vec![]]].concat())[4..]].concat();
     for (at, position) in [(0, 0), (2, 0), (2, 1), (3, 0)] {
         let receipt = NETWORK.receipt(&certain, at, position);
-        let transaction = receipt.verify(&NETWORK.genesis).expect("a receipt needs the genesis alone");
+        let transaction =
+            receipt.verify(&NETWORK.genesis).expect("a receipt needs the genesis alone");
         assert_eq!(transaction.id, lists[at][position].id);
         assert_eq!(receipt.result == ExecutionResult::Ok, (at, position) != (2, 0));
     }
@@ -359,7 +446,14 @@ fn unreadable_state_is_an_error_and_not_an_empty_one() {
     let list = [NETWORK.shared(&NETWORK.accusing(AUDITOR, 1, NETWORK.lie(3, 1)))];
     let (reader, list) = (Arc::new(Unreadable), list.iter().map(|t| &***t));
     let header = header_after(&NETWORK.head, NOW);
-    let executed = state::execute(&reader, &NETWORK.registry, &NETWORK.head, &header, list, &Engine::default());
+    let executed = state::execute(
+        &reader,
+        &NETWORK.registry,
+        &NETWORK.head,
+        &header,
+        list,
+        &Engine::default(),
+    );
     assert!(executed.is_err());
     let mut ledger = NETWORK.ledger();
     commit(&mut ledger, &[NETWORK.accusing(AUDITOR, 1, NETWORK.lie(3, 1))]);
@@ -386,8 +480,8 @@ fn phases() -> impl Strategy<Value = Phase> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
-    /// Two different statements are valid in one order only, which is the one that `ordered` returns. Two equal ones
-    /// are never valid.
+    /// Two different statements are valid in one order only, which is the one that `ordered`
+    /// returns. Two equal ones are never valid.
     #[test]
     fn pair_of_statements_has_one_valid_order(phase in phases(), a in blocks(), b in blocks(), proposals in any::<bool>()) {
         let pair = |a: Option<u8>, b: Option<u8>| if proposals {

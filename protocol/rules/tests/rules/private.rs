@@ -6,8 +6,12 @@ use minidlt_protocol::{
     limits::MAX_HOLDERS,
     private::{CustodyChange, PrivateRecord, Purge, Share},
     record_type::{RecordType, Schema},
-    registry::{Entry, MemberStatus, Node, NodeRole, Policy, PolicyEntry, Registry, Role, policies},
-    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    registry::{
+        Entry, MemberStatus, Node, NodeRole, Policy, PolicyEntry, Registry, Role, policies,
+    },
+    transaction::{
+        Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+    },
     types::{Hash, Name, RulesVersion},
 };
 use serde_json::json;
@@ -58,9 +62,11 @@ fn private_record_needs_a_peer_of_each_holder() {
     let record = || Operation::Private(private(&["Org01", "Org03"]).into());
     let by = |nodes: &[u8]| judged(TRADER, record(), nodes, &[], &registry);
     assert_eq!(by(&[0, 2]), Ok(()));
-    for (nodes, missing) in
-        [(&[][..], "peer of Org01, peer of Org03"), (&[0, 1], "peer of Org03"), (&[2], "peer of Org01")]
-    {
+    for (nodes, missing) in [
+        (&[][..], "peer of Org01, peer of Org03"),
+        (&[0, 1], "peer of Org03"),
+        (&[2], "peer of Org01"),
+    ] {
         let refusal = by(nodes).unwrap_err();
         assert_eq!(refusal.kind(), "private-not-held");
         assert!(refusal.to_string().ends_with(missing), "{refusal}");
@@ -89,15 +95,27 @@ fn private_record_that_nobody_can_hold_is_refused() {
     let typed = || PrivateRecord { record_type: Some(name("trade")), ..record() };
     assert_eq!(kind(refused(TRADER, typed(), &good)), "unknown-record-type");
     for (policy, expected) in [
-        (Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() }, "type-not-private"),
+        (
+            Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() },
+            "type-not-private",
+        ),
         (Policy::Leaf { organisation: name("Org03"), role: NodeRole::Peer.into() }, "ok"),
         (Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() }, "ok"),
         // People of holders can read the record before they sign.
-        (Policy::Leaf { organisation: name("Org03"), role: Role::Admin.into() }, "private-not-held"),
+        (
+            Policy::Leaf { organisation: name("Org03"), role: Role::Admin.into() },
+            "private-not-held",
+        ),
         // These would sign what they cannot see.
-        (Policy::Leaf { organisation: name("Org04"), role: NodeRole::Peer.into() }, "type-not-private"),
+        (
+            Policy::Leaf { organisation: name("Org04"), role: NodeRole::Peer.into() },
+            "type-not-private",
+        ),
         (Policy::Majority { majority: NodeRole::Peer.into() }, "type-not-private"),
-        (Policy::Leaf { organisation: name("Org04"), role: Role::Admin.into() }, "type-not-private"),
+        (
+            Policy::Leaf { organisation: name("Org04"), role: Role::Admin.into() },
+            "type-not-private",
+        ),
     ] {
         let schema = Schema::compile(&Content::from_json(&json!({}))).expect("a schema");
         let trade = RecordType {
@@ -122,7 +140,11 @@ fn private_record_that_nobody_can_hold_is_refused() {
     }
 
     let early = PrivateRecord { until: Some(NOW), ..record() };
-    assert_eq!(kind(refused(TRADER, early, &good)), "malformed-transaction", "it could be committed after its term");
+    assert_eq!(
+        kind(refused(TRADER, early, &good)),
+        "malformed-transaction",
+        "it could be committed after its term"
+    );
 
     let many: Vec<Name> = (10..=10 + MAX_HOLDERS).map(|n| name(&format!("Org{n}"))).collect();
     for holders in [names(&[]), names(&["Org03", "Org01"]), names(&["Org01", "Org01"]), many] {
@@ -135,7 +157,11 @@ fn private_record_that_nobody_can_hold_is_refused() {
 fn custody_changes_with_the_consent_of_those_whom_it_concerns() {
     let registry = registry();
     let share = |with| CustodyChange::Share(Share { record: ROOT, root: ROOT, with: name(with) });
-    let judge = |author, change: CustodyChange, nodes: &[u8], admins: &[(&str, u8)], registry: &Registry| {
+    let judge = |author,
+                 change: CustodyChange,
+                 nodes: &[u8],
+                 admins: &[(&str, u8)],
+                 registry: &Registry| {
         kind(judged(author, Operation::Custody(change.into()), nodes, admins, registry))
     };
     assert_eq!(judge(TRADER, share("Org02"), &[1], &[], &registry), "ok");
@@ -143,8 +169,10 @@ fn custody_changes_with_the_consent_of_those_whom_it_concerns() {
     assert_eq!(judge(TRADER, share("Org09"), &[], &[], &registry), "unfit-holder");
     assert_eq!(judge(TRADER, share("Org02"), &[1], &[], &NETWORK.registry), "rules-too-old");
 
-    // Nodes sign a purge by themselves. So an admin of each holder must sign, too, unless there is a policy.
-    let purge = || CustodyChange::Purge(Purge { record: ROOT, holders: names(&["Org01", "Org03"]) });
+    // Nodes sign a purge by themselves. So an admin of each holder must sign, too, unless there is
+    // a policy.
+    let purge =
+        || CustodyChange::Purge(Purge { record: ROOT, holders: names(&["Org01", "Org03"]) });
     assert_eq!(judge(ADMIN, purge(), &[0, 2], &[ADMINS[2]], &registry), "ok");
     assert_eq!(judge(ADMIN, purge(), &[0, 2], &[], &registry), "private-not-held");
     assert_eq!(judge(ADMIN, purge(), &[0], &[ADMINS[2]], &registry), "private-not-held");

@@ -1,11 +1,14 @@
-//! Roles of the network's own, policies that ask for several people, and the words for who is missing.
+//! Roles of the network's own, policies that ask for several people, and the words for who is
+//! missing.
 
 use minidlt_protocol::{
     genesis::{self, Genesis, GenesisError},
     limits::{MAX_OWN_ROLES, MAX_POLICY_PARTS},
     record_type::{RecordType, Schema},
     registry::{Entry, Policy, PolicyContext, PolicyError, Registry, Role, User, waits_for},
-    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    transaction::{
+        Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+    },
     types::{Identity, RulesVersion},
     vote::ConsensusMode,
 };
@@ -29,14 +32,17 @@ fn user((who, seed): (&str, u8), roles: &[&str]) -> User {
 fn registry() -> Registry {
     let mut registry = governance::registry();
     registry.rules = RulesVersion::THIRD;
-    for user in
-        [user(ANNA, &["submitter", "treasurer"]), user(BEN, &["treasurer"]), user(CLEO, &["treasurer", "quality"])]
-    {
+    for user in [
+        user(ANNA, &["submitter", "treasurer"]),
+        user(BEN, &["treasurer"]),
+        user(CLEO, &["treasurer", "quality"]),
+    ] {
         registry.put(Entry::User(user));
     }
     let policy = Some(read(json!({"organisation_in": "/payer", "role": "treasurer", "count": 2})));
     let schema = Schema::compile(&Content::from_json(&json!({}))).unwrap();
-    registry.put(Entry::RecordType(name("payment"), RecordType { policy, ..RecordType::new(schema) }));
+    registry
+        .put(Entry::RecordType(name("payment"), RecordType { policy, ..RecordType::new(schema) }));
     registry
 }
 
@@ -54,7 +60,8 @@ fn several(count: usize, organisation: &str, role: &str) -> Value {
 
 fn parse(operation: Operation, signers: &[(&str, u8)]) -> Result<Transaction, Refusal> {
     let (network, (author, seed)) = (Network::bft(), signers[0]);
-    let mut signed = SignedTransaction::sign(&Body { operation, ..network.body(author, 1) }, &key(seed));
+    let mut signed =
+        SignedTransaction::sign(&Body { operation, ..network.body(author, 1) }, &key(seed));
     signers[1..].iter().for_each(|(who, seed)| network.endorse(&mut signed, who, *seed));
     Transaction::parse(TransactionBytes::from(&signed), &network.id)
 }
@@ -65,12 +72,17 @@ fn by_admins(operation: &Value) -> Transaction {
 
 fn payment(payer: &str, signers: &[(&str, u8)]) -> Result<Transaction, Refusal> {
     let contents = vec![Content::from_json(&json!({"payer": payer}))];
-    parse(Operation::Record { record_type: Some(name("payment")), contents, documents: vec![] }, signers)
+    parse(
+        Operation::Record { record_type: Some(name("payment")), contents, documents: vec![] },
+        signers,
+    )
 }
 
 fn enrol(roles: Value) -> Value {
     let (user, key) = (identity("new@Org01"), key(70).public_key());
-    json!({"change": {"enrol_user": {"user": user, "public_key": key, "roles": roles, "gateways": []}}})
+    json!({
+        "change": {"enrol_user": {"user": user, "public_key": key, "roles": roles, "gateways": []}},
+    })
 }
 
 /// Each operation that sets a policy.
@@ -79,10 +91,30 @@ fn setting(policy: &Value) -> [Value; 6] {
     [
         json!({"change": {"set_policy": {"name": "a", "policy": policy}}}),
         json!({"change": {"set_record_type": {"name": "a", "schema": {}, "policy": policy}}}),
-        json!({"contract": {"deploy": {"name": "a", "version": "1", "module": module, "policy": policy}}}),
-        json!({"contract": {"deploy": {"name": "a", "version": "1", "module": module, "policy": plain, "invokers": policy}}}),
-        json!({"contract": {"update": {"name": "a", "revision": 0, "version": "2", "policy": policy}}}),
-        json!({"contract": {"update": {"name": "a", "revision": 0, "version": "2", "invokers": policy}}}),
+        json!({
+            "contract": {
+                "deploy": {"name": "a", "version": "1", "module": module, "policy": policy},
+            },
+        }),
+        json!({
+            "contract": {
+                "deploy": {
+                    "name": "a",
+                    "version": "1",
+                    "module": module,
+                    "policy": plain,
+                    "invokers": policy,
+                },
+            },
+        }),
+        json!({
+            "contract": {"update": {"name": "a", "revision": 0, "version": "2", "policy": policy}},
+        }),
+        json!({
+            "contract": {
+                "update": {"name": "a", "revision": 0, "version": "2", "invokers": policy},
+            },
+        }),
     ]
 }
 
@@ -97,25 +129,41 @@ fn count_asks_for_different_people_who_have_the_role_now() {
         waits
     };
     assert_eq!(waits(&[TRADER, CLEO], &registry), "two treasurers of Org01");
-    assert_eq!(waits(&[ANNA, ANNA], &registry), "one more treasurer of Org01", "the author endorses, too");
+    assert_eq!(
+        waits(&[ANNA, ANNA], &registry),
+        "one more treasurer of Org01",
+        "the author endorses, too"
+    );
     assert_eq!(waits(&[ANNA, BEN], &registry), "");
     let twice = payment("Org01", &[TRADER, BEN, (BEN.0, 63)]).unwrap_err();
     assert_eq!(twice, Refusal::Malformed("ben@Org01 endorses it twice".into()), "under two keys");
     registry.put(Entry::User(user(BEN, &["auditor"])));
-    assert_eq!(waits(&[ANNA, BEN], &registry), "one more treasurer of Org01", "one has lost the role");
+    assert_eq!(
+        waits(&[ANNA, BEN], &registry),
+        "one more treasurer of Org01",
+        "one has lost the role"
+    );
 }
 
 #[test]
 fn count_is_bounded_and_needs_as_many_users() {
     let registry = registry();
     for count in [0, MAX_POLICY_PARTS + 1, usize::MAX] {
-        assert_eq!(read(several(count, "Org01", "admin")).check(false), Err(PolicyError::Count(count)));
+        assert_eq!(
+            read(several(count, "Org01", "admin")).check(false),
+            Err(PolicyError::Count(count))
+        );
     }
-    let large = read(json!({"all": [several(50, "Org01", "admin"), several(50, "Org02", "admin")]}));
+    let large =
+        read(json!({"all": [several(50, "Org01", "admin"), several(50, "Org02", "admin")]}));
     assert_eq!(large.check(false), Err(PolicyError::TooLarge { count: 101 }));
-    assert!(matches!(read(several(2, "Org01", "peer")).check(false), Err(PolicyError::CountOfNodes(_))));
+    assert!(matches!(
+        read(several(2, "Org01", "peer")).check(false),
+        Err(PolicyError::CountOfNodes(_))
+    ));
     assert_eq!(read(several(2, "Org01", "treasurer")).check_meetable(&registry), Ok(()));
-    let said = payment("Org02", &[TRADER]).unwrap().check_change(&registry, NOW).unwrap_err().to_string();
+    let said =
+        payment("Org02", &[TRADER]).unwrap().check_change(&registry, NOW).unwrap_err().to_string();
     assert!(said.contains("2 people of Org02 must sign as treasurer, and it has only 1"), "{said}");
     assert_eq!(payment("Org01", &[TRADER]).unwrap().check_change(&registry, NOW), Ok(()));
 }
@@ -124,7 +172,10 @@ fn count_is_bounded_and_needs_as_many_users() {
 fn own_role_grants_nothing_and_only_an_admin_gives_it() {
     let mut registry = registry();
     let refused = payment("Org01", &[BEN, ANNA]).unwrap().check_rules(&registry);
-    assert_eq!(refused, Err(Refusal::NotPermitted { author: identity(BEN.0), role: Role::Submitter }));
+    assert_eq!(
+        refused,
+        Err(Refusal::NotPermitted { author: identity(BEN.0), role: Role::Submitter })
+    );
     registry.put(Entry::User(user(TRADER, &["userinvoker"])));
     let give = |roles: Value, author| {
         let transaction = parse(serde_json::from_value(enrol(roles)).unwrap(), &[author]).unwrap();
@@ -147,27 +198,46 @@ fn role_that_nobody_has_is_refused_by_name() {
 #[test]
 fn older_rules_refuse_what_their_programs_cannot_read() {
     let (mut old, new) = (governance::registry(), registry());
-    let admin = json!({"name": "a", "public_key": key(70).public_key(), "roles": ["quality"], "gateways": []});
+    let admin = json!({
+        "name": "a",
+        "public_key": key(70).public_key(),
+        "roles": ["quality"],
+        "gateways": [],
+    });
     let mut operations = vec![
         enrol(json!(["submitter", "quality"])),
-        json!({"change": {"change_user": {"user": identity(TRADER.0), "revision": 0, "roles": ["quality"]}}}),
+        json!({
+            "change": {
+                "change_user": {"user": identity(TRADER.0), "revision": 0, "roles": ["quality"]},
+            },
+        }),
         json!({"change": {"add_organisation": {"organisation": "New", "ca": "", "admin": admin}}}),
     ];
     for policy in [json!({"all": [{"majority": "quality"}]}), several(1, "Org01", "admin")] {
         operations.extend(setting(&policy));
-        operations.push(json!({"invoke": {"contract": "a", "function": "f", "fuel": 1, "needs": policy}}));
+        operations.push(
+            json!({"invoke": {"contract": "a", "function": "f", "fuel": 1, "needs": policy}}),
+        );
         let mut genesis = common::genesis(ConsensusMode::Bft);
         genesis.policies.insert(name("a"), read(policy));
-        assert!(matches!(genesis::check(&genesis), Err(GenesisError::OwnRoles { list: "policies", .. })));
+        assert!(matches!(
+            genesis::check(&genesis),
+            Err(GenesisError::OwnRoles { list: "policies", .. })
+        ));
     }
     for rules in [RulesVersion::FIRST, RulesVersion::SECOND] {
         old.rules = rules;
         for operation in &operations {
-            assert_eq!(by_admins(operation).check_rules(&old), Err(Refusal::OwnRoles(rules)), "{operation}");
+            assert_eq!(
+                by_admins(operation).check_rules(&old),
+                Err(Refusal::OwnRoles(rules)),
+                "{operation}"
+            );
             assert_eq!(by_admins(operation).authorise(&new, None), Ok(()), "{operation}");
         }
     }
-    let mut genesis = Genesis { rules: RulesVersion::SECOND, ..common::genesis(ConsensusMode::Bft) };
+    let mut genesis =
+        Genesis { rules: RulesVersion::SECOND, ..common::genesis(ConsensusMode::Bft) };
     genesis.users.push(user(BEN, &["treasurer"]));
     assert!(matches!(genesis::check(&genesis), Err(GenesisError::OwnRoles { list: "users", .. })));
     assert_eq!(genesis::check(&Genesis { rules: RulesVersion::THIRD, ..genesis }), Ok(()));
@@ -177,12 +247,23 @@ fn older_rules_refuse_what_their_programs_cannot_read() {
 fn missing_people_are_told_in_plain_words() {
     let registry = registry();
     let signers: Vec<Identity> = [ADMIN, BROKER, ANNA].map(|(who, _)| identity(who)).into();
-    let case = PolicyContext { registry: &registry, signers: &signers, contents: &[json!({"to": "Org03"})] };
+    let case = PolicyContext {
+        registry: &registry,
+        signers: &signers,
+        contents: &[json!({"to": "Org03"})],
+    };
     let at = |pointer: &str| json!({"organisation_in": pointer, "role": "submitter"});
     let [second, third, fourth] = ["Org02", "Org03", "Org04"].map(|name| of(name, "admin"));
     let either = json!({"any": [second, third]});
     for (policies, words) in [
-        (json!([of("Org01", "admin"), of("Org03", "peer"), {"any": [second, of("Org02", "peer")]}]), ""),
+        (
+            json!([
+                of("Org01", "admin"),
+                of("Org03", "peer"),
+                {"any": [second, of("Org02", "peer")]},
+            ]),
+            "",
+        ),
         (json!([at("/to"), at("/to")]), "a submitter of Org03"),
         (json!([either]), "an admin of Org02 or an admin of Org03"),
         (json!([either, third]), "an admin of Org03"),
@@ -194,7 +275,10 @@ fn missing_people_are_told_in_plain_words() {
         (json!([{"majority": "quality"}]), "quality users of three organisations"),
         (json!([several(2, "Org01", "treasurer")]), "one more treasurer of Org01"),
         (
-            json!([of("Org02", "treasurer"), {"all": [several(2, "Org02", "treasurer"), at("/to")]}]),
+            json!([
+                of("Org02", "treasurer"),
+                {"all": [several(2, "Org02", "treasurer"), at("/to")]},
+            ]),
             "two treasurers of Org02 and a submitter of Org03",
         ),
         (
@@ -203,11 +287,19 @@ fn missing_people_are_told_in_plain_words() {
         ),
     ] {
         let policies: Vec<Policy> = serde_json::from_value(policies).unwrap();
-        assert_eq!(waits_for(&policies.iter().map(|policy| policy.explain(&case)).collect::<Vec<_>>()), words);
+        assert_eq!(
+            waits_for(&policies.iter().map(|policy| policy.explain(&case)).collect::<Vec<_>>()),
+            words
+        );
     }
-    let many = read(json!({"all": (0..99).map(|at| of(&format!("O{at}"), "admin")).collect::<Value>()}));
+    let many =
+        read(json!({"all": (0..99).map(|at| of(&format!("O{at}"), "admin")).collect::<Value>()}));
     assert!(waits_for([&many.explain(&case)]).ends_with("an admin of O7 and 91 more"));
     let [_, _, deploy, ..] = setting(&json!({"any": [fourth, of("Org04", "peer")]}));
     let deploy = by_admins(&deploy);
-    assert_eq!(deploy.waits_for(&deploy.explain(&registry)), "an admin of Org04", "no peer approves a contract");
+    assert_eq!(
+        deploy.waits_for(&deploy.explain(&registry)),
+        "an admin of Org04",
+        "no peer approves a contract"
+    );
 }

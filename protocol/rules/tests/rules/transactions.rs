@@ -7,20 +7,25 @@ use minidlt_protocol::{
     crypto::{CryptoError, Domain, Signature, Statement, digest},
     governance::{Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation},
     limits::{
-        CLOCK_WINDOW_MILLIS, MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS, MAX_LIFETIME_MILLIS, MAX_RECORDS,
-        MAX_TRANSACTION_BYTES,
+        CLOCK_WINDOW_MILLIS, MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS, MAX_LIFETIME_MILLIS,
+        MAX_RECORDS, MAX_TRANSACTION_BYTES,
     },
     merkle,
     record_type::Records,
     registry::{Entry, EntryKey, MemberStatus, Node, Registry, Role, User},
-    transaction::{Body, Effect, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, statement_of},
+    transaction::{
+        Body, Effect, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+        statement_of,
+    },
     types::{Hash, RulesVersion, Timestamp},
     verified::Verified,
 };
 use proptest::prelude::*;
 use serde_json::json;
 
-use crate::common::{ADMIN, AUDITOR, BROKER, NOW, Network, STRANGER, TRADER, high_s, identity, key, node};
+use crate::common::{
+    ADMIN, AUDITOR, BROKER, NOW, Network, STRANGER, TRADER, high_s, identity, key, node,
+};
 
 static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
 
@@ -53,7 +58,8 @@ fn raw(body: Vec<u8>) -> SignedTransaction {
 fn with_record(record: &[u8]) -> SignedTransaction {
     let mark = "the record stands here";
     let body = codec::encode(&NETWORK.body_of(TRADER.0, 1, &[json!(mark)]));
-    let record_at = body.windows(mark.len()).position(|window| window == mark.as_bytes()).expect("it is there");
+    let record_at =
+        body.windows(mark.len()).position(|window| window == mark.as_bytes()).expect("it is there");
     // The record is a byte string of 23 bytes: its head, the head of the text, the text.
     let mut changed = body[..record_at - 2].to_vec();
     changed.extend(codec::encode(&serde_bytes::Bytes::new(record)));
@@ -63,7 +69,9 @@ fn with_record(record: &[u8]) -> SignedTransaction {
 
 fn malformed(result: Result<Verified<Transaction>, Refusal>, says: &str) {
     match result {
-        Err(Refusal::Malformed(reason)) => assert!(reason.contains(says), "{reason:?} does not say {says:?}"),
+        Err(Refusal::Malformed(reason)) => {
+            assert!(reason.contains(says), "{reason:?} does not say {says:?}")
+        }
         other => panic!("{other:?}, expected malformed: {says}"),
     }
 }
@@ -74,7 +82,9 @@ fn transaction_lives_for_90_days_by_the_third_rules_alone() {
         let signed = signed(|b| b.expires = NOW.plus_millis(days * MAX_LIFETIME_MILLIS + more));
         let mut registry = Registry::clone(&NETWORK.registry);
         registry.rules = rules;
-        Transaction::parse((&signed).into(), &NETWORK.id).and_then(|parsed| parsed.check_rules(&registry)).is_ok()
+        Transaction::parse((&signed).into(), &NETWORK.id)
+            .and_then(|parsed| parsed.check_rules(&registry))
+            .is_ok()
     };
     assert!(lives(1, 0, RulesVersion::SECOND) && !lives(1, 1, RulesVersion::SECOND));
     assert!(lives(90, 0, RulesVersion::THIRD) && !lives(90, 1, RulesVersion::THIRD));
@@ -98,14 +108,26 @@ fn valid_transaction_is_accepted() {
 fn transaction_with_a_bad_signature_is_refused() {
     let honest = signed(|_| {});
     let statement = statement_of(&NETWORK.id, &honest.body);
-    let with = |signature| admit(&SignedTransaction { signature, ..honest.clone() }, 0).unwrap_err();
+    let with =
+        |signature| admit(&SignedTransaction { signature, ..honest.clone() }, 0).unwrap_err();
     let mismatch = Refusal::BadSignature(CryptoError::SignatureMismatch);
     assert_eq!(with(high_s(&honest.signature)), Refusal::BadSignature(CryptoError::HighS));
-    assert_eq!(with(Signature::from_bytes([0xff; 64])), Refusal::BadSignature(CryptoError::SignatureEncoding));
+    assert_eq!(
+        with(Signature::from_bytes([0xff; 64])),
+        Refusal::BadSignature(CryptoError::SignatureEncoding)
+    );
     assert_eq!(with(Signature::from_bytes([0; 64])), mismatch, "unsigned");
     assert_eq!(with(key(BROKER.1).sign(&statement)), mismatch, "another's");
-    for domain in [Domain::Genesis, Domain::Block, Domain::Vote, Domain::Proposal, Domain::Message, Domain::Alive] {
-        let elsewhere = key(TRADER.1).sign(&Statement::new(domain, &NETWORK.id, [&honest.body[..]]));
+    for domain in [
+        Domain::Genesis,
+        Domain::Block,
+        Domain::Vote,
+        Domain::Proposal,
+        Domain::Message,
+        Domain::Alive,
+    ] {
+        let elsewhere =
+            key(TRADER.1).sign(&Statement::new(domain, &NETWORK.id, [&honest.body[..]]));
         assert_eq!(with(elsewhere), mismatch, "{domain:?}");
     }
     let foreign = key(TRADER.1).sign(&statement_of(&Hash::ZERO, &honest.body));
@@ -117,7 +139,10 @@ fn transaction_with_a_bad_signature_is_refused() {
 fn transaction_of_another_network_or_time_is_refused() {
     let theirs = Hash::from_bytes([3; 32]);
     let refusal = |given: SignedTransaction| admit(&given, 0).unwrap_err();
-    assert_eq!(refusal(signed(|b| b.network = theirs)), Refusal::WrongNetwork { theirs, ours: NETWORK.id });
+    assert_eq!(
+        refusal(signed(|b| b.network = theirs)),
+        Refusal::WrongNetwork { theirs, ours: NETWORK.id }
+    );
     let expires = NOW.minus_millis(1);
     let old = signed(|b| (b.created, b.expires) = (NOW.minus_millis(9), expires));
     assert_eq!(refusal(old), Refusal::Expired { expires, now: NOW });
@@ -126,12 +151,17 @@ fn transaction_of_another_network_or_time_is_refused() {
     assert_eq!(refusal(early), Refusal::FarFuture { created, now: NOW });
     malformed(admit(&signed(|b| b.expires = b.created), 0), "expires before");
     malformed(admit(&signed(|b| b.expires = b.created.minus_millis(1)), 0), "expires before");
-    malformed(admit(&signed(|b| b.expires = NOW.plus_millis(MAX_LIFETIME_MILLIS + 1)), 0), "longer than 24 hours");
+    malformed(
+        admit(&signed(|b| b.expires = NOW.plus_millis(MAX_LIFETIME_MILLIS + 1)), 0),
+        "longer than 24 hours",
+    );
     // The limits themselves are accepted.
     assert!(admit(&signed(|b| (b.created, b.expires) = (NOW.minus_millis(1), NOW)), 0).is_ok());
     assert!(admit(&signed(|b| b.expires = NOW.plus_millis(MAX_LIFETIME_MILLIS)), 0).is_ok());
     let created = NOW.plus_millis(CLOCK_WINDOW_MILLIS);
-    assert!(admit(&signed(|b| (b.created, b.expires) = (created, created.plus_millis(1))), 0).is_ok());
+    assert!(
+        admit(&signed(|b| (b.created, b.expires) = (created, created.plus_millis(1))), 0).is_ok()
+    );
 }
 
 #[test]
@@ -141,7 +171,8 @@ fn transaction_with_the_largest_timestamp_is_refused() {
     assert_eq!(admit(&at_the_end, 0).unwrap_err().kind(), "far-future-transaction");
     malformed(admit(&signed(|b| (b.created, b.expires) = (last, last)), 0), "expires before");
     malformed(admit(&signed(|b| b.expires = last), 0), "longer than");
-    let transaction = Transaction::parse(TransactionBytes::from(&at_the_end), &NETWORK.id).expect("well-formed");
+    let transaction =
+        Transaction::parse(TransactionBytes::from(&at_the_end), &NETWORK.id).expect("well-formed");
     assert_eq!(transaction.check_time(last), Ok(()));
     assert!(transaction.check_time(Timestamp::default()).is_err());
 }
@@ -154,12 +185,17 @@ fn author_needs_role_and_gateway() {
     assert_eq!(by(STRANGER, 0), Err(Refusal::UnknownAuthor(identity(STRANGER.0))));
     let node_as_author = by(("node0@Org01", 1), 0);
     assert_eq!(node_as_author, Err(Refusal::NodeAuthor(node(0))), "nodes keep no records");
-    assert_eq!(by(AUDITOR, 0), Err(Refusal::NotPermitted { author: identity(AUDITOR.0), role: Role::Submitter }));
+    assert_eq!(
+        by(AUDITOR, 0),
+        Err(Refusal::NotPermitted { author: identity(AUDITOR.0), role: Role::Submitter })
+    );
     let allowed = "node0@Org01, node1@Org02".to_owned();
     let (author, gateway) = (identity(TRADER.0), node(2));
     assert_eq!(by(TRADER, 2), Err(Refusal::GatewayNotPermitted { author, gateway, allowed }));
     assert_eq!(by(BROKER, 2), Ok(()));
-    let unsent = Transaction::parse(TransactionBytes::from(&NETWORK.signed(TRADER, 1)), &NETWORK.id).unwrap();
+    let unsent =
+        Transaction::parse(TransactionBytes::from(&NETWORK.signed(TRADER, 1)), &NETWORK.id)
+            .unwrap();
     assert_eq!(unsent.authorise(&NETWORK.registry, None), Ok(()), "gossiped, it has no gateway");
 }
 
@@ -167,16 +203,28 @@ fn author_needs_role_and_gateway() {
 fn change_that_may_repair_a_gateway_is_accepted_by_any_node() {
     let mut registry = Registry::clone(&NETWORK.registry);
     let admin = registry.users[&identity(ADMIN.0)].clone();
-    registry.put(Entry::User(User { roles: [Role::Submitter, Role::NodeInvoker, Role::UserInvoker].into(), ..admin }));
+    registry.put(Entry::User(User {
+        roles: [Role::Submitter, Role::NodeInvoker, Role::UserInvoker].into(),
+        ..admin
+    }));
     let takes = |registry: &Registry, operation| {
         let body = Body { operation, ..NETWORK.body(ADMIN.0, 1) };
         let sent = TransactionBytes::from(&SignedTransaction::sign(&body, &key(ADMIN.1)));
         let sent = Transaction::parse(sent, &NETWORK.id).unwrap();
-        (0..4).map(|gateway| sent.authorise(registry, Some(&node(gateway))).is_ok()).collect::<Vec<_>>()
+        (0..4)
+            .map(|gateway| sent.authorise(registry, Some(&node(gateway))).is_ok())
+            .collect::<Vec<_>>()
     };
     let (node, public_key) = (node(0), Some(key(50).public_key()));
-    let another_key =
-        ChangeNode { node, revision: 0, public_key, former_key: None, roles: None, address: None, standing: None };
+    let another_key = ChangeNode {
+        node,
+        revision: 0,
+        public_key,
+        former_key: None,
+        roles: None,
+        address: None,
+        standing: None,
+    };
     let another_key = Operation::Change(Change::ChangeNode(another_key).into());
     assert_eq!(takes(&registry, another_key.clone()), [true; 4], "it may be the only gateway");
     let gateways = ChangeUser {
@@ -192,7 +240,11 @@ fn change_that_may_repair_a_gateway_is_accepted_by_any_node() {
     assert_eq!(takes(&registry, NETWORK.body(ADMIN.0, 1).operation), [true, false, false, false]);
     let suspended = registry.nodes[&self::node(0)].clone();
     registry.put(Entry::Node(Node { standing: MemberStatus::Suspended, ..suspended }));
-    assert_eq!(takes(&registry, another_key), [false, true, true, true], "nobody hears of it through that one");
+    assert_eq!(
+        takes(&registry, another_key),
+        [false, true, true, true],
+        "nobody hears of it through that one"
+    );
 }
 
 #[test]
@@ -205,7 +257,8 @@ fn user_without_active_gateway_may_use_any_node() {
         }
         registry
     };
-    let sent = Transaction::parse(TransactionBytes::from(&NETWORK.signed(TRADER, 1)), &NETWORK.id).unwrap();
+    let sent = Transaction::parse(TransactionBytes::from(&NETWORK.signed(TRADER, 1)), &NETWORK.id)
+        .unwrap();
     let by = |registry: &Registry, gateway| sent.authorise(registry, Some(&node(gateway)));
     let one_left = suspended(&[0]);
     assert_eq!([1, 0, 2].map(|gateway| by(&one_left, gateway).is_ok()), [true, false, false]);
@@ -223,7 +276,10 @@ fn user_without_active_gateway_may_use_any_node() {
     assert!(matches!(sent.check_has_gateway(&never_had), Err(Refusal::GatewayNotPermitted { .. })));
     // The exception: the organisation has not enrolled its first node yet.
     never_had.take(&EntryKey::Node(node(0)));
-    assert_eq!([0, 1, 2, 3].map(|gateway| by(&never_had, gateway).is_ok()), [false, false, true, true]);
+    assert_eq!(
+        [0, 1, 2, 3].map(|gateway| by(&never_had, gateway).is_ok()),
+        [false, false, true, true]
+    );
     assert_eq!(sent.check_has_gateway(&never_had), Ok(()));
 }
 
@@ -238,8 +294,15 @@ fn replacement_of_a_ca_is_accepted_by_any_gateway() {
     let organisation = identity(ADMIN.0).organisation;
     let ca = Some("another".to_owned());
     let another = ChangeOrganisation { organisation: organisation.clone(), revision: 0, ca };
-    assert_eq!(change(Change::ChangeOrganisation(another)), [true, true], "its own nodes may not believe it any more");
-    assert_eq!(change(Change::RemoveOrganisation(RemoveOrganisation { organisation, revision: 0 })), [true, false]);
+    assert_eq!(
+        change(Change::ChangeOrganisation(another)),
+        [true, true],
+        "its own nodes may not believe it any more"
+    );
+    assert_eq!(
+        change(Change::RemoveOrganisation(RemoveOrganisation { organisation, revision: 0 })),
+        [true, false]
+    );
 }
 
 #[test]
@@ -255,7 +318,10 @@ fn transaction_size_is_limited() {
     assert!(of(&[text(65_000)]).is_ok());
     assert_eq!(limit(of(&[text(MAX_TRANSACTION_BYTES)])), MAX_TRANSACTION_BYTES);
     assert!(of(&[text(65_000), text(65_000)]).is_ok(), "the larger bound is that of many records");
-    assert_eq!(limit(of(&[text(MAX_BULK_TRANSACTION_BYTES / 2), text(MAX_BULK_TRANSACTION_BYTES / 2)])), 1 << 20);
+    assert_eq!(
+        limit(of(&[text(MAX_BULK_TRANSACTION_BYTES / 2), text(MAX_BULK_TRANSACTION_BYTES / 2)])),
+        1 << 20
+    );
     assert!(of(&vec![json!(1); MAX_RECORDS]).is_ok());
     malformed(of(&vec![json!(1); MAX_RECORDS + 1]), "more than 10000 records");
     malformed(of(&[]), "no record");
@@ -294,7 +360,9 @@ fn body_of_another_shape_is_refused() {
     malformed(admit_bytes(TransactionBytes::from(vec![0xff; 100]), 0), "");
     let unknown = json!({"x".repeat(60_000): 1});
     match admit(&raw(codec::encode(&unknown)), 0) {
-        Err(Refusal::Malformed(reason)) => assert!(reason.len() < 300, "a refusal does not quote a whole body"),
+        Err(Refusal::Malformed(reason)) => {
+            assert!(reason.len() < 300, "a refusal does not quote a whole body")
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -334,7 +402,8 @@ fn endorsements_are_checked() {
     assert_eq!(reason(admit(&high, 0)).1, CryptoError::HighS.to_string());
 }
 
-/// The first release took a body that names its operation by the number, and ledgers may hold such bodies.
+/// The first release took a body that names its operation by the number, and ledgers may hold such
+/// bodies.
 #[test]
 fn operations_keep_their_numbers() {
     let change = ChangeUser {
@@ -345,7 +414,10 @@ fn operations_keep_their_numbers() {
         gateways: None,
         standing: Some(MemberStatus::Suspended),
     };
-    let body = Body { operation: Operation::Change(Change::ChangeUser(change).into()), ..NETWORK.body(TRADER.0, 1) };
+    let body = Body {
+        operation: Operation::Change(Change::ChangeUser(change).into()),
+        ..NETWORK.body(TRADER.0, 1)
+    };
     let bytes = codec::encode(&body);
     let written = codec::encode(&"change");
     let at = bytes.windows(written.len()).position(|part| part == written).expect("its name");
@@ -368,7 +440,8 @@ fn transient_refusals_are_those_that_may_pass_later() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(600))]
 
-    /// A changed transaction is always refused. The envelope has only one encoding, and the body is signed.
+    /// A changed transaction is always refused. The envelope has only one encoding, and the body is
+    /// signed.
     #[test]
     fn transaction_with_any_changed_byte_is_refused(at in any::<prop::sample::Index>(), flip in 1u8.., cut in any::<bool>(), endorsed in any::<bool>()) {
         let mut honest = NETWORK.signed(TRADER, 1);
@@ -391,7 +464,10 @@ proptest! {
 
     #[test]
     fn records_survive_encoding(numbers in prop::collection::vec(any::<i64>(), 1..20), text in ".{0,40}") {
-        let records: Vec<_> = numbers.iter().map(|n| json!({"n": n, text.clone(): [n, null, 0.5]})).collect();
+        let records: Vec<_> = numbers.iter().map(|n| json!({
+            "n": n,
+            text.clone(): [n, null, 0.5],
+        })).collect();
         let given = SignedTransaction::sign(&NETWORK.body_of(TRADER.0, 1, &records), &key(TRADER.1));
         let shown = serde_json::to_value(admit(&given, 0).unwrap().body().unwrap()).unwrap();
         prop_assert_eq!(&shown["operation"]["record"]["contents"], &serde_json::Value::from(records));

@@ -1,18 +1,22 @@
-//! Numbers as the ledger keeps them: integers and floats of 64 bits. It refuses those that it would have to round.
+//! Numbers as the ledger keeps them: integers and floats of 64 bits. It refuses those that it would
+//! have to round.
 
 use crate::json::{Json, Number, Object};
 
 /// Most characters of a number that a message shows.
 const SHOWN_CHARS: usize = 48;
 
-/// The value as the ledger gives it to a contract, or its message for the first number that would be rounded.
+/// The value as the ledger gives it to a contract, or its message for the first number that would
+/// be rounded.
 pub(super) fn kept(value: Json) -> Result<Json, String> {
     check(&value).map(|()| rewritten(value))
 }
 
 fn rewritten(value: Json) -> Json {
     match value {
-        Json::Number(number) => Json::Number(Number::read(&text_of(number.as_str())).unwrap_or(number)),
+        Json::Number(number) => {
+            Json::Number(Number::read(&text_of(number.as_str())).unwrap_or(number))
+        }
         Json::List(list) => Json::List(list.into_iter().map(rewritten).collect()),
         Json::Object(object) => {
             let mut all = Object::default();
@@ -52,16 +56,19 @@ fn check_number(number: &str) -> Result<(), String> {
     if !number.contains(['.', 'e', 'E']) {
         return match number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok() {
             true => Ok(()),
-            false => {
-                Err(format!("the integer {} does not fit 64 bits and would be rounded; write it as a string", shown()))
-            }
+            false => Err(format!(
+                "the integer {} does not fit 64 bits and would be rounded; write it as a string",
+                shown()
+            )),
         };
     }
-    // The ledger writes the shortest text that stands for the same float, so this must have the same digits.
+    // The ledger writes the shortest text that stands for the same float, so this must have the
+    // same digits.
     match number.parse::<f64>() {
         Ok(float) if float.is_finite() && digits(number) == digits(&format!("{float:e}")) => Ok(()),
         _ => Err(format!(
-            "the number {} has more digits than a 64-bit float keeps and would be rounded; write it as a string",
+            "the number {} has more digits than a 64-bit float keeps and would be rounded; write \
+             it as a string",
             shown()
         )),
     }
@@ -81,10 +88,13 @@ mod tests {
     /// The expected texts are those of the ledger, in `protocol/tests/vectors.json`.
     #[test]
     fn numbers_are_those_that_the_ledger_gives() {
-        let written = "[0.0,-0,0.10,1.0,15e-1,1e2,123456789.125,1E15,1e16,1e17,1e21,0.0001,0.00001,1e-6,1e-7,5e-324,\
-                       1.7976931348623157e308,0.30000000000000004,9007199254740992.0,18446744073709551615,39.10]";
-        let kept_as = "[0.0,-0.0,0.1,1.0,1.5,100.0,123456789.125,1000000000000000.0,1e+16,1e+17,1e+21,0.0001,0.00001,1e-6,\
-                       1e-7,5e-324,1.7976931348623157e+308,0.30000000000000004,9007199254740992.0,18446744073709551615,39.1]";
+        let written =
+            "[0.0,-0,0.10,1.0,15e-1,1e2,123456789.125,1E15,1e16,1e17,1e21,0.0001,0.00001,\
+                       1e-6,1e-7,5e-324,1.7976931348623157e308,0.30000000000000004,\
+                       9007199254740992.0,18446744073709551615,39.10]";
+        let kept_as = "[0.0,-0.0,0.1,1.0,1.5,100.0,123456789.125,1000000000000000.0,1e+16,1e+17,\
+                       1e+21,0.0001,0.00001,1e-6,1e-7,5e-324,1.7976931348623157e+308,\
+                       0.30000000000000004,9007199254740992.0,18446744073709551615,39.1]";
         assert_eq!(kept(Json::read(written).unwrap()).unwrap().write(), kept_as);
     }
 

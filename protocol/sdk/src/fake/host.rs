@@ -1,4 +1,5 @@
-//! The functions of the host interface for a call on the fake ledger. Each thread has at most one call at a time.
+//! The functions of the host interface for a call on the fake ledger. Each thread has at most one
+//! call at a time.
 
 use std::{
     cell::RefCell,
@@ -8,8 +9,9 @@ use std::{
 };
 
 use super::limits::{
-    MAX_EVENTS, MAX_EVENT_BYTES, MAX_KEY_BYTES, MAX_NAME_CHARS, MAX_OUTPUT_BYTES, MAX_RANGE, MAX_REASON_BYTES,
-    MAX_RECORD_KEY_BYTES, MAX_RECORD_LOOKS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
+    MAX_EVENTS, MAX_EVENT_BYTES, MAX_KEY_BYTES, MAX_NAME_CHARS, MAX_OUTPUT_BYTES, MAX_RANGE,
+    MAX_REASON_BYTES, MAX_RECORD_KEY_BYTES, MAX_RECORD_LOOKS, MAX_VALUE_BYTES, MAX_WRITES,
+    MAX_WRITTEN_BYTES,
 };
 use crate::{
     json::ToJson,
@@ -52,7 +54,8 @@ pub(super) struct Call {
     pub record_looks: usize,
 }
 
-/// The payload of an unwinding that ends a call with a reason. It is no panic, so no panic message is printed.
+/// The payload of an unwinding that ends a call with a reason. It is no panic, so no panic message
+/// is printed.
 pub(super) struct Stop(pub String);
 
 thread_local! {
@@ -71,7 +74,9 @@ pub(super) fn end() -> Call {
 fn with<T>(act: impl FnOnce(&mut Call) -> Result<T, String>) -> T {
     let outcome = CALL.with(|call| {
         let mut call = call.borrow_mut();
-        act(call.as_mut().expect("the functions of the ledger are there only while Ledger::invoke or query calls"))
+        act(call.as_mut().expect(
+            "the functions of the ledger are there only while Ledger::invoke or query calls",
+        ))
     });
     outcome.unwrap_or_else(|reason| resume_unwind(Box::new(Stop(reason))))
 }
@@ -115,13 +120,17 @@ fn check_key(key: &[u8]) -> Result<(), String> {
     at_most(key, MAX_KEY_BYTES, "a key")?;
     match !key.is_empty() && key.iter().all(u8::is_ascii_graphic) {
         true => Ok(()),
-        false => Err(format!("a key that it gave is not 1 to {MAX_KEY_BYTES} visible ASCII characters")),
+        false => {
+            Err(format!("a key that it gave is not 1 to {MAX_KEY_BYTES} visible ASCII characters"))
+        }
     }
 }
 
 fn is_name(text: &str) -> bool {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-    text.len() <= MAX_NAME_CHARS && text.bytes().all(plain) && text.starts_with(|first: char| first.is_alphanumeric())
+    text.len() <= MAX_NAME_CHARS
+        && text.bytes().all(plain)
+        && text.starts_with(|first: char| first.is_alphanumeric())
 }
 
 /// Checks a key and its value before they are written.
@@ -243,9 +252,12 @@ pub fn keyed_record(record_type: &[u8], key: &[u8], owner: &[u8], room: &mut [u8
         let id = RecordId {
             record_type: text(record_type, MAX_NAME_CHARS, "a record's type")?,
             key: text(key, MAX_RECORD_KEY_BYTES, "a record's key")?,
-            owner: Some(text(owner, MAX_NAME_CHARS, "a record's owner")?).filter(|owner| !owner.is_empty()),
+            owner: Some(text(owner, MAX_NAME_CHARS, "a record's owner")?)
+                .filter(|owner| !owner.is_empty()),
         };
-        call.keyed_records.get(&id).map_or(Ok(NONE), |record| give(record.to_json().write().as_bytes(), room))
+        call.keyed_records
+            .get(&id)
+            .map_or(Ok(NONE), |record| give(record.to_json().write().as_bytes(), room))
     })
 }
 
@@ -259,7 +271,8 @@ pub fn balance(book: &[u8], account: &[u8], asset: &[u8], room: &mut [u8]) -> i3
             None => account.is_empty() || is_name(&account),
         };
         book.filter(|_| is_account).map_or(Ok(NONE), |book| {
-            let [balance, reserved] = book.get(&(account, asset)).cloned().unwrap_or_else(|| ["0".into(), "0".into()]);
+            let [balance, reserved] =
+                book.get(&(account, asset)).cloned().unwrap_or_else(|| ["0".into(), "0".into()]);
             give(format!(r#"{{"balance":"{balance}","reserved":"{reserved}"}}"#).as_bytes(), room)
         })
     })
@@ -290,7 +303,9 @@ pub fn emit(name: &[u8], data: &[u8]) {
         let name = text(name, MAX_NAME_CHARS, "an event's name")?;
         if !is_name(&name) {
             return Err(
-                "an event's name that is none: letters, digits, '.', '_' or '-', a letter or digit first".into()
+                "an event's name that is none: letters, digits, '.', '_' or '-', a letter or digit \
+                 first"
+                    .into(),
             );
         }
         let data = text(data, MAX_EVENT_BYTES, "an event's data")?;

@@ -62,9 +62,11 @@ impl ToJson for Signers {
                 ("roles", roles.to_json()),
             ]
         };
-        let endorsers = self.0.iter().skip(1).map(|endorser| Json::object(member(endorser))).collect();
+        let endorsers =
+            self.0.iter().skip(1).map(|endorser| Json::object(member(endorser))).collect();
         let author = self.0.first().map(member).unwrap_or_default();
-        Json::object(author.into_iter().chain([("endorsers", Json::List(endorsers))])).write_json(text);
+        Json::object(author.into_iter().chain([("endorsers", Json::List(endorsers))]))
+            .write_json(text);
     }
 }
 
@@ -77,7 +79,8 @@ pub struct Returned {
     pub events: Vec<Event>,
 }
 
-/// A ledger with one contract. Each call of [`Self::invoke`] is a transaction in a block of its own.
+/// A ledger with one contract. Each call of [`Self::invoke`] is a transaction in a block of its
+/// own.
 #[derive(Debug, Clone)]
 pub struct Ledger {
     functions: &'static [Function],
@@ -90,8 +93,8 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// A ledger with an empty state. `functions` is the contract's `FUNCTIONS`, which [`export!`](crate::export!)
-    /// defines.
+    /// A ledger with an empty state. `functions` is the contract's `FUNCTIONS`, which
+    /// [`export!`](crate::export!) defines.
     pub fn new(functions: &'static [Function]) -> Self {
         Self {
             functions,
@@ -104,9 +107,14 @@ impl Ledger {
         }
     }
 
-    /// Calls a function in the next block. Returns its result, or the reason of the failure. A failed call writes
-    /// nothing.
-    pub fn invoke(&mut self, signers: &Signers, function: &str, arguments: &str) -> Result<Returned, String> {
+    /// Calls a function in the next block. Returns its result, or the reason of the failure. A
+    /// failed call writes nothing.
+    pub fn invoke(
+        &mut self,
+        signers: &Signers,
+        function: &str,
+        arguments: &str,
+    ) -> Result<Returned, String> {
         self.next_block();
         let mut call = self.call(signers, arguments)?;
         call.transaction = id_of(self.height);
@@ -116,23 +124,41 @@ impl Ledger {
     }
 
     /// Calls a function that may only read.
-    pub fn query(&self, signers: &Signers, function: &str, arguments: &str) -> Result<Returned, String> {
+    pub fn query(
+        &self,
+        signers: &Signers,
+        function: &str,
+        arguments: &str,
+    ) -> Result<Returned, String> {
         let mut call = self.call(signers, arguments)?;
         call.may_write = false;
         let ended = self.run(function, call)?;
         Ok(Returned { result: ended.output.unwrap_or_default(), events: vec![] })
     }
 
-    /// Commits records in the next block. `contents` are JSON texts. Panics if the ledger would refuse a number.
-    pub fn record(&mut self, author: &str, record_type: Option<&str>, contents: &[&str]) -> TransactionId {
+    /// Commits records in the next block. `contents` are JSON texts. Panics if the ledger would
+    /// refuse a number.
+    pub fn record(
+        &mut self,
+        author: &str,
+        record_type: Option<&str>,
+        contents: &[&str],
+    ) -> TransactionId {
         let id = id_of(self.height + 1);
         let contents = contents.iter().map(|text| parsed(text)).collect();
         self.record_as(id, author, record_type, contents);
         id
     }
 
-    /// Commits records in the next block, in a transaction with this id. Panics if the ledger would refuse a number.
-    pub fn record_as(&mut self, id: TransactionId, author: &str, record_type: Option<&str>, contents: Vec<Json>) {
+    /// Commits records in the next block, in a transaction with this id. Panics if the ledger would
+    /// refuse a number.
+    pub fn record_as(
+        &mut self,
+        id: TransactionId,
+        author: &str,
+        record_type: Option<&str>,
+        contents: Vec<Json>,
+    ) {
         let contents = contents.into_iter().map(exact::kept).collect::<Result<Vec<_>, _>>();
         let contents = contents.unwrap_or_else(|reason| panic!("{reason}"));
         self.next_block();
@@ -147,37 +173,68 @@ impl Ledger {
         self.records.insert(id, record.write());
     }
 
-    /// Creates or amends a record with a key in the next block. There are no record types here, so `id` and `links` are
-    /// not taken from the content, which is JSON text. Panics if the ledger would refuse a number, or if the record is
-    /// cancelled.
+    /// Creates or amends a record with a key in the next block. There are no record types here, so
+    /// `id` and `links` are not taken from the content, which is JSON text. Panics if the ledger
+    /// would refuse a number, or if the record is cancelled.
     pub fn revise(&mut self, author: &str, id: &RecordId, content: &str, links: &[RecordId]) {
         let content = exact::kept(parsed(content)).unwrap_or_else(|reason| panic!("{reason}"));
         let links: BTreeSet<RecordId> = links.iter().cloned().collect();
         self.next_revision(author, id, content, links.into_iter().collect(), false);
     }
 
-    /// Cancels a record with a key in the next block. Panics if there is none, or if it is cancelled.
+    /// Cancels a record with a key in the next block. Panics if there is none, or if it is
+    /// cancelled.
     pub fn cancel(&mut self, author: &str, id: &RecordId) {
-        let current = self.keyed_records.get(id).unwrap_or_else(|| panic!("there is no record {id:?}")).clone();
+        let current = self
+            .keyed_records
+            .get(id)
+            .unwrap_or_else(|| panic!("there is no record {id:?}"))
+            .clone();
         self.next_revision(author, id, current.content, current.links, true);
     }
 
-    fn next_revision(&mut self, author: &str, id: &RecordId, content: Json, links: Vec<RecordId>, cancelled: bool) {
+    fn next_revision(
+        &mut self,
+        author: &str,
+        id: &RecordId,
+        content: Json,
+        links: Vec<RecordId>,
+        cancelled: bool,
+    ) {
         self.next_block();
-        let first_owner = id.owner.as_deref().or_else(|| author.rsplit('@').next()).unwrap_or_default();
+        let first_owner =
+            id.owner.as_deref().or_else(|| author.rsplit('@').next()).unwrap_or_default();
         let (revision, owner) = match self.keyed_records.get(id) {
             Some(current) if current.cancelled => panic!("the record {id:?} is cancelled"),
             Some(current) => (current.revision + 1, current.owner.clone()),
             None => (1, first_owner.to_owned()),
         };
-        let (author, transaction, height, created) = (author.to_owned(), id_of(self.height), self.height, self.time);
-        let record = KeyedRecord { revision, owner, cancelled, content, links, author, transaction, height, created };
+        let (author, transaction, height, created) =
+            (author.to_owned(), id_of(self.height), self.height, self.time);
+        let record = KeyedRecord {
+            revision,
+            owner,
+            cancelled,
+            content,
+            links,
+            author,
+            transaction,
+            height,
+            created,
+        };
         self.keyed_records.insert(id.clone(), record);
     }
 
-    /// Sets a balance and its reserved part, such as `"39.81"`, and creates the book. The amount outstanding does not follow:
-    /// set it with an empty `account`.
-    pub fn set_balance(&mut self, book: &str, account: &str, asset: &str, balance: &str, reserved: &str) {
+    /// Sets a balance and its reserved part, such as `"39.81"`, and creates the book. The amount
+    /// outstanding does not follow: set it with an empty `account`.
+    pub fn set_balance(
+        &mut self,
+        book: &str,
+        account: &str,
+        asset: &str,
+        balance: &str,
+        reserved: &str,
+    ) {
         let book = self.books.entry(book.into()).or_default();
         book.insert((account.into(), asset.into()), [balance.into(), reserved.into()]);
     }
@@ -193,8 +250,8 @@ impl Ledger {
         self.state.iter().map(|(key, value)| (text(key), text(value))).collect()
     }
 
-    /// Writes a value into the state, such as one that an earlier version of the contract left. Panics if the key or the
-    /// value breaks a limit.
+    /// Writes a value into the state, such as one that an earlier version of the contract left.
+    /// Panics if the key or the value breaks a limit.
     pub fn put(&mut self, key: &str, value: &str) {
         let (key, value) = (key.as_bytes(), value.as_bytes());
         host::check_entry(key, value).unwrap_or_else(|reason| panic!("{reason}"));
@@ -206,14 +263,14 @@ impl Ledger {
         self.height
     }
 
-    /// The time of the last block, in milliseconds since 1970-01-01 UTC. Each block is one second after the previous
-    /// one.
+    /// The time of the last block, in milliseconds since 1970-01-01 UTC. Each block is one second
+    /// after the previous one.
     pub fn time(&self) -> u64 {
         self.time
     }
 
-    /// Sets the time of the last block, for example to test a deadline. Queries see this time, and the next invocation
-    /// one second more.
+    /// Sets the time of the last block, for example to test a deadline. Queries see this time, and
+    /// the next invocation one second more.
     pub fn set_time(&mut self, time: u64) {
         self.time = time;
     }

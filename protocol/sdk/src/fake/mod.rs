@@ -1,8 +1,9 @@
-//! A fake ledger for testing contracts on your own machine. It calls the contract's functions directly, and has the
-//! limits and the error messages of the real one.
+//! A fake ledger for testing contracts on your own machine. It calls the contract's functions
+//! directly, and has the limits and the error messages of the real one.
 //!
-//! It does not count fuel, and does not limit memory and the depth of calls, because these depend on the compiled
-//! module. It does not check policies either: the real ledger does so before it runs a contract.
+//! It does not count fuel, and does not limit memory and the depth of calls, because these depend
+//! on the compiled module. It does not check policies either: the real ledger does so before it
+//! runs a contract.
 
 mod exact;
 pub(crate) mod host;

@@ -1,4 +1,5 @@
-//! Scenarios: calls with their expected results, as JSON. The same file can be played here and with the real engine.
+//! Scenarios: calls with their expected results, as JSON. The same file can be played here and with
+//! the real engine.
 
 use std::collections::BTreeMap;
 
@@ -61,7 +62,8 @@ object! {
 impl Ledger {
     /// Plays a scenario, given as JSON text. Panics if a result differs from the expected one.
     pub fn play(&mut self, scenario: &str) {
-        let scenario = json::read::<Scenario>(scenario).unwrap_or_else(|failure| panic!("{failure}"));
+        let scenario =
+            json::read::<Scenario>(scenario).unwrap_or_else(|failure| panic!("{failure}"));
         for step in &scenario.steps {
             self.step(step);
         }
@@ -71,10 +73,13 @@ impl Ledger {
     fn step(&mut self, step: &Step) {
         let about = &step.about;
         let author = step.by.first().unwrap_or_else(|| panic!("{about}: by whom?"));
-        let signers = step.by.iter().skip(1).fold(Signers::of(author), |signers, by| signers.endorsed_by(by));
+        let signers =
+            step.by.iter().skip(1).fold(Signers::of(author), |signers, by| signers.endorsed_by(by));
         let arguments = step.arguments.write();
         let outcome = match (&step.record, &step.invoke, &step.query) {
-            (Some(record), None, None) => return self.record_as(record.id, author, None, record.contents.clone()),
+            (Some(record), None, None) => {
+                return self.record_as(record.id, author, None, record.contents.clone());
+            }
             (None, Some(function), None) => self.invoke(&signers, function, &arguments),
             (None, None, Some(function)) => self.query(&signers, function, &arguments),
             _ => panic!("{about}: one of record, invoke, query"),
@@ -93,7 +98,10 @@ fn check(step: &Step, returned: &Returned) {
     let result = step.result.as_ref().map_or(String::new(), Json::write);
     assert_eq!(returned.result, result, "{about}");
     let read = |text: &str| Json::read(text).unwrap_or_else(|failure| panic!("{about}: {failure}"));
-    let told = returned.events.iter().map(|event| Told { name: event.name.clone(), data: read(&event.data) });
+    let told = returned
+        .events
+        .iter()
+        .map(|event| Told { name: event.name.clone(), data: read(&event.data) });
     let told: Vec<Told> = told.collect();
     assert_eq!(told.as_slice(), step.events.as_deref().unwrap_or_default(), "{about}");
 }

@@ -35,9 +35,9 @@ macro_rules! fields {
 
 /// Defines structs that are read from and written as JSON objects.
 ///
-/// A missing field is an error, unless it is an `Option`. An unknown field is an error, too. If there are several
-/// errors, the first wrong value is reported, then the first missing field, then the first unknown one. Write a name
-/// that is a keyword of Rust as `r#type`.
+/// A missing field is an error, unless it is an `Option`. An unknown field is an error, too. If
+/// there are several errors, the first wrong value is reported, then the first missing field, then
+/// the first unknown one. Write a name that is a keyword of Rust as `r#type`.
 #[macro_export]
 macro_rules! object {
     ($(
@@ -220,7 +220,8 @@ impl<A: FromJson, B: FromJson> FromJson for (A, B) {
     fn read_json(reader: &mut Reader<'_>) -> Result<Self> {
         reader.list()?;
         let first = if reader.element()? { Some(A::read_json(reader)?) } else { None };
-        let second = if first.is_some() && reader.element()? { Some(B::read_json(reader)?) } else { None };
+        let second =
+            if first.is_some() && reader.element()? { Some(B::read_json(reader)?) } else { None };
         match (first, second) {
             (Some(first), Some(second)) if !reader.element()? => Ok((first, second)),
             _ => Err("a list of two was expected".into()),
@@ -309,11 +310,15 @@ mod tests {
             r#type: None,
             parts: vec![Part { of: -1 }, Part { of: 2 }],
         };
-        let text = r#"{"ISIN":"US5949181045","parts":[{"of":-1},{"of":2}],"type":null,"volume":9200}"#;
+        let text =
+            r#"{"ISIN":"US5949181045","parts":[{"of":-1},{"of":2}],"type":null,"volume":9200}"#;
         assert_eq!(order.to_json().write(), text);
         assert_eq!(text_of(&order), text);
         assert_eq!(read(text).unwrap(), order);
-        assert_eq!(read(&text.replace(r#""type":null,"#, "").replace("9200", "9200.0")).unwrap(), order);
+        assert_eq!(
+            read(&text.replace(r#""type":null,"#, "").replace("9200", "9200.0")).unwrap(),
+            order
+        );
     }
 
     #[test]
@@ -338,7 +343,11 @@ mod tests {
             ("\"ISIN\"", "\"note\":1,\"ISIN\"", "there is no field note"),
             ("9200", "-1", "volume: a whole number of 0 to 18446744073709551615 was expected"),
             ("9200", "1.5", "volume: a whole number of 0 to 18446744073709551615 was expected"),
-            ("9200", "18446744073709551616", "volume: a whole number of 0 to 18446744073709551615 was expected"),
+            (
+                "9200",
+                "18446744073709551616",
+                "volume: a whole number of 0 to 18446744073709551615 was expected",
+            ),
             ("9200", "\"9200\"", "volume: a number was expected, not a text"),
             ("\"of\":1", "\"of\":[]", "parts: [0]: of: a number was expected, not a list"),
             (good, "[]", "an object was expected, not a list"),

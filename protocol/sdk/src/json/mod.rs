@@ -1,4 +1,5 @@
-//! Reading and writing JSON (RFC 8259). Numbers are kept as they are written, so nothing is rounded.
+//! Reading and writing JSON (RFC 8259). Numbers are kept as they are written, so nothing is
+//! rounded.
 
 mod convert;
 mod number;
@@ -39,7 +40,8 @@ pub enum Json {
 }
 
 impl Json {
-    /// Parses any JSON value. A repeated name in an object is an error, because it would be ambiguous.
+    /// Parses any JSON value. A repeated name in an object is an error, because it would be
+    /// ambiguous.
     pub fn read(text: &str) -> Result<Self> {
         read(text)
     }
@@ -63,7 +65,9 @@ impl Object {
     /// Sets the value of a name, and returns the former value, if there was one.
     pub fn insert(&mut self, name: String, value: Json) -> Option<Json> {
         let place = match self.0.last() {
-            Some((last, _)) if *last >= name => self.0.binary_search_by(|(found, _)| found.as_str().cmp(&name)),
+            Some((last, _)) if *last >= name => {
+                self.0.binary_search_by(|(found, _)| found.as_str().cmp(&name))
+            }
             // The ledger writes names in order, so most are simply appended.
             _ => Err(self.0.len()),
         };

@@ -6,8 +6,8 @@ use alloc::{string::String, vec::Vec};
 const MAX_EXPONENT: i32 = 10_000;
 /// Any number with so many digits fits 64 bits.
 const DIGITS_OF_64_BITS: usize = 18;
-/// The longest text of a 128-bit number, with sign and point. Allocating it at once avoids that the text grows step by
-/// step.
+/// The longest text of a 128-bit number, with sign and point. Allocating it at once avoids that the
+/// text grows step by step.
 const ROOM_BYTES: usize = 41;
 
 /// A number as JSON writes it.
@@ -30,7 +30,8 @@ impl Number {
         &self.0
     }
 
-    /// The number in units of 10^-`decimals`. `None` if that is not a whole number of at most 128 bits.
+    /// The number in units of 10^-`decimals`. `None` if that is not a whole number of at most 128
+    /// bits.
     pub fn scaled(&self, decimals: u32) -> Option<i128> {
         scaled(&self.0, decimals)
     }
@@ -66,18 +67,20 @@ pub(super) fn size(bytes: &[u8]) -> usize {
     size
 }
 
-/// The value of a JSON number in units of 10^-`decimals`. `None` if the text is no number, or if the value is not whole
-/// or too large.
+/// The value of a JSON number in units of 10^-`decimals`. `None` if the text is no number, or if
+/// the value is not whole or too large.
 pub(crate) fn scaled(text: &str, decimals: u32) -> Option<i128> {
     short(text.as_bytes(), decimals as usize).map(i128::from).or_else(|| long(text, decimals))
 }
 
-/// A fast path for almost all numbers: few digits, no exponent, and at most the requested decimals. `None` means that
-/// [`long`] must decide.
+/// A fast path for almost all numbers: few digits, no exponent, and at most the requested decimals.
+/// `None` means that [`long`] must decide.
 fn short(bytes: &[u8], decimals: usize) -> Option<i64> {
     let negative = bytes.first() == Some(&b'-');
     let bytes = &bytes[usize::from(negative)..];
-    if bytes.len() + decimals > DIGITS_OF_64_BITS || matches!(bytes, [] | [b'.', ..] | [b'0', b'0'..=b'9', ..]) {
+    if bytes.len() + decimals > DIGITS_OF_64_BITS
+        || matches!(bytes, [] | [b'.', ..] | [b'0', b'0'..=b'9', ..])
+    {
         return None;
     }
     let (mut units, mut point) = (0, None);
@@ -95,8 +98,8 @@ fn short(bytes: &[u8], decimals: usize) -> Option<i64> {
     Some(if negative { -units } else { units })
 }
 
-/// Multiplies a number whose result is known to fit. An overflow check would need 128-bit arithmetic in WebAssembly,
-/// which is slow.
+/// Multiplies a number whose result is known to fit. An overflow check would need 128-bit
+/// arithmetic in WebAssembly, which is slow.
 fn ten_times(units: i64) -> i64 {
     units.wrapping_mul(10)
 }
@@ -149,8 +152,8 @@ pub(crate) fn text_of_units(units: i128, decimals: u32) -> String {
         text.push(b'0' + digit);
         text.len() > decimals
     };
-    // Division is slower with more bits, so each part uses as few as possible. With 32 bits, it becomes a
-    // multiplication.
+    // Division is slower with more bits, so each part uses as few as possible. With 32 bits, it
+    // becomes a multiplication.
     let mut left = units.unsigned_abs();
     while left > u128::from(u64::MAX) {
         push((left % 10) as u8);
@@ -181,10 +184,13 @@ mod tests {
 
     #[test]
     fn number_syntax_is_that_of_json() {
-        for good in ["0", "-0", "12", "-1.50", "1e5", "1E+5", "0.25e-3", "123456789012345678901234567890"] {
+        for good in
+            ["0", "-0", "12", "-1.50", "1e5", "1E+5", "0.25e-3", "123456789012345678901234567890"]
+        {
             assert_eq!(Number::read(good).unwrap().as_str(), good);
         }
-        for bad in ["", "-", "01", "+1", ".5", "1.", "1e", "1e+", "1.e3", "0x1", "NaN", "1 ", "--1"] {
+        for bad in ["", "-", "01", "+1", ".5", "1.", "1e", "1e+", "1.e3", "0x1", "NaN", "1 ", "--1"]
+        {
             assert_eq!(Number::read(bad), None, "{}", bad);
         }
     }

@@ -17,8 +17,8 @@ use crate::{
 pub trait FromJson: Sized {
     /// Reads the value, or returns what is wrong with it.
     ///
-    /// The reader cannot go back. If a value may have one of several types, read it as [`Json`], look at it, and
-    /// convert it with [`to`](Json::to).
+    /// The reader cannot go back. If a value may have one of several types, read it as [`Json`],
+    /// look at it, and convert it with [`to`](Json::to).
     fn read_json(reader: &mut Reader<'_>) -> Result<Self>;
 
     /// The value of a missing field. `None` if the field is required.
@@ -27,12 +27,12 @@ pub trait FromJson: Sized {
     }
 }
 
-/// Deepest nesting of lists and objects: 32 in values on the ledger, and the levels that a record has around its
-/// contents.
+/// Deepest nesting of lists and objects: 32 in values on the ledger, and the levels that a record
+/// has around its contents.
 ///
-/// Reading a [`Json`] is recursive, and must reach this depth before the contract's limit for the depth of calls ends
-/// it. That limit charges the whole frame of a function, so code that does not recurse is in functions of its own,
-/// which are not inlined.
+/// Reading a [`Json`] is recursive, and must reach this depth before the contract's limit for the
+/// depth of calls ends it. That limit charges the whole frame of a function, so code that does not
+/// recurse is in functions of its own, which are not inlined.
 const MAX_DEPTH: usize = 41;
 
 /// Reads a text that contains one value.
@@ -53,7 +53,8 @@ pub struct Reader<'a> {
     at: usize,
     /// The number of lists and objects around the position.
     depth: usize,
-    /// Whether nothing of the innermost list or object was read yet. A comma comes before all values but the first.
+    /// Whether nothing of the innermost list or object was read yet. A comma comes before all
+    /// values but the first.
     is_first: bool,
 }
 
@@ -211,7 +212,9 @@ impl<'a> Reader<'a> {
         let digits = self.text.as_bytes().get(self.at + 1..self.at + 5);
         let digits = digits.filter(|digits| digits.iter().all(u8::is_ascii_hexdigit));
         let digits = digits.ok_or_else(|| self.wrong("four hexadecimal digits"))?;
-        let value = digits.iter().fold(0, |value, digit| value << 4 | char::from(*digit).to_digit(16).unwrap_or(0));
+        let value = digits
+            .iter()
+            .fold(0, |value, digit| value << 4 | char::from(*digit).to_digit(16).unwrap_or(0));
         self.at += 5;
         Ok(value)
     }
@@ -279,7 +282,8 @@ impl<'a> Reader<'a> {
         Json::read_json(self).map(drop)
     }
 
-    /// Reads the value of a field into `place`. A repeated name is an error, because it would be ambiguous.
+    /// Reads the value of a field into `place`. A repeated name is an error, because it would be
+    /// ambiguous.
     pub fn field<T: FromJson>(&mut self, name: &str, place: &mut Option<T>) -> Result<()> {
         if place.is_some() {
             return Err(self.wrong("another name"));
@@ -295,7 +299,8 @@ pub(super) fn within(part: &str, failure: &Failure) -> Failure {
     format!("{}: {}", part, failure).into()
 }
 
-/// The value of a field after the whole object was read. Fails if the field is missing and has no default.
+/// The value of a field after the whole object was read. Fails if the field is missing and has no
+/// default.
 pub fn taken<T: FromJson>(name: &str, place: Option<T>) -> Result<T> {
     place.or_else(T::missing).ok_or_else(|| format!("{} is missing", name).into())
 }
@@ -362,7 +367,8 @@ mod tests {
 
     #[test]
     fn json_value_is_written_as_it_was_read() {
-        let text = r#"{"a":[1,-2.50,1e3,"x\"\\\n\u0001ü🦀"],"b":{},"c":[],"d":null,"e":true,"f":false}"#;
+        let text =
+            r#"{"a":[1,-2.50,1e3,"x\"\\\n\u0001ü🦀"],"b":{},"c":[],"d":null,"e":true,"f":false}"#;
         assert_eq!(Json::read(text).unwrap().write(), text);
         let spaced = "\t{ \"b\" : [ 1 , 2 ] ,\r\n \"a\" : { } }\n";
         assert_eq!(Json::read(spaced).unwrap().write(), r#"{"a":{},"b":[1,2]}"#);
@@ -371,7 +377,10 @@ mod tests {
     #[test]
     fn json_escapes_are_decoded() {
         let read = |text: &str| Json::read(text).unwrap();
-        assert_eq!(read(r#""\u00fc\ud83e\udd80\/\b\f\n\r\t""#), Json::Text("ü🦀/\u{8}\u{c}\n\r\t".to_string()));
+        assert_eq!(
+            read(r#""\u00fc\ud83e\udd80\/\b\f\n\r\t""#),
+            Json::Text("ü🦀/\u{8}\u{c}\n\r\t".to_string())
+        );
         assert_eq!(read(r#"[" "]"#), Json::List(vec![Json::Text(" ".to_string())]));
     }
 

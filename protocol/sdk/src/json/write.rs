@@ -5,7 +5,8 @@ use alloc::string::String;
 use super::Json;
 use crate::scan::{escape, Eight, Marks};
 
-/// The first size of a text. It is enough for most, because growing a text costs more fuel than the memory does.
+/// The first size of a text. It is enough for most, because growing a text costs more fuel than the
+/// memory does.
 const ROOM_BYTES: usize = 256;
 
 const HEX: &[u8; 16] = b"0123456789abcdef";
@@ -15,8 +16,8 @@ pub trait ToJson {
     /// Appends the value as JSON text, without white space and with ordered names.
     fn write_json(&self, text: &mut String);
 
-    /// Converts the value to [`Json`]. Panics if [`write_json`](Self::write_json) writes invalid JSON, or nests deeper
-    /// than the reader allows.
+    /// Converts the value to [`Json`]. Panics if [`write_json`](Self::write_json) writes invalid
+    /// JSON, or nests deeper than the reader allows.
     fn to_json(&self) -> Json {
         Json::read(&text_of(self)).expect("what is written as JSON is JSON")
     }
@@ -47,7 +48,8 @@ impl ToJson for Json {
     }
 }
 
-// These functions are inlined, so that each level of nesting takes only one frame: the depth of calls is limited.
+// These functions are inlined, so that each level of nesting takes only one frame: the depth of
+// calls is limited.
 #[inline(always)]
 pub(super) fn write_list<T: ToJson>(list: &[T], text: &mut String) {
     let mut before = '[';
@@ -61,7 +63,10 @@ pub(super) fn write_list<T: ToJson>(list: &[T], text: &mut String) {
 
 /// Writes an object. The fields must come in the order of their names.
 #[inline(always)]
-pub(super) fn write_fields<'a, T: ToJson + 'a>(fields: impl Iterator<Item = (&'a str, &'a T)>, text: &mut String) {
+pub(super) fn write_fields<'a, T: ToJson + 'a>(
+    fields: impl Iterator<Item = (&'a str, &'a T)>,
+    text: &mut String,
+) {
     let mut before = '{';
     for (name, value) in fields {
         write_name(before, name, text);

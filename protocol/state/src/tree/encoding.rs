@@ -1,5 +1,5 @@
-//! How pages and leaves are stored. Their keys begin with the version that wrote them. So new entries come after all
-//! old ones, and the store never has to sort them in.
+//! How pages and leaves are stored. Their keys begin with the version that wrote them. So new
+//! entries come after all old ones, and the store never has to sort them in.
 
 use super::{
     super::{
@@ -28,11 +28,12 @@ pub fn with_branch(key: &Hash, depth: usize, at: usize) -> Hash {
     Hash::from_bytes(bytes)
 }
 
-/// The version (8 bytes, big-endian), the depth (1 byte; in the tree of records, 128 more), and the bits that the hashes
-/// of all keys below have in common.
+/// The version (8 bytes, big-endian), the depth (1 byte; in the tree of records, 128 more), and the
+/// bits that the hashes of all keys below have in common.
 pub fn page_key(tree: Tree, version: u64, depth: usize, key: &Hash) -> Vec<u8> {
     let level = depth as u8 | if tree == Tree::Records { 0x80 } else { 0 };
-    let mut bytes = [&version.to_be_bytes()[..], &[level], &key.as_bytes()[..depth.div_ceil(2)]].concat();
+    let mut bytes =
+        [&version.to_be_bytes()[..], &[level], &key.as_bytes()[..depth.div_ceil(2)]].concat();
     if let (false, Some(last)) = (depth.is_multiple_of(2), bytes.last_mut()) {
         *last &= 0xf0;
     }
@@ -49,11 +50,18 @@ pub fn read_page(
 ) -> Result<Page, StateError> {
     let row = page_key(tree, version, depth, key);
     let stored = reader.get(Table::Pages, &row)?;
-    let stored = stored.ok_or_else(|| StateError(format!("version {version} has no page {}", row.escape_ascii())))?;
+    let stored = stored.ok_or_else(|| {
+        StateError(format!("version {version} has no page {}", row.escape_ascii()))
+    })?;
     Page::decode(tree, verify_checksum(&row, &stored)?).ok_or_else(|| damaged(&row))
 }
 
-pub fn page_entry(version: u64, depth: usize, key: &Hash, page: &mut Page) -> (Table, Vec<u8>, Vec<u8>) {
+pub fn page_entry(
+    version: u64,
+    depth: usize,
+    key: &Hash,
+    page: &mut Page,
+) -> (Table, Vec<u8>, Vec<u8>) {
     let row = page_key(page.tree, version, depth, key);
     let page = with_checksum(&row, page.encode());
     (Table::Pages, row, page)
@@ -65,7 +73,12 @@ fn leaf_key(version: u64, key: &Hash) -> Vec<u8> {
 }
 
 /// The length of the key (4 bytes, big-endian), the key, the value.
-pub fn leaf_entry(version: u64, hash: &Hash, key: &[u8], value: &[u8]) -> (Table, Vec<u8>, Vec<u8>) {
+pub fn leaf_entry(
+    version: u64,
+    hash: &Hash,
+    key: &[u8],
+    value: &[u8],
+) -> (Table, Vec<u8>, Vec<u8>) {
     let row = leaf_key(version, hash);
     let leaf = with_checksum(&row, [&(key.len() as u32).to_be_bytes()[..], key, value].concat());
     (Table::Leaves, row, leaf)
@@ -75,15 +88,25 @@ pub fn leaf_entry(version: u64, hash: &Hash, key: &[u8], value: &[u8]) -> (Table
 type Leaf = (Vec<u8>, Vec<u8>);
 
 /// Reads a leaf.
-pub fn read_leaf(reader: &(impl StateReader + ?Sized), version: u64, hash: &Hash) -> Result<Leaf, StateError> {
-    find_leaf(reader, version, hash)?.ok_or_else(|| StateError(format!("version {version} has no leaf {hash}")))
+pub fn read_leaf(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+    hash: &Hash,
+) -> Result<Leaf, StateError> {
+    find_leaf(reader, version, hash)?
+        .ok_or_else(|| StateError(format!("version {version} has no leaf {hash}")))
 }
 
 /// Like [`read_leaf`]. `None` if this version wrote no such leaf.
-pub fn find_leaf(reader: &(impl StateReader + ?Sized), version: u64, hash: &Hash) -> Result<Option<Leaf>, StateError> {
+pub fn find_leaf(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+    hash: &Hash,
+) -> Result<Option<Leaf>, StateError> {
     let row = leaf_key(version, hash);
     let Some(stored) = reader.get(Table::Leaves, &row)? else { return Ok(None) };
     let parts = verify_checksum(&row, &stored)?.split_first_chunk::<LENGTH_BYTES>();
-    let parts = parts.and_then(|(length, rest)| rest.split_at_checked(u32::from_be_bytes(*length) as usize));
+    let parts = parts
+        .and_then(|(length, rest)| rest.split_at_checked(u32::from_be_bytes(*length) as usize));
     parts.map(|(key, value)| Some((key.to_vec(), value.to_vec()))).ok_or_else(|| damaged(&row))
 }

@@ -10,23 +10,24 @@
 //!  /\  /\   /\  /\             /\  /\   /\  /\      children 0 to f: leaves, and pages
 //! ```
 //!
-//! [`NOTHING`] stands for an empty subtree, and a leaf for a subtree that contains nothing else. The hashes of the
-//! quarters are stored, so a changed child takes 6 hashes and not 15.
+//! [`NOTHING`] stands for an empty subtree, and a leaf for a subtree that contains nothing else.
+//! The hashes of the quarters are stored, so a changed child takes 6 hashes and not 15.
 
 use minidlt_core::{sha256::sha256, types::Hash};
 
 pub const CHILDREN: usize = 16;
 const QUARTER: usize = CHILDREN / 4;
 
-/// The prefixes that are hashed before the content of leaves and inner nodes, and the hash of an empty subtree. They
-/// are the same as in the crate `jmt`.
+/// The prefixes that are hashed before the content of leaves and inner nodes, and the hash of an
+/// empty subtree. They are the same as in the crate `jmt`.
 pub const LEAF: &[u8] = b"JMT::LeafNode";
 pub const INNER: &[u8] = b"JMT::IntrnalNode";
 pub const NOTHING: Hash = Hash::from_bytes(*b"SPARSE_MERKLE_PLACEHOLDER_HASH__");
 
 const HASH_BYTES: usize = 32;
 const VERSION_BYTES: usize = 8;
-/// The most that a child adds to an encoded page: its two hashes, its version, and the hash of its quarter.
+/// The most that a child adds to an encoded page: its two hashes, its version, and the hash of its
+/// quarter.
 const CHILD_BYTES: usize = 3 * HASH_BYTES + VERSION_BYTES;
 /// The bit masks before the children, and the checksum after the page.
 const FRAME_BYTES: usize = 8;
@@ -53,7 +54,8 @@ pub enum Tree {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Child {
-    /// For a leaf in the tree of records, the hash of its value: proofs of absence need that, and no table has it.
+    /// For a leaf in the tree of records, the hash of its value: proofs of absence need that, and
+    /// no table has it.
     pub hash: Hash,
     /// The version that wrote it.
     pub version: u64,
@@ -88,8 +90,8 @@ impl Page {
         self.hash_over(0, CHILDREN)
     }
 
-    /// What represents `width` children without hashing: nothing, their only leaf or, if `width` is 1, the child
-    /// itself. `None` if they must be hashed.
+    /// What represents `width` children without hashing: nothing, their only leaf or, if `width` is
+    /// 1, the child itself. `None` if they must be hashed.
     fn plain(&self, start: usize, width: usize) -> Option<Option<Child>> {
         let mut children = self.children[start..start + width].iter().flatten();
         match (children.next(), children.next()) {
@@ -99,7 +101,8 @@ impl Page {
         }
     }
 
-    /// What replaces this page in its parent if at most one leaf is left. `None` if the page is still needed.
+    /// What replaces this page in its parent if at most one leaf is left. `None` if the page is
+    /// still needed.
     pub fn lone(&self) -> Option<Option<Child>> {
         self.plain(0, CHILDREN)
     }
@@ -118,8 +121,8 @@ impl Page {
         })
     }
 
-    /// The way from the top towards child `at`: the hashes beside it, and where it ends. That is the child, a leaf that
-    /// stands for its whole part of the page, or nothing.
+    /// The way from the top towards child `at`: the hashes beside it, and where it ends. That is
+    /// the child, a leaf that stands for its whole part of the page, or nothing.
     pub fn way(&self, at: usize) -> (Vec<Hash>, Option<Child>) {
         let (mut start, mut width, mut beside) = (0, CHILDREN, Vec::new());
         loop {
@@ -133,13 +136,17 @@ impl Page {
         }
     }
 
-    /// Encodes the page. It starts with two bit masks of 2 bytes: which children exist, and which of them are leaves.
-    /// The first child has the lowest bit. Each child has its hash, its version (8 bytes, big-endian) and, if it is a
-    /// leaf, the hash of its key. The hashes of the quarters that have one follow.
+    /// Encodes the page. It starts with two bit masks of 2 bytes: which children exist, and which
+    /// of them are leaves. The first child has the lowest bit. Each child has its hash, its version
+    /// (8 bytes, big-endian) and, if it is a leaf, the hash of its key. The hashes of the quarters
+    /// that have one follow.
     pub fn encode(&mut self) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(FRAME_BYTES + CHILD_BYTES * self.children.iter().flatten().count());
+        let mut bytes =
+            Vec::with_capacity(FRAME_BYTES + CHILD_BYTES * self.children.iter().flatten().count());
         let bits = |is: fn(&Child) -> bool| {
-            let bit = |(child, at): (&Option<Child>, u16)| u16::from(child.as_ref().is_some_and(is)) << at;
+            let bit = |(child, at): (&Option<Child>, u16)| {
+                u16::from(child.as_ref().is_some_and(is)) << at
+            };
             self.children.iter().zip(0..).map(bit).sum::<u16>().to_be_bytes()
         };
         bytes.extend(bits(|_| true));
@@ -170,7 +177,11 @@ impl Page {
         for at in (0..CHILDREN).filter(|at| there >> at & 1 == 1) {
             let hash = Hash::from_bytes(take(&mut bytes)?);
             let version = u64::from_be_bytes(take(&mut bytes)?);
-            let key = if leaves >> at & 1 == 1 { Some(Hash::from_bytes(take(&mut bytes)?)) } else { None };
+            let key = if leaves >> at & 1 == 1 {
+                Some(Hash::from_bytes(take(&mut bytes)?))
+            } else {
+                None
+            };
             page.children[at] = Some(Child { hash, version, key });
         }
         for quarter in 0..page.quarters.len() {

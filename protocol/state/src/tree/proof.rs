@@ -1,8 +1,8 @@
 //! ICS-23 proofs that a key is in the tree, or that it is not.
 
 use ics23::{
-    CommitmentProof, ExistenceProof, HashOp, InnerOp, InnerSpec, LeafOp, LengthOp, NonExistenceProof, ProofSpec,
-    commitment_proof::Proof,
+    CommitmentProof, ExistenceProof, HashOp, InnerOp, InnerSpec, LeafOp, LengthOp,
+    NonExistenceProof, ProofSpec, commitment_proof::Proof,
 };
 use prost::Message as _;
 
@@ -42,7 +42,8 @@ fn leaf() -> LeafOp {
     }
 }
 
-/// Reads a value of the state and its proof, encoded as protobuf. If there is no value, the proof is one of absence.
+/// Reads a value of the state and its proof, encoded as protobuf. If there is no value, the proof
+/// is one of absence.
 pub fn prove(
     reader: &(impl StateReader + ?Sized),
     version: u64,
@@ -79,16 +80,22 @@ pub fn siblings(
 
 /// The proof that [`prove`] makes for a key with this value and these [`siblings`].
 pub fn proof_from(key: &[u8], value: &[u8], siblings: &[Hash]) -> Vec<u8> {
-    CommitmentProof { proof: Some(Proof::Exist(existence(key.to_vec(), value.to_vec(), siblings))) }.encode_to_vec()
+    CommitmentProof { proof: Some(Proof::Exist(existence(key.to_vec(), value.to_vec(), siblings))) }
+        .encode_to_vec()
 }
 
 fn existence(key: Vec<u8>, value: Vec<u8>, beside: &[Hash]) -> ExistenceProof {
     let hash = page::hash(&key);
-    let is_right = |depth: usize| hash.as_bytes().get(depth / 8).is_some_and(|byte| byte >> (7 - depth % 8) & 1 == 1);
+    let is_right = |depth: usize| {
+        hash.as_bytes().get(depth / 8).is_some_and(|byte| byte >> (7 - depth % 8) & 1 == 1)
+    };
     let step = |(depth, beside): (usize, &Hash)| {
         let beside = beside.as_bytes();
-        let (prefix, suffix) =
-            if is_right(depth) { ([INNER, beside].concat(), vec![]) } else { (INNER.to_vec(), beside.to_vec()) };
+        let (prefix, suffix) = if is_right(depth) {
+            ([INNER, beside].concat(), vec![])
+        } else {
+            (INNER.to_vec(), beside.to_vec())
+        };
         InnerOp { hash: HashOp::Sha256.into(), prefix, suffix }
     };
     let path = beside.iter().enumerate().rev().map(step).collect();
@@ -117,12 +124,16 @@ enum Side {
 impl<R: StateReader + ?Sized> Prover<'_, R> {
     fn way(&self, key: &Hash) -> Result<MerklePath, StateError> {
         let mut beside = Vec::new();
-        let leaf = descend(self.reader, self.root.clone(), key, |page, at| beside.extend(page.way(at).0))?;
+        let leaf =
+            descend(self.reader, self.root.clone(), key, |page, at| beside.extend(page.way(at).0))?;
         Ok(MerklePath { leaf, beside })
     }
 
     /// The existence proof of the leaf at the end of a path.
-    fn existence(&self, MerklePath { leaf: found, beside }: MerklePath) -> Result<ExistenceProof, StateError> {
+    fn existence(
+        &self,
+        MerklePath { leaf: found, beside }: MerklePath,
+    ) -> Result<ExistenceProof, StateError> {
         let Some(Child { key: Some(hash), version, .. }) = found else {
             return Err(StateError("a way to a leaf ends without one".to_owned()));
         };
@@ -130,9 +141,15 @@ impl<R: StateReader + ?Sized> Prover<'_, R> {
         Ok(existence(key, value, &beside))
     }
 
-    /// Finds the leaf on this side of `key` that is closest to it, or the leaf of `key` itself. Returns the hash of its
-    /// key.
-    fn nearest(&self, page: &Page, depth: usize, key: &Hash, side: Side) -> Result<Option<Hash>, StateError> {
+    /// Finds the leaf on this side of `key` that is closest to it, or the leaf of `key` itself.
+    /// Returns the hash of its key.
+    fn nearest(
+        &self,
+        page: &Page,
+        depth: usize,
+        key: &Hash,
+        side: Side,
+    ) -> Result<Option<Hash>, StateError> {
         let (mut bound, mut at) = (*key, branch(key, depth));
         loop {
             let found = match page.child(at) {
@@ -157,8 +174,8 @@ impl<R: StateReader + ?Sized> Prover<'_, R> {
     }
 }
 
-/// The largest possible key hash below child `at` for `Side::Before`, the smallest for `Side::After`. `key` gives the
-/// path to the page.
+/// The largest possible key hash below child `at` for `Side::Before`, the smallest for
+/// `Side::After`. `key` gives the path to the page.
 fn outermost(key: &Hash, depth: usize, at: usize, side: Side) -> Hash {
     let mut bytes = match side {
         Side::Before => [0xff; _],

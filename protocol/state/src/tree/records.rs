@@ -1,8 +1,9 @@
 //! The tree of records. Its root is one entry of the main tree.
 //!
-//! It is apart for three reasons. Records keep their earlier revisions by themselves, so it needs no leaves on disk. Its
-//! proofs show hashes only, so a proof of absence gives no other record away. And keys that follow each other share
-//! their pages, so loading a sheet writes a few pages where the main tree would write a few for each row.
+//! It is apart for three reasons. Records keep their earlier revisions by themselves, so it needs
+//! no leaves on disk. Its proofs show hashes only, so a proof of absence gives no other record
+//! away. And keys that follow each other share their pages, so loading a sheet writes a few pages
+//! where the main tree would write a few for each row.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,8 +18,8 @@ use minidlt_core::{sha256::sha256, types::Hash};
 pub const RECORDS_ROOT: &str = "records";
 /// What the keys of this tree begin with. They have a zero byte, which no key of the main tree has.
 pub const RECORDS: &str = "record/";
-/// What the keys of replaced revisions and of postings begin with. They are in no tree: each revision has the hash of the
-/// one before, and a tally those of its postings.
+/// What the keys of replaced revisions and of postings begin with. They are in no tree: each
+/// revision has the hash of the one before, and a tally those of its postings.
 pub const REVISIONS: &str = "revision/";
 
 /// Keys that differ only in so many bytes before their zero byte are neighbours.
@@ -31,7 +32,8 @@ pub fn is_of_records(key: &[u8]) -> bool {
     key.starts_with(RECORDS.as_bytes()) || key.starts_with(REVISIONS.as_bytes())
 }
 
-/// The bits that lead to a key: its hash, with the first bytes taken from the hash of the key without its counter.
+/// The bits that lead to a key: its hash, with the first bytes taken from the hash of the key
+/// without its counter.
 fn path(key: &[u8]) -> Hash {
     Paths::default().of(key)
 }
@@ -53,7 +55,10 @@ impl<'a> Paths<'a> {
 }
 
 /// The top page in a version of the state.
-pub(super) fn root_page(reader: &(impl StateReader + ?Sized), version: u64) -> Result<Page, StateError> {
+pub(super) fn root_page(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+) -> Result<Page, StateError> {
     match super::leaf_version(reader, version, &page::hash(RECORDS_ROOT.as_bytes()))? {
         Some(written) => read_page(reader, Tree::Records, written, 0, &Hash::ZERO),
         None => Ok(Page::new(Tree::Records)),
@@ -71,7 +76,11 @@ pub struct RecordPath {
 }
 
 impl RecordPath {
-    pub fn of(reader: &(impl StateReader + ?Sized), version: u64, key: &[u8]) -> Result<Self, StateError> {
+    pub fn of(
+        reader: &(impl StateReader + ?Sized),
+        version: u64,
+        key: &[u8],
+    ) -> Result<Self, StateError> {
         let (path, mut page, mut beside) = (path(key), root_page(reader, version)?, Vec::new());
         for depth in 0..LEVELS {
             let (hashes, end) = page.way(branch(&path, depth));
@@ -81,7 +90,9 @@ impl RecordPath {
                     page = read_page(reader, Tree::Records, version, depth + 1, &path)?;
                 }
                 leaf => {
-                    let other = leaf.and_then(|leaf| Some([leaf.key.filter(|other| *other != path)?, leaf.hash]));
+                    let other = leaf.and_then(|leaf| {
+                        Some([leaf.key.filter(|other| *other != path)?, leaf.hash])
+                    });
                     return Ok(Self { beside, other });
                 }
             }
@@ -94,7 +105,8 @@ impl RecordPath {
         self.root(key, value) == Some(*root)
     }
 
-    /// The root of a tree in which the key has this value, or none. `None` if no tree has such a path.
+    /// The root of a tree in which the key has this value, or none. `None` if no tree has such a
+    /// path.
     pub fn root(&self, key: &[u8], value: Option<&[u8]>) -> Option<Hash> {
         let path = path(key);
         let end = match (value, self.other) {
@@ -162,7 +174,12 @@ mod tests {
     #[test]
     fn keys_that_follow_each_other_share_their_pages() {
         let first = update(&Empty, 0, &writes((0..50_000).map(|number| (number, 1)))).unwrap();
-        let next = update(&Memory::of(first.entries), 1, &writes((50_000..51_000).map(|number| (number, 1)))).unwrap();
+        let next = update(
+            &Memory::of(first.entries),
+            1,
+            &writes((50_000..51_000).map(|number| (number, 1))),
+        )
+        .unwrap();
         let pages = next.entries.iter().filter(|(table, ..)| *table == Table::Pages);
         let bytes: usize = pages.map(|(_, key, page)| key.len() + page.len()).sum();
         assert!(bytes < 250 * 1_000, "{bytes} bytes for 1,000 records");

@@ -1,7 +1,7 @@
 //! What a version has replaced, found by comparing its trees with those of the version before.
 //!
-//! A page keeps its place from version to version, and equal children have equal subtrees. So the comparison reads only
-//! the pages that the version wrote, and those that it replaced.
+//! A page keeps its place from version to version, and equal children have equal subtrees. So the
+//! comparison reads only the pages that the version wrote, and those that it replaced.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,8 @@ pub fn stale(reader: &(impl StateReader + ?Sized), version: u64) -> Result<Stale
     stale_with(reader, version, None)
 }
 
-/// The same. With the pages that [`crate::update_replacing`] has named, the tree of records is not read.
+/// The same. With the pages that [`crate::update_replacing`] has named, the tree of records is not
+/// read.
 pub fn stale_with(
     reader: &(impl StateReader + ?Sized),
     version: u64,
@@ -36,7 +37,12 @@ pub fn stale_with(
     let Some(before) = version.checked_sub(1) else { return Ok(Stale::default()) };
     let top = |version| Child { hash: Hash::ZERO, version, key: None };
     let mut comparison = Comparison { reader, pages: Vec::new(), leaves: Default::default() };
-    comparison.compare(Tree::Main, 0, &Hash::ZERO, [before, version].map(|version| Some(top(version))))?;
+    comparison.compare(
+        Tree::Main,
+        0,
+        &Hash::ZERO,
+        [before, version].map(|version| Some(top(version))),
+    )?;
     // A leaf also changes its place if a neighbour comes or goes.
     let [old, new] = &comparison.leaves;
     let leaves: Vec<_> = old.difference(new).copied().collect();
@@ -46,7 +52,12 @@ pub fn stale_with(
             comparison.pages.push(page_key(Tree::Records, *written, 0, &Hash::ZERO));
             comparison.pages.extend(replaced);
         } else {
-            comparison.compare(Tree::Records, 0, &Hash::ZERO, [*written, version].map(|version| Some(top(version))))?;
+            comparison.compare(
+                Tree::Records,
+                0,
+                &Hash::ZERO,
+                [*written, version].map(|version| Some(top(version))),
+            )?;
         }
     }
     Ok(Stale { pages: comparison.pages, leaves })
@@ -60,10 +71,19 @@ struct Comparison<'a, R: ?Sized> {
 }
 
 impl<R: StateReader + ?Sized> Comparison<'_, R> {
-    /// Compares the old and the new child at the place to which the first `depth` branches of `way` lead.
-    fn compare(&mut self, tree: Tree, depth: usize, way: &Hash, sides: [Option<Child>; 2]) -> Result<(), StateError> {
+    /// Compares the old and the new child at the place to which the first `depth` branches of `way`
+    /// lead.
+    fn compare(
+        &mut self,
+        tree: Tree,
+        depth: usize,
+        way: &Hash,
+        sides: [Option<Child>; 2],
+    ) -> Result<(), StateError> {
         // Of the tree of records, only pages become stale.
-        let may_be_stale = |child: Option<Child>| tree == Tree::Main || child.is_some_and(|child| child.key.is_none());
+        let may_be_stale = |child: Option<Child>| {
+            tree == Tree::Main || child.is_some_and(|child| child.key.is_none())
+        };
         if sides[0] == sides[1] || !may_be_stale(sides[0]) {
             return Ok(());
         }
@@ -111,11 +131,17 @@ mod tests {
     /// Few different keys, so that many are replaced and removed. Records are never removed.
     fn writes() -> impl Strategy<Value = Writes> {
         let entries = collection::btree_map(0_u8..80, option::weighted(0.6, 1_u8..=3), 1..40);
-        (entries, collection::btree_map(0_u16..300, 1_u8..=3, 0..4)).prop_map(|(entries, records)| {
-            let entries = entries.into_iter().map(|(key, value)| (vec![b'k', key], value.map(|value| vec![value])));
-            let record = |(key, value)| (format!("{RECORDS}lot/{key}\0").into_bytes(), Some(vec![value]));
-            entries.chain(records.into_iter().map(record)).collect()
-        })
+        (entries, collection::btree_map(0_u16..300, 1_u8..=3, 0..4)).prop_map(
+            |(entries, records)| {
+                let entries = entries
+                    .into_iter()
+                    .map(|(key, value)| (vec![b'k', key], value.map(|value| vec![value])));
+                let record = |(key, value)| {
+                    (format!("{RECORDS}lot/{key}\0").into_bytes(), Some(vec![value]))
+                };
+                entries.chain(records.into_iter().map(record)).collect()
+            },
+        )
     }
 
     proptest! {

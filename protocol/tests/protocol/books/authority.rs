@@ -7,24 +7,56 @@ use super::*;
 const CENTRE: Signer = DEPOSITORY;
 
 fn clearing_genesis() -> Genesis {
-    let keyed = |moves: Value, states: Value| json!({"schema": true, "keyed": {"key": ["id"], "common": true, "moves": moves, "states": states}});
-    let pay = json!({"book": "clearing", "asset": "EUR", "from": "/from", "to": "/to", "amount": "/sum"});
+    let keyed = |moves: Value, states: Value| {
+        json!({
+            "schema": true,
+            "keyed": {"key": ["id"], "common": true, "moves": moves, "states": states},
+        })
+    };
+    let pay =
+        json!({"book": "clearing", "asset": "EUR", "from": "/from", "to": "/to", "amount": "/sum"});
     let step = json!({"from": "held", "to": "done", "policy": admin_of(OTHER)});
-    let states =
-        json!({"field": "status", "first": ["held", "done"], "pending": ["held"], "posted": ["done"], "steps": [step]});
+    let states = json!({
+        "field": "status",
+        "first": ["held", "done"],
+        "pending": ["held"],
+        "posted": ["done"],
+        "steps": [step],
+    });
     let types = json!({
-        "charge": keyed(json!([with(pay.clone(), json!({"date": "/day", "signed": true}))]), states),
-        "bill": keyed(json!([with(pay.clone(), json!({"each": "/lines", "when": "has(self.article)"}))]), Value::Null),
-        "grant": keyed(json!([{"book": "clearing", "asset": "EUR", "to": "/to", "amount": "/sum"}]), Value::Null),
+        "charge": keyed(json!([
+            with(pay.clone(), json!({"date": "/day", "signed": true})),
+        ]), states),
+        "bill": keyed(json!([
+            with(pay.clone(), json!({"each": "/lines", "when": "has(self.article)"})),
+        ]), Value::Null),
+        "grant": keyed(json!([
+            {"book": "clearing", "asset": "EUR", "to": "/to", "amount": "/sum"},
+        ]), Value::Null),
         "notice": keyed(json!([
-            {"control": "limit", "book": "clearing", "asset": "EUR", "to": "/from", "amount": "/sum", "when": "self.kind == 'limit'"},
-            {"control": "freeze", "book": "clearing", "to": "/from", "amount": 1, "when": "self.kind == 'freeze'"},
+            {
+                "control": "limit",
+                "book": "clearing",
+                "asset": "EUR",
+                "to": "/from",
+                "amount": "/sum",
+                "when": "self.kind == 'limit'",
+            },
+            {
+                "control": "freeze",
+                "book": "clearing",
+                "to": "/from",
+                "amount": 1,
+                "when": "self.kind == 'freeze'",
+            },
             with(pay, json!({"to": "Org04", "forced": true, "when": "self.kind == 'levy'"})),
         ]), Value::Null),
     });
     let mut genesis = Genesis { rules: RulesVersion::FIFTH, ..market_genesis() };
     for (type_name, definition) in types.as_object().unwrap() {
-        genesis.record_types.insert(name(type_name), serde_json::from_value(definition.clone()).unwrap());
+        genesis
+            .record_types
+            .insert(name(type_name), serde_json::from_value(definition.clone()).unwrap());
     }
     genesis.books.insert(name("clearing"), serde_json::from_value(book()).unwrap());
     genesis
@@ -48,7 +80,14 @@ fn notice(kind: &str, account: &str, sum: u64) -> Edit {
 }
 
 fn charge(id: &str, sum: i64, fields: Value) -> Edit {
-    let usual = json!({"id": id, "from": "Org01", "to": "Org02", "sum": sum, "day": "2023-10-20", "status": "done"});
+    let usual = json!({
+        "id": id,
+        "from": "Org01",
+        "to": "Org02",
+        "sum": sum,
+        "day": "2023-10-20",
+        "status": "done",
+    });
     create("charge", with(usual, fields))
 }
 
@@ -77,8 +116,15 @@ fn credit_limit_allows_a_debt_which_can_only_improve_once_the_limit_is_gone() {
     let mut market = clearing();
     market.must(&[SELLER], charge("A", 70, json!({})), &[SELLER]);
     let refusal = market.send(&[SELLER], charge("B", 31, json!({})), &[SELLER]);
-    says(refusal, "record 0 (charge B): Org01 would exceed its credit limit of 100 in book 'clearing': it has 30");
-    says(market.send(&[SELLER], charge("B", 1, json!({"from": "Org01/desk"})), &[SELLER]), "has 0 of EUR");
+    says(
+        refusal,
+        "record 0 (charge B): Org01 would exceed its credit limit of 100 in book 'clearing': it \
+         has 30",
+    );
+    says(
+        market.send(&[SELLER], charge("B", 1, json!({"from": "Org01/desk"})), &[SELLER]),
+        "has 0 of EUR",
+    );
     market.must(&[SELLER], charge("B", 30, json!({"status": "held"})), &[SELLER]);
     market.needs(&[CENTRE], market.0.cancel("notice", "limit"), &[]);
     market.must(&[OTHER], market.0.set("charge", "B", json!({"status": "done"})), &[SELLER]);
@@ -105,7 +151,10 @@ fn frozen_account_loses_only_by_forced_moves_which_take_no_credit_or_reservation
     for edit in losses {
         says(market.send(&ADMINS, edit, &[SELLER]), "is frozen in book 'clearing'");
     }
-    says(market.send(&[CENTRE], notice("levy", "Org01", 11), &[]), "without them Org01 has 10 of EUR");
+    says(
+        market.send(&[CENTRE], notice("levy", "Org01", 11), &[]),
+        "without them Org01 has 10 of EUR",
+    );
     assert_eq!(market.send(&[CENTRE], market.0.cancel("charge", "A"), &[]), "unsigned");
     market.must(&[CENTRE], market.0.cancel("charge", "B"), &[]);
     market.needs(&[CENTRE], notice("levy", "Org01", 40), &[]);
@@ -119,13 +168,22 @@ fn closed_day_never_changes_and_an_agreed_step_takes_the_first_open_one() {
     let mut market = clearing();
     market.must(&[SELLER], charge("A", 10, json!({})), &[SELLER]);
     market.must(&[SELLER], charge("B", 20, json!({"status": "held"})), &[SELLER]);
-    assert_eq!(market.send(&[SELLER], charge("C", 1, json!({"day": "2023-11-16"})), &[SELLER]), "date-in-future");
-    assert_eq!(market.send(&[SELLER], charge("C", 1, json!({"day": "15.11.2023"})), &[SELLER]), "bad-value-date");
+    assert_eq!(
+        market.send(&[SELLER], charge("C", 1, json!({"day": "2023-11-16"})), &[SELLER]),
+        "date-in-future"
+    );
+    assert_eq!(
+        market.send(&[SELLER], charge("C", 1, json!({"day": "15.11.2023"})), &[SELLER]),
+        "bad-value-date"
+    );
     says(change(&mut market, &ADMINS[..3], closing("2023-10-31")), "policy 'authority' is not met");
     says(change(&mut market, &[CENTRE], closing("2023-11-14")), "2023-11-14 has not ended");
     assert_eq!(change(&mut market, &[CENTRE], closing("2023-10-31")), "ok");
     let closed_in = market.0.now().height;
-    says(change(&mut market, &[CENTRE], closing("2023-10-19")), "closed through 2023-10-31 already");
+    says(
+        change(&mut market, &[CENTRE], closing("2023-10-19")),
+        "closed through 2023-10-31 already",
+    );
     let changes = [
         charge("C", 1, json!({"day": "2023-10-31"})),
         market.0.set("charge", "A", json!({"day": "2023-11-01"})),
@@ -141,43 +199,84 @@ fn closed_day_never_changes_and_an_agreed_step_takes_the_first_open_one() {
 
     let state = &*market.0.ledger.state;
     let id = BalanceId::new(&name("clearing"), "Org02", "EUR");
-    let dates = [0, 1, 2].map(|number| id.movements(state, number).unwrap().1[0].date().unwrap().to_string());
+    let dates = [0, 1, 2]
+        .map(|number| id.movements(state, number).unwrap().1[0].date().unwrap().to_string());
     assert_eq!(dates, ["2023-10-20", "2023-11-01", "2023-11-15"]);
-    let open =
-        |block: Height| Closing::first_open_day(state, &id.book, dates[0].parse().unwrap(), block).unwrap().to_string();
+    let open = |block: Height| {
+        Closing::first_open_day(state, &id.book, dates[0].parse().unwrap(), block)
+            .unwrap()
+            .to_string()
+    };
     assert_eq!([closed_in, closed_in.next()].map(open), dates[..2]);
 }
 
 #[test]
 fn condition_leaves_out_a_service_line_and_refuses_what_it_cannot_decide() {
     let mut market = clearing();
-    let lines = json!([{"article": "bolt", "sum": 7}, {"text": "freight"}, {"text": "advice", "sum": 50}]);
+    let lines =
+        json!([{"article": "bolt", "sum": 7}, {"text": "freight"}, {"text": "advice", "sum": 50}]);
     let bill = json!({"id": "A", "from": "Org01", "to": "Org02", "sum": 57, "lines": lines});
     market.must(&[SELLER], create("bill", bill), &[SELLER]);
     assert_eq!(euros(&market), ["-7/0", "7/0"]);
-    assert_eq!(market.send(&[CENTRE], create("notice", json!({"id": "N"})), &[]), "move-field-missing");
+    assert_eq!(
+        market.send(&[CENTRE], create("notice", json!({"id": "N"})), &[]),
+        "move-field-missing"
+    );
 
-    let line = json!({"properties": {"article": {"type": "string"}, "sum": {"type": "string", "format": "decimal"}}});
+    let line = json!({
+        "properties": {
+            "article": {"type": "string"},
+            "sum": {"type": "string", "format": "decimal"},
+        },
+    });
     let schema = json!({"properties": {"lines": {"type": "array", "items": line}}});
     assert_eq!(market.change_type("bill", "", json!({"schema": schema})), "ok");
-    for when in
-        ["has(self.artikel)", "self.sum != 0", "has(oldSelf.sum)", "now > timestamp('2020-01-01')", "size(self) > 1"]
-    {
-        says(market.change_type("bill", "/keyed/moves/0", json!({"when": when})), "is no valid condition");
+    for when in [
+        "has(self.artikel)",
+        "self.sum != 0",
+        "has(oldSelf.sum)",
+        "now > timestamp('2020-01-01')",
+        "size(self) > 1",
+    ] {
+        says(
+            market.change_type("bill", "/keyed/moves/0", json!({"when": when})),
+            "is no valid condition",
+        );
     }
-    assert_eq!(market.change_type("bill", "/keyed/moves/0", json!({"when": "decimal(self.sum) != 0"})), "ok");
+    assert_eq!(
+        market.change_type("bill", "/keyed/moves/0", json!({"when": "decimal(self.sum) != 0"})),
+        "ok"
+    );
 }
 
 #[test]
 fn authority_comes_only_with_a_new_book_and_hands_itself_over() {
     let mut market = clearing();
     let set = |fields: Value| json!({"set_book": with(book(), fields)});
-    let bonds = json!({"name": "bonds", "revision": 0, "decimals": 0, "issue": admin_of(CENTRE), "dated": false});
+    let bonds = json!({
+        "name": "bonds",
+        "revision": 0,
+        "decimals": 0,
+        "issue": admin_of(CENTRE),
+        "dated": false,
+    });
     says(change(&mut market, &ADMINS, set(bonds)), "only a new book can get 'authority'");
-    says(market.govern(set(json!({"name": "new", "authority": {"majority": "peer"}}))), "a role of people");
-    says(market.govern(set(json!({"name": "new", "keeper": "Org01"}))), "only people of its keeper");
-    says(market.change_type("transfer", "/keyed/moves/0", json!({"forced": true})), "which book 'bonds' lacks");
-    says(market.change_type("lot", "/keyed/moves/1", json!({"signed": true})), "needs 'from' and 'to'");
+    says(
+        market.govern(set(json!({"name": "new", "authority": {"majority": "peer"}}))),
+        "a role of people",
+    );
+    says(
+        market.govern(set(json!({"name": "new", "keeper": "Org01"}))),
+        "only people of its keeper",
+    );
+    says(
+        market.change_type("transfer", "/keyed/moves/0", json!({"forced": true})),
+        "which book 'bonds' lacks",
+    );
+    says(
+        market.change_type("lot", "/keyed/moves/1", json!({"signed": true})),
+        "needs 'from' and 'to'",
+    );
     let handover = set(json!({"name": "clearing", "revision": 0, "authority": admin_of(OTHER)}));
     says(change(&mut market, &ADMINS[..3], handover.clone()), "policy 'authority' is not met");
     assert_eq!(change(&mut market, &ADMINS, handover), "ok");
@@ -189,11 +288,19 @@ fn options_of_rules_5_make_a_block_of_rules_4_invalid() {
     let market = Market::new();
     let bill = with(json!(clearing_genesis().record_types[&name("bill")]), json!({"name": "bill"}));
     let book = with(book(), json!({"name": "clearing"}));
-    for change in [closing("2023-10-31"), json!({"set_book": book}), json!({"set_record_type": bill})] {
+    for change in
+        [closing("2023-10-31"), json!({"set_book": book}), json!({"set_record_type": bill})]
+    {
         let operation = Operation::Change(Box::new(serde_json::from_value(change).unwrap()));
         assert_eq!(market.0.check(&ADMINS, operation).unwrap_err().kind(), "rules-too-old");
     }
-    assert!(minidlt_protocol::genesis::check(&Genesis { rules: RulesVersion::FOURTH, ..clearing_genesis() }).is_err());
+    assert!(
+        minidlt_protocol::genesis::check(&Genesis {
+            rules: RulesVersion::FOURTH,
+            ..clearing_genesis()
+        })
+        .is_err()
+    );
 }
 
 /// A network in which the type `charge` has these moves, and `held` does nothing.
@@ -210,19 +317,28 @@ fn with_charges(moves: Value) -> Market {
 }
 
 fn payment(fields: Value) -> Value {
-    with(json!({"book": "clearing", "asset": "EUR", "from": "/from", "to": "/to", "amount": "/sum"}), fields)
+    with(
+        json!({"book": "clearing", "asset": "EUR", "from": "/from", "to": "/to", "amount": "/sum"}),
+        fields,
+    )
 }
 
 #[test]
 fn condition_cannot_be_turned_by_a_field_that_it_does_not_read_or_by_another_spelling() {
-    let mut market = with_charges(json!([payment(json!({"when": "self.list.all(x, x > 0 && x < 9)"}))]));
-    market.must(&[SELLER], charge("A", 1, json!({"list": vec![1; 200], "note": "x".repeat(20_000)})), &[SELLER]);
+    let mut market =
+        with_charges(json!([payment(json!({"when": "self.list.all(x, x > 0 && x < 9)"}))]));
+    market.must(
+        &[SELLER],
+        charge("A", 1, json!({"list": vec![1; 200], "note": "x".repeat(20_000)})),
+        &[SELLER],
+    );
     let shortened = market.0.set("charge", "A", json!({"note": ""}));
     assert_eq!(market.send(&[SELLER], shortened, &[SELLER]), "condition-undecided");
 
     let hidden = payment(json!({"amount": 99, "when": "self.later || self.n > 0"}));
     let mut market = with_charges(json!([payment(json!({})), hidden]));
-    let [float, integer] = [json!(2_f64.powi(53)), json!(1_u64 << 53)].map(|n| json!({"status": "held", "n": n}));
+    let [float, integer] =
+        [json!(2_f64.powi(53)), json!(1_u64 << 53)].map(|n| json!({"status": "held", "n": n}));
     market.must(&[SELLER], charge("A", 1, float), &[SELLER]);
     let step = market.0.set("charge", "A", with(integer.clone(), json!({"status": "done"})));
     assert_eq!(market.send(&[OTHER], step.clone(), &[SELLER]), "unsigned");
@@ -236,7 +352,10 @@ fn incomplete_move_cannot_be_raised_once_its_type_is_suspended() {
         let mut market = with_charges(json!([payment(later)]));
         market.must(&[SELLER], charge("A", 1, json!({"status": "held"})), &[]);
         assert_eq!(market.change_type("charge", "", json!({"standing": "suspended"})), "ok");
-        assert_eq!(market.send(&[SELLER], market.0.set("charge", "A", json!({"sum": 99})), &[]), "type-inactive");
+        assert_eq!(
+            market.send(&[SELLER], market.0.set("charge", "A", json!({"sum": 99})), &[]),
+            "type-inactive"
+        );
     }
 }
 

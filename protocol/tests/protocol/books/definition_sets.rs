@@ -55,7 +55,10 @@ fn changed(number: usize) -> Value {
 
 #[test]
 fn book_and_five_types_take_one_transaction_from_rules_5() {
-    let old = network(RulesVersion::FOURTH).check(MAJORITY, together(application())).map(drop).unwrap_err();
+    let old = network(RulesVersion::FOURTH)
+        .check(MAJORITY, together(application()))
+        .map(drop)
+        .unwrap_err();
     assert_eq!(old.kind(), "rules-too-old");
     let mut food = network(RulesVersion::FIFTH);
     food.check(MAJORITY, together(application())).unwrap();
@@ -68,7 +71,10 @@ fn each_type_gets_one_version_that_pins_the_old_ones() {
     let mut food = network(RulesVersion::FIFTH);
     commit(&mut food, MAJORITY, application());
     let indexed = with(ring_member(2), json!({"revision": 0, "indexes": ["next"]}));
-    assert_eq!(commit(&mut food, MAJORITY, json!({"record_types": [changed(0), changed(1), indexed]})), "ok");
+    assert_eq!(
+        commit(&mut food, MAJORITY, json!({"record_types": [changed(0), changed(1), indexed]})),
+        "ok"
+    );
     let registry = &food.ledger.registry;
     for number in 0..5 {
         let [reader, target] = [number, (number + 1) % 5].map(|number| name(&format!("t{number}")));
@@ -85,7 +91,13 @@ fn one_refused_part_changes_nothing() {
     assert_eq!(commit(&mut food, MAJORITY, json!({"record_types": [changed(1)]})), "ok");
     let before = food.ledger.registry.clone();
     let stranger = json!({"organisation": "Nobody", "role": "admin"});
-    let own_cash = json!({"name": "cash", "revision": 0, "decimals": 2, "spend": "admin", "issue": admin_of(SELLER)});
+    let own_cash = json!({
+        "name": "cash",
+        "revision": 0,
+        "decimals": 2,
+        "spend": "admin",
+        "issue": admin_of(SELLER),
+    });
     let own_rule = json!({"name": "policies", "policy": admin_of(SELLER)});
     for (signers, further, cause) in [
         (MAJORITY, json!({"record_types": [changed(0), changed(1)]}), "has revision 1 by now"),
@@ -95,7 +107,8 @@ fn one_refused_part_changes_nothing() {
     ] {
         let lists = with(json!({"record_types": [changed(0)]}), further);
         let Operation::Change(change) = together(lists) else { unreachable!() };
-        let signers = Vec::from_iter(signers.iter().map(|signer| crate::common::identity(signer.0)));
+        let signers =
+            Vec::from_iter(signers.iter().map(|signer| crate::common::identity(signer.0)));
         let mut registry = (*before).clone();
         let result = governance::permit(&change, &signers, &before)
             .and_then(|()| governance::apply(&change, &mut registry, NOW));
@@ -113,7 +126,10 @@ fn form_is_bounded_and_hides_no_adoption() {
         (json!({}), "sets 0 definitions"),
         (json!({"books": [points(), points()]}), "twice"),
         (json!({"policies": [policy("rules.6".into())]}), "adopts rules"),
-        (json!({"policies": Vec::from_iter((0..65).map(|number| policy(format!("p{number}"))))}), "sets 65"),
+        (
+            json!({"policies": Vec::from_iter((0..65).map(|number| policy(format!("p{number}"))))}),
+            "sets 65",
+        ),
     ] {
         let said = refusal(&food, lists);
         assert!(said.contains(cause), "{said}");
@@ -124,12 +140,16 @@ fn form_is_bounded_and_hides_no_adoption() {
 fn types_share_the_budget_for_compiling() {
     let food = network(RulesVersion::FIFTH);
     let is_costly = |pattern: &String| {
-        let schema = Schema::compile_by(&Content::from_json(&json!({"pattern": pattern})), RulesVersion::FIFTH);
+        let schema = Schema::compile_by(
+            &Content::from_json(&json!({"pattern": pattern})),
+            RulesVersion::FIFTH,
+        );
         schema.is_ok_and(|schema| schema.compile_cost() > MAX_COMPILE_COST / 32)
     };
     let pattern = (1..20).map(|tens| format!("^.{{0,{tens}0}}$")).find(is_costly).unwrap();
     let in_schema = json!({"schema": {"pattern": pattern}});
-    let in_check = json!({"schema": true, "checks": [{"rule": format!("self.id.matches('{pattern}')")}]});
+    let in_check =
+        json!({"schema": true, "checks": [{"rule": format!("self.id.matches('{pattern}')")}]});
     for costly in [in_schema, in_check] {
         let copies = |count| {
             let named = |number| with(costly.clone(), json!({"name": format!("t{number}")}));

@@ -10,16 +10,33 @@ use super::*;
 use crate::common::identity;
 
 /// What a node answers, and the edit that a client makes of it, if any.
-fn load(market: &Market, (user, _): Signer, of: &str, row: Value) -> (Option<Matching>, Preview, Vec<Edit>) {
-    let (state, registry, of, user) = (&*market.0.ledger.state, &*market.0.ledger.registry, name(of), identity(user));
+fn load(
+    market: &Market,
+    (user, _): Signer,
+    of: &str,
+    row: Value,
+) -> (Option<Matching>, Preview, Vec<Edit>) {
+    let (state, registry, of, user) =
+        (&*market.0.ledger.state, &*market.0.ledger.registry, name(of), identity(user));
     let found = &registry.record_types[&of];
     let (table, formats) = (RecordTable::at(state, Moment::LATEST), Formats::of_type(found));
     let (record_type, author) = ((&of, found, found.keyed.as_ref().unwrap()), &user.organisation);
-    let sheet =
-        Sheet { table, registry, record_type, formats, author, fields: None, insist: false, cancel: false, now: NOW };
+    let sheet = Sheet {
+        table,
+        registry,
+        record_type,
+        formats,
+        author,
+        fields: None,
+        insist: false,
+        cancel: false,
+        now: NOW,
+    };
     let mut row = RowToCompare { content: Content::from_json(&row), revision: None, owner: None };
     let (mut compared, matching) = sheet.compare_matching(&mut row).unwrap();
-    let preview = sheet.preview((&row, &mut compared), &user, (state, Moment::LATEST, &|_| Ok(None))).unwrap();
+    let preview = sheet
+        .preview((&row, &mut compared), &user, (state, Moment::LATEST, &|_| Ok(None)))
+        .unwrap();
     let edit = match compared.verdict {
         Verdict::New(_) => Edit::create(of.clone(), row.content),
         Verdict::Changed(_) => compared.current.unwrap().edit(of.clone(), Some(row.content)),
@@ -36,17 +53,25 @@ fn equal_rows_match_in_either_order_and_load_again() {
     for [first, second] in [[SELLER, BUYER], [BUYER, SELLER]] {
         let (mut market, mut row) = (Market::new(), report());
         row.as_object_mut().unwrap().remove("status");
-        for (signer, expected, again) in
-            [(first, Matching::Unmatched, Some(Matching::Unmatched)), (second, Matching::Match, None)]
-        {
+        for (signer, expected, again) in [
+            (first, Matching::Unmatched, Some(Matching::Unmatched)),
+            (second, Matching::Match, None),
+        ] {
             let (matching, _, edits) = load(&market, signer, "trade", row.clone());
-            assert_eq!((matching, market.submit(&[signer], edits).as_str()), (Some(expected), "ok"));
+            assert_eq!(
+                (matching, market.submit(&[signer], edits).as_str()),
+                (Some(expected), "ok")
+            );
             for loader in [signer, OTHER] {
                 let (matching, _, edits) = load(&market, loader, "trade", row.clone());
                 assert_eq!((matching, edits.len()), (again, 0));
             }
         }
-        market.must(&[DEPOSITORY], market.trade(json!({"status": "settled", "on": "Wednesday"})), BOTH);
+        market.must(
+            &[DEPOSITORY],
+            market.trade(json!({"status": "settled", "on": "Wednesday"})),
+            BOTH,
+        );
         assert!(load(&market, first, "trade", report()).2.is_empty());
     }
 }
@@ -55,9 +80,16 @@ fn equal_rows_match_in_either_order_and_load_again() {
 fn different_row_is_a_break_that_needs_both() {
     let (mut market, row) = (Market::new(), with(report(), json!({"total": 95})));
     market.must(&[SELLER], create("trade", report()), &[SELLER]);
-    assert_eq!(load(&market, SELLER, "trade", row.clone()).0, None, "its reporter only corrects it");
+    assert_eq!(
+        load(&market, SELLER, "trade", row.clone()).0,
+        None,
+        "its reporter only corrects it"
+    );
     let (matching, _, edits) = load(&market, BUYER, "trade", row);
-    assert_eq!((matching, market.submit(&[BUYER], edits.clone()).as_str()), (Some(Matching::Break), "unsigned"));
+    assert_eq!(
+        (matching, market.submit(&[BUYER], edits.clone()).as_str()),
+        (Some(Matching::Break), "unsigned")
+    );
     assert_eq!(market.submit(&[BUYER, SELLER], edits), "ok");
     market.must(&[DEPOSITORY], market.trade(json!({"status": "settled"})), BOTH);
     assert_eq!(market.has("cash", "Org01", "EUR"), "95/0");
@@ -66,9 +98,11 @@ fn different_row_is_a_break_that_needs_both() {
 #[test]
 fn preview_tells_consent_funds_and_shortfall() {
     let market = Market::new();
-    let preview =
-        |signer, quantity| load(&market, signer, "transfer", deal("A", ("Org01", "Org02"), quantity, "done")).1;
-    let parties = [SELLER, BUYER, OTHER].map(|signer| preview(signer, 1).consent.unwrap().after.parties);
+    let preview = |signer, quantity| {
+        load(&market, signer, "transfer", deal("A", ("Org01", "Org02"), quantity, "done")).1
+    };
+    let parties =
+        [SELLER, BUYER, OTHER].map(|signer| preview(signer, 1).consent.unwrap().after.parties);
     assert_eq!(json!(parties), json!([["Org01"], ["Org01", "Org02"], ["Org01"]]));
     assert_eq!(preview(SELLER, 600).shortfall(), None);
     says(

@@ -50,27 +50,58 @@ fn admin_of(signer: Signer) -> Value {
 /// Any member meets the policies for amending, so only the rules of books protect the parties.
 fn market_genesis() -> Genesis {
     let (anybody, depository) = (json!({"any": ADMINS.map(admin_of)}), admin_of(DEPOSITORY));
-    let step = |from: &str, to: &str| json!({"from": from, "to": to, "policy": depository, "fields": ["on", "total"]});
+    let step = |from: &str, to: &str| {
+        json!({
+            "from": from,
+            "to": to,
+            "policy": depository,
+            "fields": ["on", "total"],
+        })
+    };
     let keyed = |moves: Value, states: Value| {
-        let keyed = json!({"key": ["id"], "common": true, "amend": anybody, "moves": moves, "states": states});
+        let keyed = json!({
+            "key": ["id"],
+            "common": true,
+            "amend": anybody,
+            "moves": moves,
+            "states": states,
+        });
         json!({"schema": true, "keyed": keyed})
     };
-    let bonds = json!({"book": "bonds", "asset": "/isin", "from": "/from", "to": "/to", "amount": "/quantity"});
-    let cash = json!({"book": "cash", "asset": "EUR", "from": "/to", "to": "/from", "amount": "/total"});
+    let bonds = json!({
+        "book": "bonds",
+        "asset": "/isin",
+        "from": "/from",
+        "to": "/to",
+        "amount": "/quantity",
+    });
+    let cash =
+        json!({"book": "cash", "asset": "EUR", "from": "/to", "to": "/from", "amount": "/total"});
     let states = ["idle", "held", "done"];
-    let all_steps: Vec<_> = (0..6).map(|n| step(states[n % 3], states[(n + 1 + n / 3) % 3])).collect();
+    let all_steps: Vec<_> =
+        (0..6).map(|n| step(states[n % 3], states[(n + 1 + n / 3) % 3])).collect();
     let types = json!({
         "issue": keyed(json!([
             {"book": "bonds", "asset": "X", "to": "/to", "amount": "/quantity"},
             {"book": "cash", "asset": "EUR", "to": "/to", "amount": "/total"},
         ]), Value::Null),
-        "redemption": keyed(json!([{"book": "bonds", "asset": "X", "from": "/from", "amount": "/quantity"}]), Value::Null),
+        "redemption": keyed(json!([
+            {"book": "bonds", "asset": "X", "from": "/from", "amount": "/quantity"},
+        ]), Value::Null),
         "transfer": keyed(json!([bonds]), json!({
-            "field": "status", "first": states, "pending": ["held"], "posted": ["done"], "steps": all_steps,
+            "field": "status",
+            "first": states,
+            "pending": ["held"],
+            "posted": ["done"],
+            "steps": all_steps,
         })),
         "trade": keyed(json!([bonds, cash]), json!({
             "field": "status", "first": ["reported"], "posted": ["settled"],
-            "steps": [{"from": "reported", "to": "matched", "match": true}, step("matched", "settled"), step("settled", "void")],
+            "steps": [
+                {"from": "reported", "to": "matched", "match": true},
+                step("matched", "settled"),
+                step("settled", "void"),
+            ],
         })),
         "lot": {"schema": true, "keyed": {"key": ["id"], "fixed": ["kg"], "references": {"inputs.lot": "lot"}, "moves": [
             {"book": "mass", "to": "/at", "amount": "/kg"},
@@ -82,14 +113,27 @@ fn market_genesis() -> Genesis {
         "cash": {"decimals": 2, "issue": depository, "spend": "admin"},
         "mass": {"decimals": 3, "assets": "lot"},
     });
-    let (record_types, books) = (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
-    let mut genesis = Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
-    genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter, Role::PolicyInvoker]));
+    let (record_types, books) =
+        (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
+    let mut genesis =
+        Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
+    genesis
+        .users
+        .iter_mut()
+        .for_each(|user| user.roles.extend([Role::Submitter, Role::PolicyInvoker]));
     genesis
 }
 
 fn deal(id: &str, (from, to): (&str, &str), quantity: u64, status: &str) -> Value {
-    json!({"id": id, "isin": "X", "from": from, "to": to, "quantity": quantity, "total": 99.5, "status": status})
+    json!({
+        "id": id,
+        "isin": "X",
+        "from": from,
+        "to": to,
+        "quantity": quantity,
+        "total": 99.5,
+        "status": status,
+    })
 }
 
 /// The seller's report of the trade `T`.
@@ -136,13 +180,20 @@ impl Market {
     /// The edit with the record's consent, and these parties as the new one.
     fn consented(&self, edit: Edit, parties: &[Signer]) -> Edit {
         let of = &self.0.ledger.registry.record_types[&edit.record_type];
-        let id = edit.owner.as_ref().map(|owner| edit.id(of.keyed.as_ref().unwrap(), owner).unwrap());
+        let id =
+            edit.owner.as_ref().map(|owner| edit.id(of.keyed.as_ref().unwrap(), owner).unwrap());
         let before = id.map(|id| *self.0.get(id.record_type.as_str(), &id.name()).consent.unwrap());
         let parties = parties.iter().map(|party| name(organisation(*party))).collect();
-        Edit { consent: Some(EditConsent { before, after: RecordConsent { terms: of.terms, parties } }.into()), ..edit }
+        Edit {
+            consent: Some(
+                EditConsent { before, after: RecordConsent { terms: of.terms, parties } }.into(),
+            ),
+            ..edit
+        }
     }
 
-    /// `ok`, the code by which the rules of blocks refuse it, or the reason with which it is committed as failed.
+    /// `ok`, the code by which the rules of blocks refuse it, or the reason with which it is
+    /// committed as failed.
     fn submit(&mut self, signers: &[Signer], edits: Vec<Edit>) -> String {
         match self.0.check(signers, Operation::Revise(edits.clone())) {
             Ok(_) => self.0.commit(signers, edits),
@@ -160,7 +211,8 @@ impl Market {
         assert_eq!(self.send(signers, edit, parties), "ok");
     }
 
-    /// Commits it after showing that, without any one of these, all other members together make an invalid block.
+    /// Commits it after showing that, without any one of these, all other members together make an
+    /// invalid block.
     #[track_caller]
     fn needs(&mut self, signers: &[Signer], edit: Edit, parties: &[Signer]) {
         for absent in signers {
@@ -192,7 +244,10 @@ impl Market {
 
     /// Sets these fields in the object at a pointer into a type.
     fn change_type(&mut self, of: &str, pointer: &str, fields: Value) -> String {
-        let mut set = json!(SetRecordType::of(name(of), self.0.ledger.registry.record_types[&name(of)].clone()));
+        let mut set = json!(SetRecordType::of(
+            name(of),
+            self.0.ledger.registry.record_types[&name(of)].clone()
+        ));
         let part = set.pointer_mut(pointer).unwrap();
         *part = with(part.take(), fields);
         self.govern(json!({"set_record_type": set}))

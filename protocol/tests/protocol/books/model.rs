@@ -6,7 +6,8 @@ use minidlt_protocol::{books::Balance, decimal::Decimal, transaction::Content};
 
 use super::*;
 
-const ACCOUNTS: [(&str, Signer); 4] = [("Org01", SELLER), ("Org01/own", SELLER), ("Org02", BUYER), ("Org03", OTHER)];
+const ACCOUNTS: [(&str, Signer); 4] =
+    [("Org01", SELLER), ("Org01/own", SELLER), ("Org02", BUYER), ("Org03", OTHER)];
 
 /// Payer, receiver, quantity and state, by key.
 type Model = BTreeMap<String, (usize, usize, i64, &'static str)>;
@@ -28,26 +29,35 @@ fn balances_agree_with_a_model_at_every_height() {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (seed >> 33) as usize % end
     };
-    let (mut market, mut model, mut past, mut all) = (Market::new(), Model::new(), Vec::new(), Vec::new());
+    let (mut market, mut model, mut past, mut all) =
+        (Market::new(), Model::new(), Vec::new(), Vec::new());
     for block in 0..30 {
-        let (mut untouched, mut transactions, mut expected) = (Vec::from_iter(model.keys().cloned()), vec![], vec![]);
+        let (mut untouched, mut transactions, mut expected) =
+            (Vec::from_iter(model.keys().cloned()), vec![], vec![]);
         for number in 0..4 {
             let (mut next, mut edits) = (model.clone(), Vec::new());
             for row in 0..=below(3) {
                 let fresh = format!("{block}-{number}-{row}");
-                let old = (!untouched.is_empty() && below(2) == 0).then(|| untouched.remove(below(untouched.len())));
+                let old = (!untouched.is_empty() && below(2) == 0)
+                    .then(|| untouched.remove(below(untouched.len())));
                 let (from, to, quantity) = (below(4), below(4), below(150));
-                let (id, state) = (old.clone().unwrap_or(fresh.clone()), ["idle", "held", "done", "done"][below(4)]);
-                let content =
-                    with(deal(&id, (ACCOUNTS[from].0, ACCOUNTS[to].0), quantity as u64, state), json!({"note": fresh}));
+                let (id, state) = (
+                    old.clone().unwrap_or(fresh.clone()),
+                    ["idle", "held", "done", "done"][below(4)],
+                );
+                let content = with(
+                    deal(&id, (ACCOUNTS[from].0, ACCOUNTS[to].0), quantity as u64, state),
+                    json!({"note": fresh}),
+                );
                 let mut parties = vec![ACCOUNTS[from.min(to)].1, ACCOUNTS[from.max(to)].1];
                 parties.dedup();
                 next.insert(id.clone(), (from, to, quantity as i64, state));
                 let edit = match old {
                     None => create("transfer", content),
-                    Some(_) if below(3) > 0 => {
-                        market.0.get("transfer", &id).edit(name("transfer"), Some(Content::from_json(&content)))
-                    }
+                    Some(_) if below(3) > 0 => market
+                        .0
+                        .get("transfer", &id)
+                        .edit(name("transfer"), Some(Content::from_json(&content))),
                     Some(_) => {
                         next.remove(&id);
                         parties.clear();
@@ -64,17 +74,22 @@ fn balances_agree_with_a_model_at_every_height() {
             transactions.push((ADMINS.as_slice(), edits));
         }
         let outcomes = market.0.block(transactions);
-        let kinds =
-            outcomes.iter().map(|it| if it.contains("available in book") { "available in book" } else { it.as_str() });
+        let kinds = outcomes.iter().map(|it| {
+            if it.contains("available in book") { "available in book" } else { it.as_str() }
+        });
         assert_eq!(Vec::from_iter(kinds), expected, "block {block}");
         all.extend(expected);
         past.push((market.0.now(), sums(&model)));
     }
-    assert!((10..110).contains(&all.iter().filter(|it| **it == "ok").count()), "both outcomes are tried");
+    assert!(
+        (10..110).contains(&all.iter().filter(|it| **it == "ok").count()),
+        "both outcomes are tried"
+    );
     let state = &*market.0.ledger.state;
     for (moment, sums) in past {
         for ((account, _), (balance, reserved)) in ACCOUNTS.into_iter().zip(sums) {
-            let (id, table) = (BalanceId::new(&name("bonds"), account, "X"), BookTable::at(state, moment));
+            let (id, table) =
+                (BalanceId::new(&name("bonds"), account, "X"), BookTable::at(state, moment));
             let mut running = Balance::default();
             let count = table.entry(&id).unwrap().map_or(0, |entry| entry.count);
             for movement in (0..count).flat_map(|number| id.movements(state, number).unwrap().1) {
@@ -82,7 +97,11 @@ fn balances_agree_with_a_model_at_every_height() {
                 assert!(running.available() >= Decimal::ZERO);
             }
             let expected = Balance { balance: balance.into(), reserved: reserved.into() };
-            assert_eq!([table.balance(&id).unwrap(), running], [expected; 2], "{account} at {moment:?}");
+            assert_eq!(
+                [table.balance(&id).unwrap(), running],
+                [expected; 2],
+                "{account} at {moment:?}"
+            );
         }
     }
     assert_eq!(market.has("bonds", "", "X"), "600/0");

@@ -1,6 +1,8 @@
 //! Which signatures of a colleague a submitter can withdraw.
 
-use minidlt_protocol::{block::SharedTransaction, transaction::BlockWithdrawals, withdrawal::Withdrawal};
+use minidlt_protocol::{
+    block::SharedTransaction, transaction::BlockWithdrawals, withdrawal::Withdrawal,
+};
 
 use super::*;
 use crate::common::{BROKER, TRADER, identity};
@@ -44,7 +46,8 @@ fn only_a_colleague_replaces_an_offer_and_only_from_rules_5() {
 fn colleague_voids_an_offer_and_nothing_else() {
     let mut market = market(RulesVersion::FIFTH);
     let payment = market.consented(transfer("A", ("Org02", "Org01"), 1, "idle"), &[BUYER]);
-    let without_buyer = market.consented(market.trade(json!({"status": "matched", "to": "Org03"})), &[SELLER, OTHER]);
+    let without_buyer = market
+        .consented(market.trade(json!({"status": "matched", "to": "Org03"})), &[SELLER, OTHER]);
     let note = serde_json::from_value(json!({"record": {"contents": [{}]}})).unwrap();
     for (signers, operation, is_void) in [
         ([BUYER, SELLER], Operation::Revise(vec![break_of(&market)]), true),
@@ -60,6 +63,9 @@ fn colleague_voids_an_offer_and_nothing_else() {
         same_block.admit(&withdrawal, &market.0.ledger.registry).unwrap();
         assert_eq!(same_block.admit(&signed, &market.0.ledger.registry).is_err(), is_void);
         assert_eq!(market.0.block_of(&[withdrawal]), ["ok"]);
-        assert_eq!(signed.withdrawn(&*market.0.ledger.state, &market.0.ledger.registry).unwrap().is_some(), is_void);
+        assert_eq!(
+            signed.withdrawn(&*market.0.ledger.state, &market.0.ledger.registry).unwrap().is_some(),
+            is_void
+        );
     }
 }

@@ -45,7 +45,13 @@ fn verdict_on(market: &Market, content: &Value, knows_versions: bool) -> String 
         height: ledger.head.height,
         now: NOW,
     };
-    let view = RecordView { reader: &*ledger.state, registry, moment: Moment::LATEST, private: None, holders: &[] };
+    let view = RecordView {
+        reader: &*ledger.state,
+        registry,
+        moment: Moment::LATEST,
+        private: None,
+        holders: &[],
+    };
     let definition = keyed_type(request.record_type, registry).unwrap();
     let row = compare_keyed(request, definition, &view, &mut PublicNode).unwrap().rows.remove(0);
     row.refusal.map_or(format!("{:?}", row.status), |refusal| refusal.detail)

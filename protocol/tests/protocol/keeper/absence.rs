@@ -53,7 +53,8 @@ fn verdict(depot: &Depot, private: &PrivateRecord, present: &[usize]) -> String 
 
 fn adopt(depot: &mut Depot) {
     let food = &mut depot.food;
-    let (agreement, policy) = Agreement { version: RulesVersion::FIFTH, from: Height::GENESIS }.policy();
+    let (agreement, policy) =
+        Agreement { version: RulesVersion::FIFTH, from: Height::GENESIS }.policy();
     let change = Change::SetPolicy(SetPolicy { name: name(&agreement), revision: None, policy });
     let agreed = food.network.shared(&food.sign(&ADMINS[..3], Operation::Change(change.into())));
     assert_eq!(food.block_of(&[agreed]), ["ok"]);
@@ -64,7 +65,8 @@ fn adopt(depot: &mut Depot) {
 
 #[test]
 fn step_needs_only_the_nodes_of_keeper_and_signers_from_rules_5() {
-    for (rules, expected) in [(RulesVersion::FOURTH, "peer of Org02"), (RulesVersion::FIFTH, "ok")] {
+    for (rules, expected) in [(RulesVersion::FOURTH, "peer of Org02"), (RulesVersion::FIFTH, "ok")]
+    {
         let mut depot = reserved(rules);
         let private = step(&mut depot).private;
         says(&verdict(&depot, &private, &[SELLER, KEEPER]), expected);
@@ -99,8 +101,17 @@ fn keeper_alone_changes_neither_consent_nor_holders() {
     }
     let tag = *alone.keyed.unwrap().tag().unwrap();
     for (forged, expected) in [
-        (PrivateRecord { keyed: Some(PrivateEdit::Cancel { tag, replaces: 1 }), ..alone.clone() }, REFUSED),
-        (PrivateRecord { keyed: Some(PrivateEdit::Create { tag: alone.root }), ..alone.clone() }, "peer of Org01"),
+        (
+            PrivateRecord {
+                keyed: Some(PrivateEdit::Cancel { tag, replaces: 1 }),
+                ..alone.clone()
+            },
+            REFUSED,
+        ),
+        (
+            PrivateRecord { keyed: Some(PrivateEdit::Create { tag: alone.root }), ..alone.clone() },
+            "peer of Org01",
+        ),
         (PrivateRecord { leaving: vec![org(BUYER)], ..alone.clone() }, "peer of Org01"),
     ] {
         says(&verdict(&depot, &forged, &[KEEPER]), expected);
@@ -141,10 +152,12 @@ fn legacy_record_needs_all_nodes_until_its_parties_upgrade_it() {
 fn absentee_is_asked_once_and_its_answer_decides_nothing() {
     let mut depot = reserved(RulesVersion::FIFTH);
     let operation = Operation::Private(step(&mut depot).private.into());
-    let transaction: SharedTransaction = depot.food.network.shared(&depot.food.sign(&[ADMINS[SELLER]], operation));
+    let transaction: SharedTransaction =
+        depot.food.network.shared(&depot.food.sign(&[ADMINS[SELLER]], operation));
     let registry = &depot.food.ledger.registry;
     let node = |at: usize| identity(PEERS[at].0);
-    let endorsement = |at: usize| Verdict::Endorsed(key(PEERS[at].1).sign(&transaction.statement()));
+    let endorsement =
+        |at: usize| Verdict::Endorsed(key(PEERS[at].1).sign(&transaction.statement()));
     let refusal = Verdict::Refused(Reason::new("private-not-here", "it is behind"));
     for answer in [None, Some(refusal), Some(endorsement(BUYER))] {
         let mut collection = Collection::new(&transaction);
@@ -159,7 +172,9 @@ fn absentee_is_asked_once_and_its_answer_decides_nothing() {
         for at in [SELLER, KEEPER] {
             collection.answered(&node(at), endorsement(at), registry).unwrap();
         }
-        let Next::Complete(endorsed) = next(&mut collection) else { panic!("incomplete after {answer:?}") };
+        let Next::Complete(endorsed) = next(&mut collection) else {
+            panic!("incomplete after {answer:?}")
+        };
         assert!(endorsed.signed_by().all(|signer| *signer != node(BUYER)));
     }
 }

@@ -23,7 +23,9 @@ const ALL: [usize; 4] = [SELLER, BUYER, READER, KEEPER];
 fn lost_payment(status: &str, nodes: &[usize], extracts: &[usize]) -> (Depot, LostContents) {
     let mut depot = Depot::with_rules(RulesVersion::FIFTH);
     assert_eq!(depot.submit(SELLER, "payment", payment("A", 30, status)), "ok");
-    let ids = Vec::from_iter(extracts.iter().map(|of| depot.last_extract(*of)).chain([depot.last_record().id]));
+    let ids = Vec::from_iter(
+        extracts.iter().map(|of| depot.last_extract(*of)).chain([depot.last_record().id]),
+    );
     let lost = depot.lose(nodes, &ids);
     (depot, lost)
 }
@@ -31,7 +33,12 @@ fn lost_payment(status: &str, nodes: &[usize], extracts: &[usize]) -> (Depot, Lo
 fn stating(sheet: &Worksheet, amount: &str, reserved: &str) -> Worksheet {
     let mut sheet = sheet.clone();
     let moves = json!([{
-        "book": "cash", "asset": "EUR", "from": "Org01", "to": "Org02/client", "amount": amount, "reserved": reserved,
+        "book": "cash",
+        "asset": "EUR",
+        "from": "Org01",
+        "to": "Org02/client",
+        "amount": amount,
+        "reserved": reserved,
     }]);
     sheet.extracts[0].records[0].moves = serde_json::from_value(moves).unwrap();
     sheet
@@ -56,7 +63,9 @@ fn node_with_the_original_knows_wrong_balances_until_they_are_corrected() {
     let (mut depot, lost) = lost_payment("paid", &ALL, &[SELLER, BUYER]);
     let sheet = depot.worksheet("cash", SELLER);
     let wrong = |depot: &Depot| {
-        depot.books(SELLER, |books| books.false_restatements(&name("cash")).unwrap().into_values().next())
+        depot.books(SELLER, |books| {
+            books.false_restatements(&name("cash")).unwrap().into_values().next()
+        })
     };
     assert_eq!(depot.restate_reviewed(&stating(&sheet, "3", "0")), "ok");
     assert_eq!(wrong(&depot), None);
@@ -91,7 +100,10 @@ fn mistake_on_both_sides_is_corrected_first_where_it_gave_too_much() {
     assert_eq!(depot.restate_reviewed(&stating(&payee, "30", "0")), "ok");
     assert_eq!(depot.differences("cash")[READER], Some(Rules));
     assert_eq!(depot.restate_reviewed(&stating(&payer, "30", "0")), "ok");
-    assert_eq!(["Org01", "Org02/client"].map(|account| depot.has(READER, account)), ["70/0", "30/0"]);
+    assert_eq!(
+        ["Org01", "Org02/client"].map(|account| depot.has(READER, account)),
+        ["70/0", "30/0"]
+    );
     assert_eq!(depot.differences("cash"), [None; 4]);
 }
 
@@ -139,7 +151,9 @@ fn released_reservation_is_corrected_only_together_with_its_release() {
     assert_eq!(depot.restate_reviewed(&stating(&sheet, "0", "30")), "ok");
     assert_eq!(purge(&mut depot, &record), "ok");
     let mut release = Worksheet::new(name("cash"), org(SELLER));
-    depot.books(KEEPER, |books| books.add_release(&mut release, &record, &record.id).unwrap().unwrap());
+    depot.books(KEEPER, |books| {
+        books.add_release(&mut release, &record, &record.id).unwrap().unwrap()
+    });
     says(&depot.restate_reviewed(&stating(&release, "0", "-20")), "prepare the release again");
     assert_eq!(depot.restate_reviewed(&release), "ok");
 

@@ -1,4 +1,5 @@
-//! Four organisations with private books: Org01 and Org02 trade, Org03 reads, and Org04 keeps the books.
+//! Four organisations with private books: Org01 and Org02 trade, Org03 reads, and Org04 keeps the
+//! books.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +31,8 @@ pub const SELLER: usize = 0;
 pub const BUYER: usize = 1;
 pub const READER: usize = 2;
 pub const KEEPER: usize = 3;
-pub const PEERS: [Signer; 4] = [("node0@Org01", 1), ("node1@Org02", 2), ("node2@Org03", 3), ("node3@Org04", 4)];
+pub const PEERS: [Signer; 4] =
+    [("node0@Org01", 1), ("node1@Org02", 2), ("node2@Org03", 3), ("node3@Org04", 4)];
 
 pub fn org(at: usize) -> Name {
     name(&format!("Org0{}", at + 1))
@@ -39,23 +41,41 @@ pub fn org(at: usize) -> Name {
 pub fn depot_genesis() -> Genesis {
     let private = json!({"holders": ["/from", "/to", "Org04"], "readers": ["Org03"]});
     let keyed = |moves: Value| json!({"key": ["id"], "private": private, "moves": moves});
-    let mut payment =
-        keyed(json!([{"book": "cash", "asset": "EUR", "from": "/from", "to": "/to", "amount": "/amount"}]));
+    let mut payment = keyed(json!([
+        {"book": "cash", "asset": "EUR", "from": "/from", "to": "/to", "amount": "/amount"},
+    ]));
     let steps = json!([{"from": "held", "to": "paid"}]);
-    payment["states"] =
-        json!({"field": "status", "first": ["held", "paid"], "pending": ["held"], "posted": ["paid"], "steps": steps});
-    let deposit = keyed(json!([{"book": "cash", "asset": "EUR", "to": "/to", "amount": "/amount"}]));
+    payment["states"] = json!({
+        "field": "status",
+        "first": ["held", "paid"],
+        "pending": ["held"],
+        "posted": ["paid"],
+        "steps": steps,
+    });
+    let deposit =
+        keyed(json!([{"book": "cash", "asset": "EUR", "to": "/to", "amount": "/amount"}]));
     let invoice = keyed(json!([{"book": "claims", "to": "/from", "amount": "1"}]));
     let types = [("payment", payment), ("deposit", deposit), ("invoice", invoice)];
-    let types =
-        Value::from_iter(types.map(|(name, keyed)| (name, json!({"schema": true, "tally": true, "keyed": keyed}))));
+    let types = Value::from_iter(
+        types.map(|(name, keyed)| (name, json!({"schema": true, "tally": true, "keyed": keyed}))),
+    );
     let books = json!({
-        "cash": {"decimals": 2, "keeper": "Org04", "spend": "admin", "issue": {"organisation": "Org04", "role": "admin"}},
+        "cash": {
+            "decimals": 2,
+            "keeper": "Org04",
+            "spend": "admin",
+            "issue": {"organisation": "Org04", "role": "admin"},
+        },
         "claims": {"decimals": 0, "keeper": "Org04", "assets": "invoice"},
     });
-    let (record_types, books) = (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
-    let mut genesis = Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
-    genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter, Role::PolicyInvoker]));
+    let (record_types, books) =
+        (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
+    let mut genesis =
+        Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
+    genesis
+        .users
+        .iter_mut()
+        .for_each(|user| user.roles.extend([Role::Submitter, Role::PolicyInvoker]));
     genesis
 }
 
@@ -73,7 +93,12 @@ impl Contents for Node {
     }
 
     fn locate(&self, of: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
-        Ok(self.index.iter().filter(|(name, known, _)| name == of && known == key).map(|(.., it)| it.clone()).collect())
+        Ok(self
+            .index
+            .iter()
+            .filter(|(name, known, _)| name == of && known == key)
+            .map(|(.., it)| it.clone())
+            .collect())
     }
 }
 
@@ -82,7 +107,13 @@ impl StateReader for Node {
         Ok(self.books.get(key).map(|value| encode_row(key, 0, value.as_deref())))
     }
 
-    fn range(&self, _: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        _: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         let rows = self.books.range(from.to_vec()..to.to_vec()).take(limit);
         Ok(rows.map(|(key, value)| (key.clone(), encode_row(key, 0, value.as_deref()))).collect())
     }
@@ -112,7 +143,8 @@ impl Depot {
         let food = Food::of(Genesis { rules, ..depot_genesis() });
         let mut depot = Self { food, nodes: Default::default(), decisions: vec![], seed: 0 };
         minidlt_protocol::genesis::check(&depot.food.network.genesis).unwrap();
-        let deposit = depot.waiting(SELLER, "deposit", json!({"id": "D", "to": "Org01", "amount": 100}));
+        let deposit =
+            depot.waiting(SELLER, "deposit", json!({"id": "D", "to": "Org01", "amount": 100}));
         assert_eq!(depot.settle(&[deposit]), ["ok"]);
         depot
     }
@@ -120,7 +152,13 @@ impl Depot {
     pub fn books<T>(&self, at: usize, read: impl FnOnce(&Bookkeeping<'_>) -> T) -> T {
         let (node, ledger) = (&self.nodes[at], &self.food.ledger);
         let contents = &|id: &ContentId| node.content(id);
-        read(&Bookkeeping { own: &org(at), ledger: &*ledger.state, registry: &ledger.registry, books: node, contents })
+        read(&Bookkeeping {
+            own: &org(at),
+            ledger: &*ledger.state,
+            registry: &ledger.registry,
+            books: node,
+            contents,
+        })
     }
 
     /// `BALANCE/RESERVED` in euros, as a node has it.
@@ -132,15 +170,21 @@ impl Depot {
 
     /// What each organisation has found in a book.
     pub fn differences(&self, book: &str) -> [Option<DifferenceKind>; 4] {
-        [0, 1, 2, 3].map(|at| self.books(at, |books| books.audit(&name(book)).unwrap().difference.map(|it| it.kind)))
+        [0, 1, 2, 3].map(|at| {
+            self.books(at, |books| books.audit(&name(book)).unwrap().difference.map(|it| it.kind))
+        })
     }
 
-    /// What the node of its author makes of a content. Commits the holders' secret if they have none.
+    /// What the node of its author makes of a content. Commits the holders' secret if they have
+    /// none.
     pub fn row(&mut self, by: usize, of: &str, record: Value) -> Row {
         let fields = self.fields(by, of, &record);
         if fields.keyed.is_none() {
-            let secret =
-                PrivateFields { keyed: Some(PrivateEdit::Secret), holders: fields.holders, ..Default::default() };
+            let secret = PrivateFields {
+                keyed: Some(PrivateEdit::Secret),
+                holders: fields.holders,
+                ..Default::default()
+            };
             let secret = self.seal(by, of, &secret, &json!({"secret": true}));
             let secret = self.sign(by, &secret);
             assert_eq!(self.food.block_of(&[secret]), ["ok"]);
@@ -153,14 +197,24 @@ impl Depot {
         let (of, user, own) = (name(of), identity(ADMINS[by].0), org(by));
         let (reader, registry) = (&*self.food.ledger.state, &*self.food.ledger.registry);
         let holdings = Holdings::new(reader, &self.nodes[by], &own, registry);
-        let table = RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] };
+        let table = RecordView {
+            reader,
+            registry,
+            moment: Moment::LATEST,
+            private: Some(&holdings),
+            holders: &[],
+        };
         let (found, rules) = keyed_type(&of, registry).unwrap();
-        let (record_type, formats, now) = ((&of, found, rules), Formats::of_type(found), self.food.ledger.head.created);
+        let (record_type, formats, now) =
+            ((&of, found, rules), Formats::of_type(found), self.food.ledger.head.created);
         let (author, fields, insist, cancel) = (&own, None, true, false);
-        let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel, now };
+        let sheet =
+            Sheet { table, registry, record_type, formats, author, fields, insist, cancel, now };
         let row = RowToCompare { content: Content::from_json(record), revision: None, owner: None };
         let mut compared = sheet.compare(&row).unwrap();
-        sheet.preview((&row, &mut compared), &user, (reader, Moment::LATEST, &|_| Ok(None))).unwrap();
+        sheet
+            .preview((&row, &mut compared), &user, (reader, Moment::LATEST, &|_| Ok(None)))
+            .unwrap();
         if let Verdict::Refused(refusal) = &compared.verdict {
             panic!("{record}: {refusal}");
         }
@@ -169,25 +223,37 @@ impl Depot {
 
     pub fn seal(&mut self, by: usize, of: &str, fields: &PrivateFields, record: &Value) -> Row {
         self.seed += 1;
-        let content = PrivateContent::new(identity(ADMINS[by].0), [self.seed; 32], Content::from_json(record));
+        let content = PrivateContent::new(
+            identity(ADMINS[by].0),
+            [self.seed; 32],
+            Content::from_json(record),
+        );
         Row { private: fields.record(&name(of), content.root().unwrap()), content }
     }
 
     /// Signs it as the admins and peers of all holders, and gives them and the readers its content.
     pub fn sign(&mut self, by: usize, Row { private, content }: &Row) -> SharedTransaction {
         let others = (0..4).filter(|at| *at != by && private.holders.contains(&org(*at)));
-        let signers = Vec::from_iter([by].into_iter().chain(others).flat_map(|at| [ADMINS[at], PEERS[at]]));
-        let signed = self.food.network.shared(&self.food.sign(&signers, Operation::Private(private.clone().into())));
+        let signers =
+            Vec::from_iter([by].into_iter().chain(others).flat_map(|at| [ADMINS[at], PEERS[at]]));
+        let signed = self
+            .food
+            .network
+            .shared(&self.food.sign(&signers, Operation::Private(private.clone().into())));
         for at in (0..4).filter(|at| private.recipients().any(|one| *one == org(*at))) {
-            self.nodes[at].contents.insert(ContentId { record: signed.id, root: private.root }, content.clone());
+            self.nodes[at]
+                .contents
+                .insert(ContentId { record: signed.id, root: private.root }, content.clone());
         }
         signed
     }
 
     /// What a holder answers when it is asked to endorse: `ok`, or a code.
     pub fn held(&self, at: usize, by: usize, Row { private, content }: &Row) -> String {
-        let signed =
-            self.food.network.shared(&self.food.sign(&[ADMINS[by]], Operation::Private(private.clone().into())));
+        let signed = self
+            .food
+            .network
+            .shared(&self.food.sign(&[ADMINS[by]], Operation::Private(private.clone().into())));
         let (own, ledger) = (org(at), &self.food.ledger);
         let holdings = Holdings::new(&*ledger.state, &self.nodes[at], &own, &ledger.registry);
         let checked = signed.check_held(std::slice::from_ref(content), &holdings).unwrap();
@@ -207,7 +273,13 @@ impl Depot {
         let (author, now) = (identity(PEERS[KEEPER].0), self.food.ledger.head.created);
         let (node, ledger) = (&self.nodes[KEEPER], &self.food.ledger);
         let (own, contents) = (&org(KEEPER), &|id: &ContentId| node.content(id));
-        let books = Bookkeeping { own, ledger: &*ledger.state, registry: &ledger.registry, books: node, contents };
+        let books = Bookkeeping {
+            own,
+            ledger: &*ledger.state,
+            registry: &ledger.registry,
+            books: node,
+            contents,
+        };
         books.decide(&author, waiting.iter().map(|one| &***one), now).unwrap().draft.unwrap()
     }
 
@@ -242,11 +314,19 @@ impl Depot {
         let block = [&[self.signed(PEERS[KEEPER], &decision)], waiting].concat();
         assert_eq!(self.judged(&block), "ok");
         let results = self.food.block_of(&block).split_off(1);
-        let accepted = waiting.iter().zip(&results).filter(|(_, result)| *result == "ok").map(|(one, _)| one.clone());
+        let accepted = waiting
+            .iter()
+            .zip(&results)
+            .filter(|(_, result)| *result == "ok")
+            .map(|(one, _)| one.clone());
         let accepted = Vec::from_iter(accepted);
-        for ((record, private), content) in decision.records(block[0].id, &org(KEEPER)).zip(extracts) {
+        for ((record, private), content) in
+            decision.records(block[0].id, &org(KEEPER)).zip(extracts)
+        {
             for at in (0..4).filter(|at| private.recipients().any(|one| *one == org(*at))) {
-                self.nodes[at].contents.insert(ContentId { record, root: private.root }, content.clone());
+                self.nodes[at]
+                    .contents
+                    .insert(ContentId { record, root: private.root }, content.clone());
             }
         }
         accepted.iter().for_each(|one| self.index(one));
@@ -262,9 +342,14 @@ impl Depot {
         else {
             return;
         };
-        let location = Location { owner: transaction.author.organisation.clone(), first_holders: holders, tag };
+        let location = Location {
+            owner: transaction.author.organisation.clone(),
+            first_holders: holders,
+            tag,
+        };
         for node in &mut self.nodes {
-            let content = node.contents.get(&ContentId { record: transaction.id, root: private.root });
+            let content =
+                node.contents.get(&ContentId { record: transaction.id, root: private.root });
             let key = content.map(|content| content.record.to_json().unwrap()["id"].take());
             node.index.extend(key.map(|key| (record_type.clone(), key, location.clone())));
         }
@@ -274,12 +359,25 @@ impl Depot {
     pub fn follow(&mut self, at: usize) {
         let done = self.books(at, |books| books.position(&org(KEEPER)).unwrap().decisions);
         for ((by, accepted), number) in self.decisions.clone().iter().zip(1..).skip(done as usize) {
-            let entry = DecisionEntry::read(&*self.food.ledger.state, &org(KEEPER), number).unwrap().unwrap();
+            let entry = DecisionEntry::read(&*self.food.ledger.state, &org(KEEPER), number)
+                .unwrap()
+                .unwrap();
             let accepted = accepted.iter().map(|one| &***one).collect();
-            let committed = CommittedDecision { entry, author: &by.author, decision: by.decision().unwrap(), accepted };
+            let committed = CommittedDecision {
+                entry,
+                author: &by.author,
+                decision: by.decision().unwrap(),
+                accepted,
+            };
             let (node, ledger) = (&self.nodes[at], &self.food.ledger);
             let (own, contents) = (&org(at), &|id: &ContentId| node.content(id));
-            let books = Bookkeeping { own, ledger: &*ledger.state, registry: &ledger.registry, books: node, contents };
+            let books = Bookkeeping {
+                own,
+                ledger: &*ledger.state,
+                registry: &ledger.registry,
+                books: node,
+                contents,
+            };
             let update = books.follow(&committed).unwrap().expect("no content is lacking");
             self.nodes[at].books.extend(update.writes);
         }

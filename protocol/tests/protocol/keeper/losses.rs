@@ -1,4 +1,5 @@
-//! What a lost record or extract stops, how a book goes on, and what a dishonest keeper can make of that.
+//! What a lost record or extract stops, how a book goes on, and what a dishonest keeper can make of
+//! that.
 
 use std::sync::Arc;
 
@@ -38,17 +39,25 @@ fn without_own_extract(rules: RulesVersion, nodes: &[usize]) -> (Depot, LostCont
 }
 
 fn with_own_issue(mut sheet: Worksheet, amount: &str) -> Worksheet {
-    let moves = json!([{"book": "cash", "asset": "EUR", "to": "Org04", "amount": amount, "reserved": "0"}]);
+    let moves =
+        json!([{"book": "cash", "asset": "EUR", "to": "Org04", "amount": amount, "reserved": "0"}]);
     sheet.extracts[0].records[0].moves = serde_json::from_value(moves).unwrap();
     sheet
 }
 
 fn root(depot: &Depot, of: usize) -> Hash {
-    latest(&*depot.food.ledger.state, balances_key(&name("cash"), &org(of)).as_bytes()).unwrap().unwrap()
+    latest(&*depot.food.ledger.state, balances_key(&name("cash"), &org(of)).as_bytes())
+        .unwrap()
+        .unwrap()
 }
 
 fn rows(depot: &Depot, at: usize) -> Writes {
-    depot.nodes[at].books.clone().into_iter().filter(|(key, _)| !key.starts_with(b"audit/~begun")).collect()
+    depot.nodes[at]
+        .books
+        .clone()
+        .into_iter()
+        .filter(|(key, _)| !key.starts_with(b"audit/~begun"))
+        .collect()
 }
 
 #[test]
@@ -77,7 +86,8 @@ fn books_are_the_same_in_whatever_order_the_contents_come_back() {
     for at in ALL {
         let whole = rows(&depot, at);
         for turn in 0..8 {
-            let mut lost = depot.lose(&[at], &Vec::from_iter(depot.nodes[at].contents.keys().map(|id| id.record)));
+            let mut lost = depot
+                .lose(&[at], &Vec::from_iter(depot.nodes[at].contents.keys().map(|id| id.record)));
             assert_ne!(depot.blocked(at), "");
             lost.sort_by_key(|(id, _)| id.root.as_bytes()[turn]);
             lost.chunks(1).for_each(|content| depot.regain(at, content));
@@ -104,7 +114,11 @@ fn reset_empties_only_the_books_of_its_keeper_and_they_come_back_the_same() {
         assert_eq!([depot.has(at, "Org01"), depot.blocked(at)], ["0/0", ""]);
         depot.catch_up(at);
         let after = rows(&depot, at);
-        assert!(before.iter().all(|(key, row)| key.starts_with(b"asset/") || after.get(key) == Some(row)));
+        assert!(
+            before
+                .iter()
+                .all(|(key, row)| key.starts_with(b"asset/") || after.get(key) == Some(row))
+        );
     }
 }
 
@@ -153,7 +167,10 @@ fn lost_extract_of_a_party_blocks_only_that_party_and_is_restated_from_the_other
 fn keeper_without_its_own_extract_marks_its_accounts_and_decides_for_others() {
     let (mut fourth, _) = without_own_extract(RulesVersion::FOURTH, &[KEEPER]);
     assert_eq!(fourth.submit(SELLER, "payment", payment("A", 60, "paid")), "blocked");
-    assert_eq!(fourth.submit(SELLER, "invoice", json!({"id": "I", "from": "Org01", "to": "Org02"})), "ok");
+    assert_eq!(
+        fourth.submit(SELLER, "invoice", json!({"id": "I", "from": "Org01", "to": "Org02"})),
+        "ok"
+    );
 
     let (mut depot, lost) = without_own_extract(RulesVersion::FIFTH, &[KEEPER]);
     let before = root(&depot, KEEPER);
@@ -178,15 +195,24 @@ fn payment_waits_for_funds_that_are_only_late() {
     let mut depot = Depot::new();
     depot.submit(BUYER, "deposit", deposit("E", "Org02", 5));
     let late = depot.lose(&[KEEPER], &[depot.last_record().id, depot.last_extract(BUYER)]);
-    let paid = |from, to, amount| json!({"id": from, "from": from, "to": to, "amount": amount, "status": "paid"});
+    let paid = |from, to, amount| {
+        json!({
+            "id": from,
+            "from": from,
+            "to": to,
+            "amount": amount,
+            "status": "paid",
+        })
+    };
     let waiting = [
         depot.waiting(BUYER, "payment", paid("Org02", "Org01", 5)),
         depot.waiting(SELLER, "payment", paid("Org01", "Org04", 105)),
     ];
     let author = identity(PEERS[KEEPER].0);
     let now = depot.food.ledger.head.created;
-    let round =
-        depot.books(KEEPER, |books| books.decide(&author, waiting.iter().map(|shared| &***shared), now).unwrap());
+    let round = depot.books(KEEPER, |books| {
+        books.decide(&author, waiting.iter().map(|shared| &***shared), now).unwrap()
+    });
     assert_eq!(round.lacking.len(), 2);
     depot.regain(KEEPER, &late);
     assert_eq!(depot.publish_decision(depot.decide(&waiting), &waiting), "ok");
@@ -202,14 +228,19 @@ fn mark_hides_no_movement() {
         let mut depot = Depot::with_rules(rules);
         let waiting = [pay(&mut depot, "A", 10)];
         let mut draft = depot.decide(&waiting);
-        let marked = draft.decision.extracts.iter_mut().find(|extract| extract.organisation == org(of));
+        let marked =
+            draft.decision.extracts.iter_mut().find(|extract| extract.organisation == org(of));
         marked.unwrap().balances = root(&depot, of);
         depot.publish_decision(draft, &waiting);
         assert_eq!(depot.differences("cash"), expected);
         assert_eq!(depot.has(SELLER, "Org01"), "90/0");
         if of == SELLER {
             let late = depot.lose(&[SELLER, READER], &[waiting[0].id, depot.last_extract(SELLER)]);
-            assert_eq!(depot.differences("cash")[..KEEPER], [None, None, Some(Rules)], "the sums show it");
+            assert_eq!(
+                depot.differences("cash")[..KEEPER],
+                [None, None, Some(Rules)],
+                "the sums show it"
+            );
             depot.regain(SELLER, &late);
             assert_eq!(depot.differences("cash")[SELLER], Some(Balances));
         }
@@ -225,11 +256,16 @@ fn restatement_needs_the_keeper_the_issuer_and_the_owner() {
     let sheet = depot.worksheet("cash", SELLER);
     let all = [ADMINS[KEEPER], PEERS[KEEPER], ADMINS[BUYER], ADMINS[SELLER]];
     for (absent, reason) in
-        ["only an admin of the keeper", "Org04", "admin of Org02", "admin of Org01"].iter().enumerate()
+        ["only an admin of the keeper", "Org04", "admin of Org02", "admin of Org01"]
+            .iter()
+            .enumerate()
     {
         says(&depot.restate_by(&sheet, &[&all[..absent], &all[absent + 1..]].concat()), reason);
     }
-    says(&depot.restate_by(&sheet, &[all[3], all[0], all[1], all[2]]), "only an admin of the keeper");
+    says(
+        &depot.restate_by(&sheet, &[all[3], all[0], all[1], all[2]]),
+        "only an admin of the keeper",
+    );
 
     let waiting = [depot.waiting(BUYER, "deposit", deposit("E", "Org02", 1))];
     let under_way = depot.signed(PEERS[KEEPER], &depot.decide(&waiting).decision);
@@ -245,7 +281,8 @@ fn whoever_has_or_gets_the_lost_extract_finds_a_false_restatement_until_it_is_co
     assert_eq!(depot.restate(&with_own_issue(sheet.clone(), "7000")), "ok");
     assert_eq!(depot.differences("cash"), [None, None, Some(Movements), None]);
     assert_eq!(depot.submit(SELLER, "deposit", deposit("E", "Org01", 5)), "ok");
-    let extract = Vec::from_iter(lost.into_iter().filter(|(_, content)| Extract::of(content).is_some()));
+    let extract =
+        Vec::from_iter(lost.into_iter().filter(|(_, content)| Extract::of(content).is_some()));
     depot.regain(KEEPER, &extract);
     assert_eq!(depot.differences("cash")[KEEPER], Some(Movements));
 
@@ -269,7 +306,9 @@ fn false_restatement_is_found_without_the_original() {
             _ => extract.records[0].id = Hash::ZERO,
         }
         assert_eq!(depot.restate(&sheet), "ok");
-        let found = depot.books(READER, |books| books.audit(&name("cash")).unwrap().difference).expect(forgery);
+        let found = depot
+            .books(READER, |books| books.audit(&name("cash")).unwrap().difference)
+            .expect(forgery);
         assert_eq!((found.kind, found.decision), (kind, depot.decisions[2].0.id), "{forgery}");
         assert_eq!(depot.has(BUYER, "Org02/client"), "60/0");
     }
@@ -314,17 +353,23 @@ fn reservation_of_a_lost_record_is_released_once_and_exactly() {
         for (rules, is_endorsed) in [(RulesVersion::FOURTH, false), (RulesVersion::FIFTH, true)] {
             let mut registry = (*depot.food.ledger.registry).clone();
             registry.rules = rules;
-            let checked = check_purge(&last.private_records()[0], None, &*depot.food.ledger.state, &registry);
+            let checked =
+                check_purge(&last.private_records()[0], None, &*depot.food.ledger.state, &registry);
             assert_eq!(checked.unwrap().is_ok(), is_endorsed);
         }
         assert_eq!(purge(&mut depot, &last), "ok");
         let mut sheet = Worksheet::new(name("cash"), org(SELLER));
-        depot.books(KEEPER, |books| books.add_release(&mut sheet, &last, &last.id).unwrap().unwrap());
+        depot.books(KEEPER, |books| {
+            books.add_release(&mut sheet, &last, &last.id).unwrap().unwrap()
+        });
         assert_eq!(sheet.extracts[0].records[0].moves[0].reserved.to_string(), "-30");
         sheet.extracts[0].records[0].moves[0].reserved = stated.parse().unwrap();
-        for (record, result) in
-            [(&other, "of a purged record"), (&first, "last revision"), (&last, "ok"), (&last, "already")]
-        {
+        for (record, result) in [
+            (&other, "of a purged record"),
+            (&first, "last revision"),
+            (&last, "ok"),
+            (&last, "already"),
+        ] {
             sheet.extracts[0].records[0].id = record.id;
             says(&depot.restate(&sheet), result);
         }
@@ -342,11 +387,15 @@ fn reservation_of_a_lost_record_is_released_once_and_exactly() {
 #[test]
 fn extracts_count_against_those_who_caused_them_also_without_the_records() {
     let mut depot = Depot::new();
-    let waiting = [pay(&mut depot, "A", 1), depot.waiting(BUYER, "deposit", deposit("E", "Org02", 5))];
+    let waiting =
+        [pay(&mut depot, "A", 1), depot.waiting(BUYER, "deposit", deposit("E", "Org02", 5))];
     depot.settle(&waiting);
-    let charges = |depot: &Depot| ALL.map(|of| depot.books(KEEPER, |books| books.charge(&org(of)).unwrap()));
-    let extracts = depot.nodes[KEEPER].contents.values().filter(|content| Extract::of(content).is_some());
-    let stored: i64 = extracts.map(|content| content.size() as i64 + CONTENT_OVERHEAD_BYTES as i64).sum();
+    let charges =
+        |depot: &Depot| ALL.map(|of| depot.books(KEEPER, |books| books.charge(&org(of)).unwrap()));
+    let extracts =
+        depot.nodes[KEEPER].contents.values().filter(|content| Extract::of(content).is_some());
+    let stored: i64 =
+        extracts.map(|content| content.size() as i64 + CONTENT_OVERHEAD_BYTES as i64).sum();
     let before @ [seller, buyer, ..] = charges(&depot);
     assert!(seller > buyer && buyer > 0, "{before:?}");
     assert_eq!(before, [seller, stored - seller, 0, -stored]);

@@ -19,7 +19,8 @@ impl Depot {
     fn committed(&self, number: u64) -> CommittedDecision<'_> {
         let (by, accepted) = &self.decisions[number as usize - 1];
         let Effect::Decide(decision) = &by.effect else { panic!("no decision") };
-        let entry = DecisionEntry::read(&*self.food.ledger.state, &org(KEEPER), number).unwrap().unwrap();
+        let entry =
+            DecisionEntry::read(&*self.food.ledger.state, &org(KEEPER), number).unwrap().unwrap();
         CommittedDecision {
             entry,
             author: &by.author,
@@ -29,7 +30,9 @@ impl Depot {
     }
 
     fn visit(&mut self, at: usize, number: u64) {
-        let visit = self.books(at, |books| books.visit(&self.committed(number), number, &|_| Ok(false)).unwrap());
+        let visit = self.books(at, |books| {
+            books.visit(&self.committed(number), number, &|_| Ok(false)).unwrap()
+        });
         self.nodes[at].books.extend(visit.update.writes);
         self.nodes[at].books.retain(|_, value| value.is_some());
         self.nodes[at].contents.extend(visit.update.extracts);
@@ -44,20 +47,21 @@ impl Depot {
     /// Follows new decisions and visits open ones, as a node does.
     pub fn catch_up(&mut self, at: usize) {
         let keeper = &org(KEEPER);
-        for number in
-            self.books(at, |books| books.position(keeper).unwrap().decisions) + 1..=self.decisions.len() as u64
+        for number in self.books(at, |books| books.position(keeper).unwrap().decisions) + 1
+            ..=self.decisions.len() as u64
         {
             let restatement = self.committed(number).decision.restatement();
-            if restatement
-                .is_some_and(|restatement| self.books(at, |books| books.is_superseded(&restatement, number).unwrap()))
-            {
+            if restatement.is_some_and(|restatement| {
+                self.books(at, |books| books.is_superseded(&restatement, number).unwrap())
+            }) {
                 self.reset(at, KEEPER);
                 return self.catch_up(at);
             }
             self.visit(at, number);
         }
-        let is_due =
-            |depot: &Self, number| depot.books(at, |books| books.is_due(keeper, number, &|_| Ok(false)).unwrap());
+        let is_due = |depot: &Self, number| {
+            depot.books(at, |books| books.is_due(keeper, number, &|_| Ok(false)).unwrap())
+        };
         let mut last = 0;
         while let Some(number) = self.books(at, |books| books.next_open(keeper, last).unwrap()) {
             if is_due(self, number) {
@@ -71,7 +75,8 @@ impl Depot {
     /// The id of an organisation's extract in the last decision.
     pub fn last_extract(&self, of: usize) -> Hash {
         let CommittedDecision { entry, decision, .. } = self.committed(self.decisions.len() as u64);
-        let index = decision.extracts.iter().position(|extract| extract.organisation == org(of)).unwrap();
+        let index =
+            decision.extracts.iter().position(|extract| extract.organisation == org(of)).unwrap();
         decision.records(entry.transaction, &org(KEEPER)).nth(index).unwrap().0
     }
 
@@ -93,13 +98,15 @@ impl Depot {
 
     /// The organisations whose accounts in `cash` are blocked at a node.
     pub fn blocked(&self, at: usize) -> String {
-        let blocked = self.books(at, |books| books.blocked(&name("cash"), &BookView::Whole).unwrap());
+        let blocked =
+            self.books(at, |books| books.blocked(&name("cash"), &BookView::Whole).unwrap());
         Vec::from_iter(blocked.iter().map(|gap| gap.organisation.as_str())).join(" ")
     }
 
     /// The records that a node lacks, for each decision on `cash` that it has not checked.
     pub fn unchecked(&self, at: usize) -> Vec<Vec<Hash>> {
-        let unchecked = self.books(at, |books| books.unchecked(&name("cash"), &BookView::Whole).unwrap());
+        let unchecked =
+            self.books(at, |books| books.unchecked(&name("cash"), &BookView::Whole).unwrap());
         unchecked.into_iter().map(|decision| decision.records).collect()
     }
 
@@ -108,9 +115,13 @@ impl Depot {
         assert_eq!(self.judged(block), "ok");
         let mut results = self.food.block_of(block);
         let Effect::Decide(decision) = &block[0].effect else { panic!("no decision") };
-        for ((record, private), content) in decision.records(block[0].id, &org(KEEPER)).zip(extracts) {
+        for ((record, private), content) in
+            decision.records(block[0].id, &org(KEEPER)).zip(extracts)
+        {
             for at in (0..4).filter(|at| private.recipients().any(|name| *name == org(*at))) {
-                self.nodes[at].contents.insert(ContentId { record, root: private.root }, content.clone());
+                self.nodes[at]
+                    .contents
+                    .insert(ContentId { record, root: private.root }, content.clone());
             }
         }
         if results[0] == "ok" {
@@ -123,17 +134,28 @@ impl Depot {
         results.pop().unwrap()
     }
 
-    pub fn publish_decision(&mut self, draft: DecisionDraft, waiting: &[SharedTransaction]) -> String {
-        self.publish(&[&[self.signed(PEERS[KEEPER], &draft.decision)], waiting].concat(), draft.extracts)
+    pub fn publish_decision(
+        &mut self,
+        draft: DecisionDraft,
+        waiting: &[SharedTransaction],
+    ) -> String {
+        self.publish(
+            &[&[self.signed(PEERS[KEEPER], &draft.decision)], waiting].concat(),
+            draft.extracts,
+        )
     }
 
     /// What an honest keeper makes of a record: its result, or `blocked`.
     pub fn submit(&mut self, by: usize, of: &str, record: Value) -> String {
         let waiting = self.waiting(by, of, record);
         let author = identity(PEERS[KEEPER].0);
-        let round =
-            self.books(KEEPER, |books| books.decide(&author, [&**waiting], self.food.ledger.head.created).unwrap());
-        assert_eq!(round.draft.is_none(), self.books(KEEPER, |books| books.is_blocked(&waiting).unwrap()));
+        let round = self.books(KEEPER, |books| {
+            books.decide(&author, [&**waiting], self.food.ledger.head.created).unwrap()
+        });
+        assert_eq!(
+            round.draft.is_none(),
+            self.books(KEEPER, |books| books.is_blocked(&waiting).unwrap())
+        );
         round.draft.map_or("blocked".into(), |draft| self.publish_decision(draft, &[waiting]))
     }
 
@@ -144,8 +166,12 @@ impl Depot {
     pub fn worksheet(&self, book: &str, of: usize) -> Worksheet {
         let mut sheet = Worksheet::new(name(book), org(of));
         let mut last = 0;
-        while let Some(number) = self.books(KEEPER, |books| books.next_missing(&name(book), &org(of), last).unwrap()) {
-            self.books(KEEPER, |books| books.add_lost(&mut sheet, &self.committed(number)).unwrap());
+        while let Some(number) =
+            self.books(KEEPER, |books| books.next_missing(&name(book), &org(of), last).unwrap())
+        {
+            self.books(KEEPER, |books| {
+                books.add_lost(&mut sheet, &self.committed(number)).unwrap()
+            });
             last = number;
         }
         sheet
@@ -154,7 +180,11 @@ impl Depot {
     /// Its result, or why it is refused.
     pub fn restate_by(&mut self, sheet: &Worksheet, signers: &[Signer]) -> String {
         let ledger = &self.food.ledger;
-        let sealed = sheet.seal(&ledger.registry.books[&sheet.book], &identity(signers[0].0), &ledger.head.hash);
+        let sealed = sheet.seal(
+            &ledger.registry.books[&sheet.book],
+            &identity(signers[0].0),
+            &ledger.head.hash,
+        );
         let (decision, contents) = sealed.unwrap();
         let operation = Operation::Decide(decision.into());
         if let Err(refusal) = self.food.check(signers, operation.clone()) {
@@ -166,15 +196,23 @@ impl Depot {
     /// Restates only if an honest peer of the keeper endorses it.
     pub fn restate_reviewed(&mut self, sheet: &Worksheet) -> String {
         let ledger = &self.food.ledger;
-        let sealed = sheet.seal(&ledger.registry.books[&sheet.book], &identity(ADMINS[KEEPER].0), &ledger.head.hash);
+        let sealed = sheet.seal(
+            &ledger.registry.books[&sheet.book],
+            &identity(ADMINS[KEEPER].0),
+            &ledger.head.hash,
+        );
         let (decision, contents) = sealed.unwrap();
-        let review =
-            self.books(KEEPER, |books| books.review(&decision.restatement().unwrap(), &contents, &*ledger.state));
+        let review = self.books(KEEPER, |books| {
+            books.review(&decision.restatement().unwrap(), &contents, &*ledger.state)
+        });
         review.map_or_else(|error| error.to_string(), |()| self.restate(sheet))
     }
 
     pub fn restate(&mut self, sheet: &Worksheet) -> String {
         let owner = (0..KEEPER).filter(|at| org(*at) == sheet.organisation).map(|at| ADMINS[at]);
-        self.restate_by(sheet, &Vec::from_iter([ADMINS[KEEPER], PEERS[KEEPER]].into_iter().chain(owner)))
+        self.restate_by(
+            sheet,
+            &Vec::from_iter([ADMINS[KEEPER], PEERS[KEEPER]].into_iter().chain(owner)),
+        )
     }
 }

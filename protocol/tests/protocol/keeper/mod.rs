@@ -48,16 +48,22 @@ fn says(text: &str, part: &str) {
 #[test]
 fn keeper_refuses_an_overdraft_and_each_party_has_only_its_accounts() {
     let mut depot = Depot::new();
-    let waiting = [("A", 60), ("B", 60), ("C", 40), ("A", 0)].map(|(id, amount)| pay(&mut depot, id, amount));
+    let waiting =
+        [("A", 60), ("B", 60), ("C", 40), ("A", 0)].map(|(id, amount)| pay(&mut depot, id, amount));
     let results = depot.settle(&waiting);
     assert_eq!([&results[0], &results[2]], ["ok", "ok"]);
     says(&results[1], "Org04, the keeper of its books, refused it");
     assert!(!results[1].contains("40") && !results[1].contains("EUR"), "{}", results[1]);
-    assert!(!results[3].contains("keeper") && results[3] != "ok", "a conflict is told as one: {}", results[3]);
+    assert!(
+        !results[3].contains("keeper") && results[3] != "ok",
+        "a conflict is told as one: {}",
+        results[3]
+    );
     let accounts = |at| ["Org01", "Org02/client", ""].map(|account| depot.has(at, account));
     assert_eq!([KEEPER, READER].map(accounts), [["0/0", "100/0", "100/0"]; 2]);
     assert_eq!(accounts(BUYER), ["0/0", "100/0", "0/0"]);
-    let views = [SELLER, READER, KEEPER].map(|at| depot.books(at, |books| books.view(&name("cash")).unwrap()));
+    let views = [SELLER, READER, KEEPER]
+        .map(|at| depot.books(at, |books| books.view(&name("cash")).unwrap()));
     assert_eq!(views, [BookView::Accounts(org(SELLER)), BookView::Whole, BookView::Whole]);
     assert_eq!(depot.differences("cash"), [None; 4]);
 }
@@ -77,7 +83,10 @@ fn holders_refuse_a_payment_without_its_payer() {
         depot.food.check(&signers, Operation::Private(private.into())).unwrap_err().to_string()
     };
     says(&judged(honest.private.clone()), "admin of Org01");
-    says(&judged(PrivateRecord { consent: None, ..honest.private.clone() }), "`consent` does not fit");
+    says(
+        &judged(PrivateRecord { consent: None, ..honest.private.clone() }),
+        "`consent` does not fit",
+    );
     let holders = vec![org(SELLER), org(BUYER)];
     says(&judged(PrivateRecord { holders, ..honest.private.clone() }), "Org04 keeps the books");
 }
@@ -92,8 +101,9 @@ fn joining_payer_checks_its_own_consent() {
     let mut row = depot.row(SELLER, "payment", other);
     assert_eq!(row.private.joining, [org(BUYER)]);
     // The others have agreed to leave it out.
-    row.content.record =
-        Content::from_json(&json!({"id": "A", "from": "Org02", "to": "Org01", "amount": 5, "status": "held"}));
+    row.content.record = Content::from_json(
+        &json!({"id": "A", "from": "Org02", "to": "Org01", "amount": 5, "status": "held"}),
+    );
     assert_eq!(depot.held(BUYER, SELLER, &row), "consent-missing");
     let joined = depot.waiting(SELLER, "payment", payment("A", 7, "paid"));
     assert_eq!(depot.settle(&[joined]), ["ok"]);
@@ -122,7 +132,12 @@ fn block_has_a_kept_transaction_only_after_a_current_decision_of_its_keeper() {
         ([vec![plain], block(&honest)].concat(), "must come first"),
         (block(&depot.signed(PEERS[SELLER], &decision)), "is not the keeper"),
         (block(&depot.signed(ADMINS[KEEPER], &decision)), "only a peer"),
-        (block(&depot.signed(PEERS[KEEPER], &Decision { follows: Hash::ZERO, ..decision.clone() })), "does not follow"),
+        (
+            block(
+                &depot.signed(PEERS[KEEPER], &Decision { follows: Hash::ZERO, ..decision.clone() }),
+            ),
+            "does not follow",
+        ),
         (block(&depot.signed(PEERS[KEEPER], &strange)), "its extracts are not"),
     ] {
         says(&depot.judged(&transactions), reason);
@@ -138,8 +153,10 @@ fn pool_gives_a_decision_only_with_its_transactions() {
     let mut depot = Depot::new();
     let [a, b] = ["A", "B"].map(|id| pay(&mut depot, id, 10));
     let decision = depot.decide(&[a.clone(), b.clone()]).decision;
-    let (signed, plain) = (depot.signed(PEERS[KEEPER], &decision), depot.food.network.transaction(ADMINS[0], 77));
-    let (mut pool, now, registry) = (Mempool::default(), depot.food.ledger.head.created, &depot.food.ledger.registry);
+    let (signed, plain) =
+        (depot.signed(PEERS[KEEPER], &decision), depot.food.network.transaction(ADMINS[0], 77));
+    let (mut pool, now, registry) =
+        (Mempool::default(), depot.food.ledger.head.created, &depot.food.ledger.registry);
     let picked = |pool: &Mempool| {
         (
             pool.has_work(now, registry),
@@ -186,7 +203,8 @@ fn altered_balance_is_found_by_its_owner_and_the_reader() {
     let mut depot = Depot::new();
     let waiting = [pay(&mut depot, "A", 10)];
     let mut draft = depot.decide(&waiting);
-    draft.decision.extracts.iter_mut().find(|it| it.organisation == org(BUYER)).unwrap().balances = waiting[0].id;
+    draft.decision.extracts.iter_mut().find(|it| it.organisation == org(BUYER)).unwrap().balances =
+        waiting[0].id;
     depot.commit(draft, &waiting);
     assert_eq!(depot.differences("cash"), [None, Some(Balances), Some(Balances), Some(Balances)]);
     assert_eq!(depot.has(BUYER, "Org02/client"), "10/0", "it keeps what the records say");
@@ -204,9 +222,12 @@ fn skipped_transaction_is_found_by_both_parties_and_the_reader() {
 
 fn purge(depot: &mut Depot, transaction: &SharedTransaction) -> String {
     let holders = transaction.holders().unwrap().to_vec();
-    let signers =
-        (0..4).filter(|at| holders.contains(&org(*at))).flat_map(|at| [ADMINS[at], PEERS[at]]).collect::<Vec<_>>();
-    let operation = Operation::Custody(CustodyChange::Purge(Purge { record: transaction.id, holders }).into());
+    let signers = (0..4)
+        .filter(|at| holders.contains(&org(*at)))
+        .flat_map(|at| [ADMINS[at], PEERS[at]])
+        .collect::<Vec<_>>();
+    let operation =
+        Operation::Custody(CustodyChange::Purge(Purge { record: transaction.id, holders }).into());
     let signed = depot.food.network.shared(&depot.food.sign(&signers, operation));
     depot.food.block_of(&[signed]).remove(0)
 }
@@ -234,7 +255,8 @@ fn purge_needs_a_current_revision_that_reserves_nothing_and_books_are_rebuilt_wi
     depot.settle(std::slice::from_ref(&held));
     let endorsed = |depot: &Depot, one: &SharedTransaction| {
         let (private, ledger) = (&one.private_records()[0], &depot.food.ledger);
-        let content = depot.nodes[SELLER].contents.get(&ContentId { record: one.id, root: private.root });
+        let content =
+            depot.nodes[SELLER].contents.get(&ContentId { record: one.id, root: private.root });
         check_purge(private, content, &*ledger.state, &ledger.registry)
             .unwrap()
             .map_or_else(|it| it.to_string(), |()| "ok".into())
@@ -246,7 +268,8 @@ fn purge_needs_a_current_revision_that_reserves_nothing_and_books_are_rebuilt_wi
     assert_eq!(endorsed(&depot, &paid), "ok");
 
     let amendment = pay(&mut depot, "SECRET-KEY", 31);
-    let under_way = depot.signed(PEERS[KEEPER], &depot.decide(std::slice::from_ref(&amendment)).decision);
+    let under_way =
+        depot.signed(PEERS[KEEPER], &depot.decide(std::slice::from_ref(&amendment)).decision);
     assert_eq!(purge(&mut depot, &paid), "ok");
     says(&depot.judged(&[under_way, amendment.clone()]), "does not follow");
     [held.id, paid.id, amendment.id].into_iter().for_each(|id| depot.destroy(id));
@@ -254,7 +277,12 @@ fn purge_needs_a_current_revision_that_reserves_nothing_and_books_are_rebuilt_wi
         let before = std::mem::take(&mut depot.nodes[at].books);
         depot.follow(at);
         let Node { books, contents, .. } = &depot.nodes[at];
-        assert!(books.iter().filter(|(key, _)| !key.starts_with(b"audit/")).all(|(key, value)| before[key] == *value));
+        assert!(
+            books
+                .iter()
+                .filter(|(key, _)| !key.starts_with(b"audit/"))
+                .all(|(key, value)| before[key] == *value)
+        );
         assert_eq!((books.len(), depot.has(at, "Org01")), (before.len(), "70/0".into()));
         assert_eq!(depot.books(at, |books| books.audit(&name("cash")).unwrap().from_extracts), 2);
         let stored = [
@@ -271,7 +299,8 @@ fn reader_that_is_a_party_keeps_the_whole_book() {
     let mut depot = Depot::new();
     let held = depot.waiting(SELLER, "payment", payment("A", 5, "held"));
     depot.settle(&[held]);
-    let to_reader = json!({"id": "A", "from": "Org01", "to": "Org03", "amount": 7, "status": "paid"});
+    let to_reader =
+        json!({"id": "A", "from": "Org01", "to": "Org03", "amount": 7, "status": "paid"});
     let joined = depot.waiting(SELLER, "payment", to_reader);
     assert_eq!(depot.settle(&[joined]), ["ok"]);
     assert_eq!(depot.books(READER, |books| books.view(&name("cash")).unwrap()), BookView::Whole);
@@ -307,8 +336,14 @@ impl Source for Prover<'_> {
     }
 
     fn head(&self) -> Result<Option<CertifiedHead>, StateError> {
-        let (food, CertifiedBlock { block, certificate }) = (&self.0.food, self.0.food.chain.last().unwrap().clone());
-        let header = CertifiedHeader::new(&food.network.id, block.header, certificate, &food.network.validators);
+        let (food, CertifiedBlock { block, certificate }) =
+            (&self.0.food, self.0.food.chain.last().unwrap().clone());
+        let header = CertifiedHeader::new(
+            &food.network.id,
+            block.header,
+            certificate,
+            &food.network.validators,
+        );
         Ok(Some(CertifiedHead {
             network: food.network.id,
             voter_changes: vec![],
@@ -336,7 +371,10 @@ fn opening(depot: &Depot, id: &BalanceId) -> BalanceOpening {
 
 fn verified(depot: &Depot, bytes: &[u8]) -> Result<String, String> {
     let mut verifier = Verifier::new(depot.food.network.genesis.clone());
-    let summary = verifier.read_lines(bytes, drop).and_then(|()| verifier.finish()).map_err(|it| it.to_string())?;
+    let summary = verifier
+        .read_lines(bytes, drop)
+        .and_then(|()| verifier.finish())
+        .map_err(|it| it.to_string())?;
     let Subject::Balance(of) = summary.subject else { panic!("{summary}") };
     Ok(format!("{} after {}, by {}", of.closing.balance, of.movements, of.keeper.unwrap()))
 }
@@ -345,8 +383,10 @@ fn verified(depot: &Depot, bytes: &[u8]) -> Result<String, String> {
 fn party_proves_a_past_balance_and_nothing_else() {
     let mut depot = Depot::new();
     let mut times = Vec::new();
-    for account in ["Org02", "Org01/hidden-1", "Org01/hidden-2", "Org01/hidden-3", "Org01/hidden-4"] {
-        let record = json!({"id": account, "from": "Org01", "to": account, "amount": 10, "status": "paid"});
+    for account in ["Org02", "Org01/hidden-1", "Org01/hidden-2", "Org01/hidden-3", "Org01/hidden-4"]
+    {
+        let record =
+            json!({"id": account, "from": "Org01", "to": account, "amount": 10, "status": "paid"});
         let waiting = depot.waiting(SELLER, "payment", record);
         depot.settle(&[waiting]);
         times.push(depot.food.ledger.head.created);
@@ -354,18 +394,35 @@ fn party_proves_a_past_balance_and_nothing_else() {
     depot.food.block(vec![]);
     let prove = |account: &str, since, at| {
         let (span, source) = (
-            BalanceSpan { book: name("cash"), account: account.into(), asset: "EUR".into(), since, at },
+            BalanceSpan {
+                book: name("cash"),
+                account: account.into(),
+                asset: "EUR".into(),
+                since,
+                at,
+            },
             Prover(&depot, SELLER),
         );
-        let mut writer =
-            Writer::private_balance(&source, span.clone(), &org(KEEPER), opening(&depot, &span.id())).unwrap();
+        let mut writer = Writer::private_balance(
+            &source,
+            span.clone(),
+            &org(KEEPER),
+            opening(&depot, &span.id()),
+        )
+        .unwrap();
         writer.next(&source, usize::MAX).unwrap()
     };
     let past = prove("Org01", None, Some(times[1]));
     assert_eq!(verified(&depot, &past).unwrap(), "80 after 0, by Org04");
     assert!(!past.windows(6).any(|bytes| bytes == b"hidden"));
-    assert_eq!(verified(&depot, &prove("Org01", Some(times[2]), None)).unwrap(), "50 after 3, by Org04");
-    assert_eq!(verified(&depot, &prove("Org01/hidden-4", None, None)).unwrap(), "10 after 0, by Org04");
+    assert_eq!(
+        verified(&depot, &prove("Org01", Some(times[2]), None)).unwrap(),
+        "50 after 3, by Org04"
+    );
+    assert_eq!(
+        verified(&depot, &prove("Org01/hidden-4", None, None)).unwrap(),
+        "10 after 0, by Org04"
+    );
 
     let (mut parts, mut rest) = (Vec::<Part>::new(), &past[MAGIC.len()..]);
     while let Some((size, after)) = rest.split_first_chunk() {
@@ -379,7 +436,9 @@ fn party_proves_a_past_balance_and_nothing_else() {
         let private = proof.private.as_mut().unwrap();
         match forgery {
             0 => proof.span.account = "Org01/hidden-1".into(),
-            1 => private.opening.leaf.postings[0].1.balance = 1_000_u64.to_string().parse().unwrap(),
+            1 => {
+                private.opening.leaf.postings[0].1.balance = 1_000_u64.to_string().parse().unwrap()
+            }
             2 => private.decision.created = times[0],
             3 => private.opening.index += 8,
             _ => proof.private = None,
@@ -402,6 +461,9 @@ fn type_and_book_agree_on_privacy_and_keeper() {
         let parent = changed.pointer_mut(parent).unwrap().as_object_mut().unwrap();
         parent.remove(field);
         parent.extend((!value.is_null()).then(|| (field.to_owned(), value)));
-        says(&genesis::check(&serde_json::from_value(changed).unwrap()).unwrap_err().to_string(), reason);
+        says(
+            &genesis::check(&serde_json::from_value(changed).unwrap()).unwrap_err().to_string(),
+            reason,
+        );
     }
 }

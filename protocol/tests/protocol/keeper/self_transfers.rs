@@ -29,7 +29,8 @@ fn audit_reports_an_uncovered_self_transfer() {
     let mut depot = Depot::with_rules(RulesVersion::FIFTH);
     let mut richer = Depot::with_rules(RulesVersion::FIFTH);
     for (depot, amount) in [(&mut depot, 1), (&mut richer, 900)] {
-        let deposit = depot.waiting(SELLER, "deposit", json!({"id": "E", "to": "Org01", "amount": amount}));
+        let deposit =
+            depot.waiting(SELLER, "deposit", json!({"id": "E", "to": "Org01", "amount": amount}));
         depot.settle(&[deposit]);
     }
     depot.nodes[KEEPER].books = richer.nodes[KEEPER].books.clone();

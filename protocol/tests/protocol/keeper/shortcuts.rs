@@ -1,4 +1,5 @@
-//! The fast ways to a private record's entry, its root and an extract give the same as the plain ways.
+//! The fast ways to a private record's entry, its root and an extract give the same as the plain
+//! ways.
 
 use std::cell::Cell;
 
@@ -29,7 +30,13 @@ impl StateReader for CountingState {
         self.rows.get(table, key)
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         self.rows.range(table, from, to, limit)
     }
 }
@@ -41,18 +48,28 @@ fn last_entry_is_found_from_any_guess_and_in_two_reads_from_the_right_one() {
     let mut state = CountingState::default();
     for count in 1..20_u64 {
         let entry = json!({
-            "revision": count, "owner": org(SELLER), "standing": "active", "root": Hash::ZERO, "author": identity("trader@Org01"),
+            "revision": count,
+            "owner": org(SELLER),
+            "standing": "active",
+            "root": Hash::ZERO,
+            "author": identity("trader@Org01"),
             "transaction": Hash::ZERO, "height": count, "created": Timestamp::from_millis(count),
         });
         let entry: TagEntry = serde_json::from_value(entry).unwrap();
         state.rows.books.insert(scope.state_key(tag, count), Some(codec::encode(&entry)));
         state.reads.set(0);
-        assert_eq!(TagTable::at(&state, entry.moment()).last_near(&scope, tag, count).unwrap(), Some(entry));
+        assert_eq!(
+            TagTable::at(&state, entry.moment()).last_near(&scope, tag, count).unwrap(),
+            Some(entry)
+        );
         assert_eq!(state.reads.get(), 2);
         for time in 0..=count {
             let table = TagTable::at(&state, Moment::after(Timestamp::from_millis(time)));
             for guess in [0, 1, 2, 7, 30, u64::MAX] {
-                assert_eq!(table.last_near(&scope, tag, guess).unwrap().map_or(0, |last| last.revision), time);
+                assert_eq!(
+                    table.last_near(&scope, tag, guess).unwrap().map_or(0, |last| last.revision),
+                    time
+                );
             }
         }
     }
@@ -76,23 +93,33 @@ fn leaves_do_not_depend_on_how_a_value_is_encoded() {
         // A byte string that holds {"x": value}.
         let bytes = [&[0x43 + value.len() as u8, 0xa1, 0x61, b'x'], value].concat();
         let record: Content = codec::decode(&bytes, bytes.len()).unwrap();
-        let content =
-            PrivateContent::new(identity("trader@Org01"), [1; 32], record).with_attachments(vec![file.clone()]);
+        let content = PrivateContent::new(identity("trader@Org01"), [1; 32], record)
+            .with_attachments(vec![file.clone()]);
         let leaves = content.leaves().unwrap_or_else(|error| panic!("value {at}: {error}"));
-        assert!(content.fields().unwrap().iter().all(|field| leaves.contains(&field.leaf())), "value {at}");
+        assert!(
+            content.fields().unwrap().iter().all(|field| leaves.contains(&field.leaf())),
+            "value {at}"
+        );
     }
 }
 
 #[test]
 fn extract_is_encoded_as_its_json() {
     let issue = json!({
-        "type": "deposit", "key": "D", "revision": 300, "transaction": Hash::ZERO, "amount": "1.5", "reserved": "-2",
+        "type": "deposit",
+        "key": "D",
+        "revision": 300,
+        "transaction": Hash::ZERO,
+        "amount": "1.5",
+        "reserved": "-2",
     });
     let mut payment = issue.clone();
     payment["owner"] = json!("Org01");
     payment["counterparty"] = json!("Org02/client");
-    let lines = [issue, payment].map(|movement| json!({"account": "Org01", "asset": "EUR", "movement": movement}));
-    let filled: Extract = serde_json::from_value(json!({"lines": lines, "assets": ["I-1@Org01"]})).unwrap();
+    let lines = [issue, payment]
+        .map(|movement| json!({"account": "Org01", "asset": "EUR", "movement": movement}));
+    let filled: Extract =
+        serde_json::from_value(json!({"lines": lines, "assets": ["I-1@Org01"]})).unwrap();
     for extract in [filled, Extract::default()] {
         assert_eq!(extract.to_content(), Content::from_json(&json!(extract)));
     }

@@ -33,13 +33,19 @@ fn batch_takes_effect_whole_and_is_purged_by_record() {
 
     let said = all.commit(&[1, 2], &[lot("L-2", 1)], &[three.clone(), two]);
     assert!(said.starts_with("record 2 (private): the key is taken"), "{said}");
-    assert!(all.commit(&[1, 2], &edits, std::slice::from_ref(&three)).starts_with("record 0 (lot L-1@Org01)"));
+    assert!(
+        all.commit(&[1, 2], &edits, std::slice::from_ref(&three))
+            .starts_with("record 0 (lot L-1@Org01)")
+    );
     assert_eq!(all.food.at(Moment::LATEST, "lot", "L-2@Org01"), None);
     all.agree(&[1, 2], three);
 
     let second = all.read(2, "2").unwrap();
     for wrong in [None, Some(2)] {
-        assert_eq!(all.purge(&[1, 2], private_id(&second.transaction, wrong)), "there is no such private record");
+        assert_eq!(
+            all.purge(&[1, 2], private_id(&second.transaction, wrong)),
+            "there is no such private record"
+        );
     }
     assert_eq!(all.purge(&[1, 2], second.private_id.unwrap()), "ok");
     assert_eq!(["1", "2"].map(|number| all.read(2, number).is_ok()), [true, false]);
@@ -55,7 +61,10 @@ fn each_row_of_a_batch_is_checked_and_errors_quote_no_content() {
         (two.clone(), "ok"),
         (one.clone(), "malformed-transaction"),
         (all.row("2", json!({"buyer": "Org03"})), "malformed-transaction"),
-        (forged(&two, |it| (it.keyed, it.readers) = (Some(PrivateEdit::Secret), vec![])), "malformed-transaction"),
+        (
+            forged(&two, |it| (it.keyed, it.readers) = (Some(PrivateEdit::Secret), vec![])),
+            "malformed-transaction",
+        ),
         (forged(&two, |it| it.readers.clear()), "wrong-readers"),
         (forged(&two, |it| it.needs = of_admin), "private-not-held"),
     ] {
@@ -64,7 +73,11 @@ fn each_row_of_a_batch_is_checked_and_errors_quote_no_content() {
     let single = Operation::Batch(Batch { private: vec![one.0.clone()], edits: vec![] }.into());
     assert_eq!(all.judged(&without_admin, single), "malformed-transaction");
     for field in ["kg", "bank", "lot", "number"] {
-        let said = all.held(2, &[], &[one.clone(), rewritten(two.clone(), &order("2", json!({field: "MARK"})))]);
+        let said = all.held(
+            2,
+            &[],
+            &[one.clone(), rewritten(two.clone(), &order("2", json!({field: "MARK"})))],
+        );
         assert!(said.contains("record 1: ") && !said.contains("MARK"), "{said}");
     }
 }
@@ -72,9 +85,12 @@ fn each_row_of_a_batch_is_checked_and_errors_quote_no_content() {
 #[test]
 fn draft_of_a_batch_has_all_contents_in_order() {
     let all = Consortium::new(&[]);
-    let (rows, network) = (["1", "2"].map(|number| all.row(number, json!({}))), all.food.network.id);
+    let (rows, network) =
+        (["1", "2"].map(|number| all.row(number, json!({}))), all.food.network.id);
     let bare = Draft::of(all.parsed(&[1], operation(&[], &rows)).bytes, &network).unwrap();
-    let with = |order: &[usize]| bare.clone().with_contents(order.iter().map(|at| rows[*at].1.clone()).collect());
+    let with = |order: &[usize]| {
+        bare.clone().with_contents(order.iter().map(|at| rows[*at].1.clone()).collect())
+    };
     assert!(with(&[0]).is_err() && with(&[1, 0]).is_err());
     let draft = with(&[0, 1]).unwrap();
     assert_eq!(Draft::of(draft.to_bytes(), &network).unwrap(), draft);
@@ -93,7 +109,9 @@ fn batch_and_its_contents_have_limits() {
         };
         let batch = Operation::Batch(Batch { private: (0..rows).map(row).collect(), edits }.into());
         let signed = all.food.sign(&signers(&[1]), batch);
-        Transaction::parse((&signed).into(), &all.food.network.id).map(|it| it.records()).map_err(|it| it.to_string())
+        Transaction::parse((&signed).into(), &all.food.network.id)
+            .map(|it| it.records())
+            .map_err(|it| it.to_string())
     };
     assert_eq!(parse(MAX_BATCH_RECORDS, MAX_DEMANDS, vec![]), Ok(MAX_BATCH_RECORDS));
     let documents = vec![Attachment { name: "terms.txt".into(), bytes: 3, sha256: Hash::ZERO }];
@@ -108,7 +126,11 @@ fn batch_and_its_contents_have_limits() {
         assert!(error.contains(words), "{words}: {error}");
     }
     let decodes = |count| {
-        codec::decode::<PrivateContents>(&codec::encode(&vec![&content; count]), MAX_BULK_TRANSACTION_BYTES).is_ok()
+        codec::decode::<PrivateContents>(
+            &codec::encode(&vec![&content; count]),
+            MAX_BULK_TRANSACTION_BYTES,
+        )
+        .is_ok()
     };
     assert_eq!([0, MAX_BATCH_RECORDS, MAX_BATCH_RECORDS + 1].map(decodes), [false, true, false]);
 }

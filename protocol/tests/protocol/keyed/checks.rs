@@ -43,7 +43,12 @@ pub fn schema() -> Value {
 }
 
 pub fn states(step_rules: &[&str]) -> Value {
-    let step = json!({"from": "open", "to": "paid", "fields": ["paid", "bank"], "checks": checks(step_rules)});
+    let step = json!({
+        "from": "open",
+        "to": "paid",
+        "fields": ["paid", "bank"],
+        "checks": checks(step_rules),
+    });
     json!({"field": "status", "first": ["open"], "steps": [step]})
 }
 
@@ -55,7 +60,11 @@ fn chain(definition: Value) -> Food {
 
 fn orders(rules: &[&str]) -> Food {
     let references = json!({"lot": "lot", "lots": "lot", "follows": "order"});
-    let keyed = json!({"key": ["number"], "references": references, "states": states(&["self.paid == self.total"])});
+    let keyed = json!({
+        "key": ["number"],
+        "references": references,
+        "states": states(&["self.paid == self.total"]),
+    });
     let definition = json!({"schema": schema(), "keyed": keyed, "checks": checks(rules)});
     let mut food = chain(definition);
     assert_eq!(food.commit(FARM, vec![lot("L-1", 480), lot("L-2", 20)]), "ok");
@@ -63,7 +72,12 @@ fn orders(rules: &[&str]) -> Food {
 }
 
 fn content(fields: Value) -> Value {
-    let mut content = json!({"number": 1, "status": "open", "total": 0.3, "lines": [{"price": 0.1}, {"price": 0.2}]});
+    let mut content = json!({
+        "number": 1,
+        "status": "open",
+        "total": 0.3,
+        "lines": [{"price": 0.1}, {"price": 0.2}],
+    });
     content.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
     content
 }
@@ -73,13 +87,15 @@ fn order(fields: Value) -> Edit {
 }
 
 fn setting(food: &Food, of: &str, change: impl FnOnce(&mut Value)) -> Operation {
-    let mut set = json!(SetRecordType::of(name(of), food.ledger.registry.record_types[&name(of)].clone()));
+    let mut set =
+        json!(SetRecordType::of(name(of), food.ledger.registry.record_types[&name(of)].clone()));
     change(&mut set);
     Operation::Change(Change::SetRecordType(serde_json::from_value(set).unwrap()).into())
 }
 
 fn execute(food: &mut Food, signers: &[(&'static str, u8)], operation: Operation) -> String {
-    let transaction = food.check(signers, operation).unwrap().verify(&food.ledger.registry).unwrap();
+    let transaction =
+        food.check(signers, operation).unwrap().verify(&food.ledger.registry).unwrap();
     food.block_of(&[transaction.into()]).remove(0)
 }
 
@@ -92,7 +108,9 @@ pub fn change_type(food: &mut Food, of: &str, change: impl FnOnce(&mut Value)) {
 fn refusal(food: &Food, edits: Vec<Edit>) -> Option<Refusal> {
     let ledger = &food.ledger;
     let checked = food.check(FARM, Operation::Revise(edits));
-    checked.map_or_else(Some, |one| one.conflict(&*ledger.state, &ledger.registry, ledger.head.created).unwrap())
+    checked.map_or_else(Some, |one| {
+        one.conflict(&*ledger.state, &ledger.registry, ledger.head.created).unwrap()
+    })
 }
 
 fn code(food: &Food, edits: Vec<Edit>) -> String {
@@ -116,10 +134,19 @@ fn failed_check_invalidates_a_block_and_names_row_field_and_values() {
         ]);
     });
     let error = waiting.check_rules(&food.ledger.registry).unwrap_err().details().remove(0);
-    assert_eq!((&*error.code, error.index, error.field.as_deref()), ("check-failed", Some(1), Some("/total")));
-    assert_eq!(error.message, "The total must be the sum of the lines: total is 99,999; the sum is 1,250");
+    assert_eq!(
+        (&*error.code, error.index, error.field.as_deref()),
+        ("check-failed", Some(1), Some("/total"))
+    );
+    assert_eq!(
+        error.message,
+        "The total must be the sum of the lines: total is 99,999; the sum is 1,250"
+    );
     let (of, record) = (&food.ledger.registry.record_types[&name("order")], content(wrong));
-    assert_eq!(of.check_content(None, &Content::from_json(&record), NOW).unwrap_err().to_string(), error.message);
+    assert_eq!(
+        of.check_content(None, &Content::from_json(&record), NOW).unwrap_err().to_string(),
+        error.message
+    );
     assert_eq!(judge(&food, ("order", None, false), record, None), "record-does-not-fit");
     let line = refusal(&food, vec![order(json!({"lines": [{"price": 1}, {"price": 0}]}))]).unwrap();
     assert_eq!(line.details()[0].field.as_deref(), Some("/lines/1/price"));
@@ -155,10 +182,17 @@ fn checks_read_referenced_records_at_execution() {
         "!has(refs.follows) || self.total <= refs.follows.total",
     ]);
     let heavy = json!({"lot": "L-2", "total": 21});
-    assert_eq!(judge(&food, ("order", None, false), content(heavy.clone()), None), "record-does-not-fit");
+    assert_eq!(
+        judge(&food, ("order", None, false), content(heavy.clone()), None),
+        "record-does-not-fit"
+    );
     let edits = vec![lot("L-3", 1), order(heavy.clone())];
     let at_gateway = refusal(&food, edits.clone()).unwrap();
-    assert_eq!(food.commit(FARM, edits), at_gateway.to_string(), "a dishonest gateway gains nothing");
+    assert_eq!(
+        food.commit(FARM, edits),
+        at_gateway.to_string(),
+        "a dishonest gateway gains nothing"
+    );
     assert_eq!(food.at(food.now(), "lot", "L-3@Org01"), None);
     let stored = ExecutionResult::failed(&at_gateway.details()[0], RulesVersion::FOURTH);
     assert_eq!(stored.details(), at_gateway.details());
@@ -174,7 +208,11 @@ fn checks_read_referenced_records_at_execution() {
     assert_eq!(food.commit(SHOP, vec![lot("S", 1)]), "ok");
     assert_eq!(food.commit(FARM, vec![order(json!({"lot": "S"}))]), "ok");
     assert_eq!(food.commit(FARM, vec![lot("S", 100)]), "ok");
-    assert_eq!(amend(&food, json!({"total": 2})), "check-failed", "an own lot of that name does not count");
+    assert_eq!(
+        amend(&food, json!({"total": 2})),
+        "check-failed",
+        "an own lot of that name does not count"
+    );
 }
 
 #[test]
@@ -182,10 +220,15 @@ fn each_transaction_has_its_own_fuel() {
     let mut food = orders(&["self.total <= refs.lot.kg"]);
     let large = create("lot", json!({"number": "big", "kg": 1, "text": "x".repeat(60_000)}));
     assert_eq!(food.commit(FARM, vec![large]), "ok");
-    let many = |count: u32, lot: &str| Vec::from_iter((0..count).map(|n| order(json!({"number": n, "lot": lot}))));
+    let many = |count: u32, lot: &str| {
+        Vec::from_iter((0..count).map(|n| order(json!({"number": n, "lot": lot}))))
+    };
     assert_eq!(code(&food, many(1_000, "L-1")), "ok");
     assert_eq!(refusal(&food, many(40, "big")).unwrap().kind(), "oversized-transaction");
-    let cost = food.check(FARM, Operation::Revise(many(1, "big"))).unwrap().validation_cost(&food.ledger.registry);
+    let cost = food
+        .check(FARM, Operation::Revise(many(1, "big")))
+        .unwrap()
+        .validation_cost(&food.ledger.registry);
     assert!((100..128).contains(&(MAX_BLOCK_CHECK_COST / cost)), "{cost}");
     let outcomes = food.block(vec![(FARM, many(40, "big")), (FARM, many(1, "big"))]);
     assert!(outcomes[0].contains("costs too much") && outcomes[1] == "ok", "{outcomes:?}");
@@ -194,10 +237,17 @@ fn each_transaction_has_its_own_fuel() {
 #[test]
 fn old_records_take_their_steps_and_can_be_cancelled() {
     let mut food = orders(&["true"]);
-    assert_eq!(food.commit(FARM, vec![order(json!({"total": 5, "lines": vec![json!({"price": 1}); 30]}))]), "ok");
+    assert_eq!(
+        food.commit(FARM, vec![order(json!({"total": 5, "lines": vec![json!({"price": 1}); 30]}))]),
+        "ok"
+    );
     let pay = || json!({"status": "paid", "paid": 5});
     change_type(&mut food, "order", |set| set["checks"] = checks(&["oldSelf.note == 'approved'"]));
-    assert_eq!(amend(&food, pay()), "check-missing-value", "leaving a field out is no way around it");
+    assert_eq!(
+        amend(&food, pay()),
+        "check-missing-value",
+        "leaving a field out is no way around it"
+    );
     let later = [SUM, "self.status == 'draft' || self.note != ''"];
     change_type(&mut food, "order", |set| set["checks"] = checks(&later));
     assert_eq!([amend(&food, pay()), amend(&food, json!({"note": "x"}))], ["ok", "check-failed"]);
@@ -222,12 +272,18 @@ fn old_records_take_their_steps_and_can_be_cancelled() {
         }
     }
     let row = json!({"number": 1, "status": "paid", "paid": 5});
-    assert_eq!(judge(&food, ("order", Some(&["status", "paid"]), false), row, None), "changed paid status");
+    assert_eq!(
+        judge(&food, ("order", Some(&["status", "paid"]), false), row, None),
+        "changed paid status"
+    );
     assert_eq!(code(&food, vec![food.cancel("order", ORDER)]), "ok");
     let step = Operation::Revise(vec![food.set("order", ORDER, pay())]);
     let mut third = (*food.ledger.registry).clone();
     third.rules = RulesVersion::THIRD;
-    assert_eq!(food.check(FARM, step.clone()).unwrap().check_rules(&third).unwrap_err().kind(), "record-does-not-fit");
+    assert_eq!(
+        food.check(FARM, step.clone()).unwrap().check_rules(&third).unwrap_err().kind(),
+        "record-does-not-fit"
+    );
     assert_eq!(execute(&mut food, FARM, step), "ok");
 }
 
@@ -248,17 +304,25 @@ fn step_of_an_old_record_cannot_choose_a_missing_value() {
         let old = json!({"prices": {"card": 5}, "credits": [], "paid": 0, "bank": "cash"});
         assert_eq!(food.commit(FARM, vec![order(old)]), "ok");
         change_type(&mut food, "order", |set| {
-            set["schema"] =
-                json!({"required": ["note"], "properties": {"credits": {"maxItems": 9}}, "additionalProperties": {}});
+            set["schema"] = json!({
+                "required": ["note"],
+                "properties": {"credits": {"maxItems": 9}},
+                "additionalProperties": {},
+            });
             (set["checks"], set["keyed"]["states"]) = (checks(&[rule]), states(&["true"]));
         });
-        assert_eq!(amend(&food, json!({"status": "paid", "paid": 5, "bank": bank})), expected, "{rule}");
+        assert_eq!(
+            amend(&food, json!({"status": "paid", "paid": 5, "bank": bank})),
+            expected,
+            "{rule}"
+        );
     }
 }
 
 #[test]
 fn old_content_in_another_spelling_cannot_free_its_links() {
-    let mut food = chain(json!({"schema": true, "keyed": {"key": ["number"], "references": {"lot": "lot"}}}));
+    let mut food =
+        chain(json!({"schema": true, "keyed": {"key": ["number"], "references": {"lot": "lot"}}}));
     assert_eq!(food.commit(FARM, vec![lot("7", 1), order(json!({"lot": 7}))]), "ok");
     let honest = food.set("order", ORDER, json!({"note": "x"}));
     let forged = Edit { before: order(json!({"lot": 7.0})).content, ..honest.clone() };
@@ -269,7 +333,8 @@ fn old_content_in_another_spelling_cannot_free_its_links() {
 fn record_cannot_pretend_to_be_old() {
     let mut food = orders(&[SUM]);
     assert_eq!(food.commit(FARM, vec![order(json!({}))]), "ok");
-    let [before, after] = ["open", "paid"].map(|status| json!({"status": status, "note": 7, "total": 9, "paid": 9}));
+    let [before, after] =
+        ["open", "paid"].map(|status| json!({"status": status, "note": 7, "total": 9, "paid": 9}));
     let forged = Edit { replaces: Some(1), before: order(before).content, ..order(after) };
     assert_eq!(code(&food, vec![forged]), "other-content");
 }
@@ -287,10 +352,15 @@ fn majority_cannot_set_a_bad_or_unbounded_check() {
         ("order", json!([{"rule": "true", "message": "\u{0}"}]), "control character"),
         ("note", checks(&["self == oldSelf"]), "needs a type with a key"),
     ] {
-        let refusal = food.check(&ADMINS, setting(&food, of, |set| set["checks"] = list)).unwrap_err();
-        assert!(refusal.kind() == "bad-record-type" && refusal.to_string().contains(expected), "{refusal}");
+        let refusal =
+            food.check(&ADMINS, setting(&food, of, |set| set["checks"] = list)).unwrap_err();
+        assert!(
+            refusal.kind() == "bad-record-type" && refusal.to_string().contains(expected),
+            "{refusal}"
+        );
     }
-    let bad = with_orders(RulesVersion::FOURTH, json!({"schema": true, "checks": checks(&["1 +"])}));
+    let bad =
+        with_orders(RulesVersion::FOURTH, json!({"schema": true, "checks": checks(&["1 +"])}));
     assert!(genesis::check(&bad).unwrap_err().to_string().contains("check 1: at position"));
 }
 
@@ -299,14 +369,25 @@ fn change_of_a_referenced_type_means_the_same_after_a_restart() {
     let mut food = orders(&["self.total <= refs.lot.kg && self.lot.matches('^L-')"]);
     assert_eq!(code(&food, vec![order(json!({"lot": "L-1"}))]), "ok");
     change_type(&mut food, "lot", |set| set["schema"] = json!({"properties": {"tons": {}}}));
-    let on_arrival = |operation| food.check(&ADMINS, operation).unwrap().check_cost(&food.ledger.registry);
-    assert!(on_arrival(setting(&food, "order", |set| set["checks"] = checks(&["refs.lot.kg > 0"]))).is_err());
-    assert_eq!(on_arrival(setting(&food, "order", |set| set["standing"] = json!("suspended"))), Ok(()));
+    let on_arrival =
+        |operation| food.check(&ADMINS, operation).unwrap().check_cost(&food.ledger.registry);
+    assert!(
+        on_arrival(setting(&food, "order", |set| set["checks"] = checks(&["refs.lot.kg > 0"])))
+            .is_err()
+    );
+    assert_eq!(
+        on_arrival(setting(&food, "order", |set| set["standing"] = json!("suspended"))),
+        Ok(())
+    );
     let codes = |food: &Food| {
-        ["L-1", "L-9"].map(|lot| code(food, vec![create("lot", json!({"number": "L-9"})), order(json!({"lot": lot}))]))
+        ["L-1", "L-9"].map(|lot| {
+            code(food, vec![create("lot", json!({"number": "L-9"})), order(json!({"lot": lot}))])
+        })
     };
     assert_eq!(codes(&food), ["ok", "check-missing-value"]);
-    let read = state::registry(&food.ledger.state, food.ledger.head.state_version, ConsensusMode::Bft).unwrap();
+    let read =
+        state::registry(&food.ledger.state, food.ledger.head.state_version, ConsensusMode::Bft)
+            .unwrap();
     food.ledger.registry = read.into();
     assert_eq!(codes(&food), ["ok", "check-missing-value"]);
 }
@@ -316,11 +397,17 @@ fn records_without_a_key_are_in_no_block_after_their_deadline() {
     let definition = json!({"schema": schema(), "checks": checks(&[SUM, "now <= self.due"])});
     let mut food = chain(definition);
     let records = |total: f64| {
-        let contents = [0.3, total].map(|total| Content::from_json(&content(json!({"total": total, "due": SOON}))));
-        Operation::Record { record_type: Some(name("order")), contents: contents.into(), documents: vec![] }
+        let contents = [0.3, total]
+            .map(|total| Content::from_json(&content(json!({"total": total, "due": SOON}))));
+        Operation::Record {
+            record_type: Some(name("order")),
+            contents: contents.into(),
+            documents: vec![],
+        }
     };
     assert_eq!(food.check(FARM, records(1.0)).unwrap_err().details()[0].index, Some(1));
-    let (waiting, before) = (food.network.shared(&food.sign(FARM, records(0.3))), food.ledger.registry.clone());
+    let (waiting, before) =
+        (food.network.shared(&food.sign(FARM, records(0.3))), food.ledger.registry.clone());
     let mut pool = Mempool::default();
     pool.insert(waiting.clone(), NOW).unwrap();
     let mut block = food.network.certified(&food.ledger.head, &[waiting], &[]).block;
@@ -328,10 +415,19 @@ fn records_without_a_key_are_in_no_block_after_their_deadline() {
     for (millis, is_valid) in [(10_000, true), (10_001, false)] {
         block.header.created = NOW.plus_millis(millis);
         assert_eq!(block.header.check_transactions(unverified.iter(), &before).is_ok(), is_valid);
-        assert_eq!(pool.pick(BlockBudget::UNLIMITED, block.header.created, &before).len(), usize::from(is_valid));
+        assert_eq!(
+            pool.pick(BlockBudget::UNLIMITED, block.header.created, &before).len(),
+            usize::from(is_valid)
+        );
     }
-    change_type(&mut food, "order", |set| set["checks"] = checks(&["now + duration('5s') <= self.due"]));
-    assert_eq!(pool.refused_by(&before, &food.ledger.registry).len(), 1, "or it might be proposed too late");
+    change_type(&mut food, "order", |set| {
+        set["checks"] = checks(&["now + duration('5s') <= self.due"])
+    });
+    assert_eq!(
+        pool.refused_by(&before, &food.ledger.registry).len(),
+        1,
+        "or it might be proposed too late"
+    );
     assert_eq!(pool.expire(NOW.plus_millis(10_001)).len(), 1);
 }
 
@@ -372,16 +468,26 @@ fn fifth_rules_refuse_a_new_ambiguous_check_although_it_was_verified_before() {
         setting(&food, "order", |set| set["checks"] = checks(&[AS_TEXT])),
         setting(&food, "order", |set| set["keyed"]["states"] = states(&[AS_TEXT])),
         // The step's rule stays, but loses its meaning.
-        setting(&food, "order", |set| set["schema"]["properties"]["paid"]["type"] = json!(["number", "string"])),
+        setting(&food, "order", |set| {
+            set["schema"]["properties"]["paid"]["type"] = json!(["number", "string"])
+        }),
     ] {
         let unverified = food.check(&ADMINS, operation).unwrap();
         // This is the rule of blocks, which a dishonest gateway cannot skip.
         let refusal = unverified.check_rules(&adopted).unwrap_err();
-        assert!(refusal.kind() == "bad-record-type" && refusal.to_string().contains("as text"), "{refusal}");
+        assert!(
+            refusal.kind() == "bad-record-type" && refusal.to_string().contains("as text"),
+            "{refusal}"
+        );
         let waiting = unverified.verify(&food.ledger.registry).unwrap();
         assert_eq!(waiting.check_rules(&adopted), Err(refusal));
     }
-    let first = |rules| genesis::check(&with_orders(rules, json!({"schema": schema(), "checks": checks(&[AS_TEXT])})));
+    let first = |rules| {
+        genesis::check(&with_orders(
+            rules,
+            json!({"schema": schema(), "checks": checks(&[AS_TEXT])}),
+        ))
+    };
     first(RulesVersion::FOURTH).unwrap();
     assert!(first(RulesVersion::FIFTH).unwrap_err().to_string().contains("as text"));
 }
@@ -392,7 +498,9 @@ fn type_keeps_an_ambiguous_check_of_the_fourth_rules() {
     assert_eq!(code(&food, vec![order(json!({"note": "1000", "lot": "L-1"}))]), "ok");
     let mut adopted = Registry::clone(&food.ledger.registry);
     adopted.rules = RulesVersion::FIFTH;
-    let extended = food.check(&ADMINS, setting(&food, "order", |set| set["checks"] = checks(&[SUM, AS_TEXT]))).unwrap();
+    let extended = food
+        .check(&ADMINS, setting(&food, "order", |set| set["checks"] = checks(&[SUM, AS_TEXT])))
+        .unwrap();
     extended.check_cost(&adopted).and_then(|()| extended.check_rules(&adopted)).unwrap();
 }
 
@@ -405,9 +513,22 @@ fn months_need_the_fifth_rules() {
         setting(&food, "order", |set| set["keyed"]["states"] = states(&[MONTHS])),
     ] {
         let refusal = food.check(&ADMINS, operation).unwrap_err();
-        assert!(refusal.kind() == "bad-record-type" && refusal.to_string().contains("rules adopt 5"), "{refusal}");
+        assert!(
+            refusal.kind() == "bad-record-type" && refusal.to_string().contains("rules adopt 5"),
+            "{refusal}"
+        );
     }
-    let first = |rules| genesis::check(&with_orders(rules, json!({"schema": schema(), "checks": checks(&[MONTHS])})));
-    assert!(first(RulesVersion::FOURTH).unwrap_err().to_string().contains("'addMonths' needs version 5"));
+    let first = |rules| {
+        genesis::check(&with_orders(
+            rules,
+            json!({"schema": schema(), "checks": checks(&[MONTHS])}),
+        ))
+    };
+    assert!(
+        first(RulesVersion::FOURTH)
+            .unwrap_err()
+            .to_string()
+            .contains("'addMonths' needs version 5")
+    );
     first(RulesVersion::FIFTH).unwrap();
 }

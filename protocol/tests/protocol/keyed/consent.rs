@@ -38,10 +38,15 @@ fn each_edit_needs_the_signatures_that_its_type_names() {
     ];
     for (edit, allowed) in cases {
         let expected = allowed.map(|is| if is { "ok" } else { "policy-not-met" });
-        assert_eq!([FARM, SHOP, BOTH].map(|signers| verdict(&food, signers, vec![edit.clone()])), expected, "{edit:?}");
+        assert_eq!(
+            [FARM, SHOP, BOTH].map(|signers| verdict(&food, signers, vec![edit.clone()])),
+            expected,
+            "{edit:?}"
+        );
     }
     assert_eq!(verdict(&food, &[ADMIN], vec![food.cancel("asset", "B")]), "ok");
-    let step = food.check(SHOP, Operation::Revise(vec![set(json!({"status": "received"}))])).unwrap();
+    let step =
+        food.check(SHOP, Operation::Revise(vec![set(json!({"status": "received"}))])).unwrap();
     let explained = step.explain(&food.ledger.registry);
     assert_eq!(explained[0].0, "record type 'shipment', packed → received");
 }
@@ -51,8 +56,11 @@ fn lie_about_the_old_content_fails_whoever_signs() {
     let mut food = stocked();
     let mut theft = food.set("asset", "A", json!({"holder": "Org02", "stolen": true}));
     theft.before = Some(Content::from_json(&json!({"id": "A", "holder": "Org02"})));
-    assert!(food.commit(SHOP, vec![theft]).contains("`before` or `owner` is not that of revision 1"));
-    let other_owner = Edit { owner: Some(name("Org02")), ..food.set("asset", "B", json!({"colour": "red"})) };
+    assert!(
+        food.commit(SHOP, vec![theft]).contains("`before` or `owner` is not that of revision 1")
+    );
+    let other_owner =
+        Edit { owner: Some(name("Org02")), ..food.set("asset", "B", json!({"colour": "red"})) };
     assert!(food.commit(SHOP, vec![other_owner]).contains("`before` or `owner`"));
     // Another encoding of the same content is no lie.
     let mut honest = food.set("lot", "L-1@Org01", json!({"kg": 510}));
@@ -75,7 +83,11 @@ fn bad_edits_are_refused_by_name() {
         (vec![keyed(json!("L-1 "))], "bad-record-key", "ends with a space"),
         (vec![keyed(json!("L\u{0}1"))], "bad-record-key", "control character"),
         (vec![keyed(json!(1.5))], "bad-record-key", "neither text nor a whole number"),
-        (vec![keyed(json!(7)), keyed(json!("7"))], "bad-record-key", "record 1 (lot 7@Org01): it stands twice"),
+        (
+            vec![keyed(json!(7)), keyed(json!("7"))],
+            "bad-record-key",
+            "record 1 (lot 7@Org01): it stands twice",
+        ),
         (vec![set(json!({"number": "S-9"}))], "bad-record-key", "a key never changes"),
         (vec![set(json!({"from": "Org02"}))], "fixed-field", "'from' is fixed"),
         (
@@ -97,16 +109,27 @@ fn bad_edits_are_refused_by_name() {
             "unknown-organisation",
             "/holder of a record does not name",
         ),
-        (vec![Edit { owner: Some(name("Org02")), ..lot("L-9", 1) }], "other-organisation", "not to Org02"),
+        (
+            vec![Edit { owner: Some(name("Org02")), ..lot("L-9", 1) }],
+            "other-organisation",
+            "not to Org02",
+        ),
         (vec![create("note", json!({}))], "wrong-operation", "have no key"),
         (vec![create("none", json!({}))], "unknown-record-type", "'none'"),
         (vec![Edit { replaces: Some(1), ..lot("L-1", 1) }], "malformed-transaction", "needs both"),
-        (vec![keyed(json!("x".repeat(MAX_KEYED_RECORD_BYTES)))], "malformed-transaction", "one with a key may have"),
+        (
+            vec![keyed(json!("x".repeat(MAX_KEYED_RECORD_BYTES)))],
+            "malformed-transaction",
+            "one with a key may have",
+        ),
         (vec![], "malformed-transaction", "0 records"),
     ];
     for (edits, kind, words) in cases {
         let refusal = food.check(BOTH, Operation::Revise(edits)).unwrap_err();
-        assert!(refusal.kind() == kind && refusal.to_string().contains(words), "{kind}, {words}: {refusal:?}");
+        assert!(
+            refusal.kind() == kind && refusal.to_string().contains(words),
+            "{kind}, {words}: {refusal:?}"
+        );
     }
     let plain = Operation::Record {
         record_type: Some(name("lot")),
@@ -118,13 +141,18 @@ fn bad_edits_are_refused_by_name() {
     let large = (0..5).map(|n| create("shipment", json!({"year": n, "number": 1, "lines": lines})));
     assert_eq!(verdict(&food, FARM, large.collect()), "oversized-transaction");
     let many = (0..12).map(|n| create("lot", json!({"number": n, "lines": lines})));
-    assert_eq!(verdict(&food, FARM, many.collect()), "oversized-transaction", "too much for its schema");
+    assert_eq!(
+        verdict(&food, FARM, many.collect()),
+        "oversized-transaction",
+        "too much for its schema"
+    );
 }
 
 #[test]
 fn edit_is_judged_again_when_its_type_changes() {
     let mut food = stocked();
-    let signed = food.sign(FARM, Operation::Revise(vec![food.set("lot", "L-1@Org01", json!({"kg": 1}))]));
+    let signed =
+        food.sign(FARM, Operation::Revise(vec![food.set("lot", "L-1@Org01", json!({"kg": 1}))]));
     let verified = food.network.shared(&signed);
     let registry = std::sync::Arc::make_mut(&mut food.ledger.registry);
     let mut set = SetRecordType::of(name("lot"), registry.record_types[&name("lot")].clone());
@@ -141,29 +169,60 @@ fn bad_keyed_types_are_refused_in_a_change_and_in_a_genesis() {
         (json!({"key": []}), "'key' has 0 entries"),
         (json!({"key": ["a", "a"]}), r#"'key' has "a" twice"#),
         (json!({"key": ["/a"]}), "without a slash"),
-        (json!({"key": ["a"], "references": {"b": "note"}}), "the type 'note', which is not there or has no key"),
-        (json!({"key": ["a"], "states": {"field": "a", "first": ["a"], "steps": [step]}}), "could never change"),
-        (json!({"key": ["a"], "states": {"field": "s", "first": ["a"], "steps": [step, step]}}), r#""a → b" twice"#),
-        (json!({"key": ["a"], "cancel": {"organisation": "Org09", "role": "admin"}}), "could never be met"),
+        (
+            json!({"key": ["a"], "references": {"b": "note"}}),
+            "the type 'note', which is not there or has no key",
+        ),
+        (
+            json!({"key": ["a"], "states": {"field": "a", "first": ["a"], "steps": [step]}}),
+            "could never change",
+        ),
+        (
+            json!({"key": ["a"], "states": {"field": "s", "first": ["a"], "steps": [step, step]}}),
+            r#""a → b" twice"#,
+        ),
+        (
+            json!({"key": ["a"], "cancel": {"organisation": "Org09", "role": "admin"}}),
+            "could never be met",
+        ),
     ];
     let set = |set: Value| {
         let mut registry = food_genesis().registry();
-        governance::apply(&Change::SetRecordType(serde_json::from_value(set).unwrap()), &mut registry, NOW)
+        governance::apply(
+            &Change::SetRecordType(serde_json::from_value(set).unwrap()),
+            &mut registry,
+            NOW,
+        )
     };
     for (keyed, words) in cases {
-        let refused = set(json!({"name": "new", "schema": true, "keyed": keyed})).unwrap_err().to_string();
+        let refused =
+            set(json!({"name": "new", "schema": true, "keyed": keyed})).unwrap_err().to_string();
         let mut genesis = food_genesis();
-        genesis
-            .record_types
-            .insert(name("new"), serde_json::from_value(json!({"schema": true, "keyed": keyed})).unwrap());
+        genesis.record_types.insert(
+            name("new"),
+            serde_json::from_value(json!({"schema": true, "keyed": keyed})).unwrap(),
+        );
         let in_genesis = genesis::check(&genesis).unwrap_err().to_string();
-        assert!(refused.contains(words) && in_genesis.contains(words), "{words}: {refused}; {in_genesis}");
+        assert!(
+            refused.contains(words) && in_genesis.contains(words),
+            "{words}: {refused}; {in_genesis}"
+        );
     }
-    assert!(set(json!({"name": "new", "schema": true, "keyed": {"key": ["a"], "references": {"b": "new"}}})).is_ok());
+    assert!(
+        set(json!({
+            "name": "new",
+            "schema": true,
+            "keyed": {"key": ["a"], "references": {"b": "new"}},
+        }))
+        .is_ok()
+    );
     let (other_key, common) = (json!({"key": ["kg"]}), json!({"key": ["number"], "common": true}));
-    for (name, keyed) in
-        [("lot", Some(other_key.clone())), ("lot", Some(common)), ("lot", None), ("note", Some(other_key))]
-    {
+    for (name, keyed) in [
+        ("lot", Some(other_key.clone())),
+        ("lot", Some(common)),
+        ("lot", None),
+        ("note", Some(other_key)),
+    ] {
         let mut change = json!({"name": name, "revision": 0, "schema": {}});
         change.as_object_mut().unwrap().extend(keyed.map(|keyed| ("keyed".to_owned(), keyed)));
         assert!(set(change).unwrap_err().to_string().contains("never change"));
@@ -177,12 +236,17 @@ fn second_rules_refuse_all_that_their_release_cannot_read() {
     let food = Food::of(Genesis { record_types: Default::default(), ..old });
     assert_eq!(verdict(&food, &[TRADER, BROKER], vec![lot("L-1", 1)]), "rules-too-old");
     let plain = SetRecordType::new(name("new"), Content::from_json(&json!(true)));
-    let keyed = SetRecordType { keyed: serde_json::from_value(json!({"key": ["a"]})).unwrap(), ..plain.clone() };
+    let keyed = SetRecordType {
+        keyed: serde_json::from_value(json!({"key": ["a"]})).unwrap(),
+        ..plain.clone()
+    };
     for set in [keyed, SetRecordType { indexes: vec!["a".into()], ..plain.clone() }] {
-        let refusal = food.check(&[ADMIN], Operation::Change(Change::SetRecordType(set).into())).unwrap_err();
+        let refusal =
+            food.check(&[ADMIN], Operation::Change(Change::SetRecordType(set).into())).unwrap_err();
         assert_eq!(refusal.kind(), "rules-too-old");
     }
-    // Nor may the new fields be there without a value: one more entry in the map, with null or an empty list.
+    // Nor may the new fields be there without a value: one more entry in the map, with null or an
+    // empty list.
     for entry in [b"\x65keyed\xf6".as_slice(), b"\x67indexes\x80"] {
         let mut bytes = [codec::encode(&plain).as_slice(), entry].concat();
         bytes[0] += 1;

@@ -1,15 +1,20 @@
-//! Four organisations with the private type `order`. Each has only the contents that were meant for it.
+//! Four organisations with the private type `order`. Each has only the contents that were meant for
+//! it.
 
 use std::collections::BTreeMap;
 
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     keyed::{Edit, Lookup, Moment, RowToCompare, Sheet, Verdict, keyed_type},
-    private::{Attachment, ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge},
+    private::{
+        Attachment, ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge,
+    },
     registry::Role,
     rows::Record,
     state::{StateError, StateReader},
-    tagged::{Contents, Holdings, HoldingsError, Location, PrivateFields, RecordView, Scope, TagTable},
+    tagged::{
+        Contents, Holdings, HoldingsError, Location, PrivateFields, RecordView, Scope, TagTable,
+    },
     transaction::{Content, Operation, Transaction},
     types::{Hash, Name, RulesVersion},
     values::Formats,
@@ -23,7 +28,8 @@ use crate::common::{
     identity, name,
 };
 
-pub const PEERS: [Signer; 4] = [("node0@Org01", 1), ("node1@Org02", 2), ("node2@Org03", 3), ("node3@Org04", 4)];
+pub const PEERS: [Signer; 4] =
+    [("node0@Org01", 1), ("node1@Org02", 2), ("node2@Org03", 3), ("node3@Org04", 4)];
 
 pub type Row = (PrivateRecord, PrivateContent);
 
@@ -67,7 +73,12 @@ impl Contents for Store {
     }
 
     fn locate(&self, _: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
-        Ok(self.index.iter().filter(|(known, _)| known == key).map(|(_, location)| location.clone()).collect())
+        Ok(self
+            .index
+            .iter()
+            .filter(|(known, _)| known == key)
+            .map(|(_, location)| location.clone())
+            .collect())
     }
 }
 
@@ -84,21 +95,41 @@ impl Consortium {
 
     pub fn under(rules: RulesVersion, readers: &[usize]) -> Self {
         let private = json!({"holders": ["/seller", "/buyer", "/bank"], "readers": orgs(readers)});
-        let keyed = json!({"key": ["number"], "references": {"lot": "lot", "follows": "order"}, "private": private});
+        let keyed = json!({
+            "key": ["number"],
+            "references": {"lot": "lot", "follows": "order"},
+            "private": private,
+        });
         let schema = json!({"properties": {"kg": {"type": "number"}}});
         let mut genesis = with_orders(rules, json!({"schema": schema, "keyed": keyed}));
-        genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter, Role::PolicyInvoker]));
-        let mut all = Self { food: Food::of(genesis), stores: (1..=4).map(|n| (org(n), Store::default())).collect() };
+        genesis
+            .users
+            .iter_mut()
+            .for_each(|user| user.roles.extend([Role::Submitter, Role::PolicyInvoker]));
+        let mut all = Self {
+            food: Food::of(genesis),
+            stores: (1..=4).map(|n| (org(n), Store::default())).collect(),
+        };
         for pair in [[1, 2], [1, 3]] {
-            let fields = PrivateFields { keyed: Some(PrivateEdit::Secret), holders: orgs(&pair), ..Default::default() };
-            assert_eq!(all.commit(&pair, &[], &[all.sealed(&fields, &json!({"secret": true}))]), "ok");
+            let fields = PrivateFields {
+                keyed: Some(PrivateEdit::Secret),
+                holders: orgs(&pair),
+                ..Default::default()
+            };
+            assert_eq!(
+                all.commit(&pair, &[], &[all.sealed(&fields, &json!({"secret": true}))]),
+                "ok"
+            );
         }
         all
     }
 
     fn sealed(&self, fields: &PrivateFields, record: &Value) -> Row {
-        let content =
-            PrivateContent::new(identity(ADMINS[0].0), [self.food.chain.len() as u8; 32], Content::from_json(record));
+        let content = PrivateContent::new(
+            identity(ADMINS[0].0),
+            [self.food.chain.len() as u8; 32],
+            Content::from_json(record),
+        );
         attached((fields.record(&name("order"), Hash::ZERO), content), &fields.attachments)
     }
 
@@ -106,7 +137,13 @@ impl Consortium {
         let (reader, registry, own): (&dyn StateReader, _, _) =
             (&*self.food.ledger.state, &*self.food.ledger.registry, org(at));
         let holdings = Holdings::new(reader, &self.stores[&own], &own, registry);
-        read(RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] })
+        read(RecordView {
+            reader,
+            registry,
+            moment: Moment::LATEST,
+            private: Some(&holdings),
+            holders: &[],
+        })
     }
 
     /// An order as an organisation reads it, or the kind of the problem.
@@ -120,7 +157,8 @@ impl Consortium {
     /// What Org01 submits for an order, or the kind of the refusal.
     pub fn compare(&self, number: &str, fields: Value) -> Result<Row, &'static str> {
         let (of, author, record) = (name("order"), identity(ADMINS[0].0), order(number, fields));
-        let row = RowToCompare { content: Content::from_json(&record), revision: None, owner: None };
+        let row =
+            RowToCompare { content: Content::from_json(&record), revision: None, owner: None };
         self.view(1, |table| {
             let registry = table.registry;
             let (found, rules) = keyed_type(&of, registry).unwrap();
@@ -140,7 +178,10 @@ impl Consortium {
             if let Verdict::Refused(refusal) = &compared.verdict {
                 return Err(refusal.kind());
             }
-            Ok(self.sealed(&sheet.private_fields(&row, &compared, &author).map_err(kind)?.unwrap(), &record))
+            Ok(self.sealed(
+                &sheet.private_fields(&row, &compared, &author).map_err(kind)?.unwrap(),
+                &record,
+            ))
         })
     }
 
@@ -149,7 +190,8 @@ impl Consortium {
     }
 
     pub fn parsed(&self, by: &[usize], operation: Operation) -> Transaction {
-        Transaction::parse((&self.food.sign(&signers(by), operation)).into(), &self.food.network.id).unwrap()
+        Transaction::parse((&self.food.sign(&signers(by), operation)).into(), &self.food.network.id)
+            .unwrap()
     }
 
     /// What a holder answers Org01: `ok`, or the kind and the text that it sends.
@@ -157,7 +199,11 @@ impl Consortium {
         let transaction = self.parsed(&[1], operation(edits, rows));
         let contents: Vec<_> = rows.iter().map(|row| row.1.clone()).collect();
         let checked = self.view(at, |view| {
-            transaction.check_contents(&transaction.contents_for(&org(at)), &contents, view.registry)?;
+            transaction.check_contents(
+                &transaction.contents_for(&org(at)),
+                &contents,
+                view.registry,
+            )?;
             transaction.check_held(&contents, view.private.unwrap()).unwrap()
         });
         let answer = checked.err().as_ref().map(minidlt_protocol::endorsement::Reason::from);
@@ -178,17 +224,25 @@ impl Consortium {
     pub fn commit(&mut self, by: &[usize], edits: &[Edit], rows: &[Row]) -> String {
         let transaction = self.parsed(by, operation(edits, rows));
         let result = self.execute(by, operation(edits, rows));
-        for ((record, private), (_, content)) in transaction.private_ids().zip(rows).filter(|_| result == "ok") {
+        for ((record, private), (_, content)) in
+            transaction.private_ids().zip(rows).filter(|_| result == "ok")
+        {
             let (scope, tag) = (Scope::of(private).unwrap(), private.keyed.unwrap().tag().copied());
-            let entry = TagTable::at(&self.food.ledger.state, Moment::LATEST).last(&scope, tag.as_ref());
-            let location =
-                tag.map(|tag| Location { owner: entry.unwrap().unwrap().owner, first_holders: scope.holders, tag });
+            let entry =
+                TagTable::at(&self.food.ledger.state, Moment::LATEST).last(&scope, tag.as_ref());
+            let location = tag.map(|tag| Location {
+                owner: entry.unwrap().unwrap().owner,
+                first_holders: scope.holders,
+                tag,
+            });
             for recipient in private.recipients() {
                 let store = self.stores.get_mut(recipient).unwrap();
                 store.contents.insert(ContentId { record, root: private.root }, content.clone());
-                store
-                    .index
-                    .extend(location.clone().map(|it| (content.record.to_json().unwrap()["number"].clone(), it)));
+                store.index.extend(
+                    location
+                        .clone()
+                        .map(|it| (content.record.to_json().unwrap()["number"].clone(), it)),
+                );
             }
         }
         result
@@ -203,12 +257,18 @@ impl Consortium {
     }
 
     pub fn purge(&mut self, holders: &[usize], record: Hash) -> String {
-        self.execute(holders, Operation::Custody(CustodyChange::Purge(Purge { record, holders: orgs(holders) }).into()))
+        self.execute(
+            holders,
+            Operation::Custody(
+                CustodyChange::Purge(Purge { record, holders: orgs(holders) }).into(),
+            ),
+        )
     }
 
     /// The change that gives a type this `private`.
     pub fn setting(&self, of: &str, private: Value) -> Operation {
-        let mut set = SetRecordType::of(name(of), self.food.ledger.registry.record_types[&name(of)].clone());
+        let mut set =
+            SetRecordType::of(name(of), self.food.ledger.registry.record_types[&name(of)].clone());
         set.keyed.as_mut().unwrap().private = serde_json::from_value(private).unwrap();
         Operation::Change(Change::SetRecordType(set).into())
     }

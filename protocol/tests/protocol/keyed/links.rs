@@ -15,7 +15,10 @@ use crate::common::food::{Food, create};
 /// A chain on which Org02 has the lot L-1.
 fn market(rules: RulesVersion) -> Food {
     let keyed = json!({"key": ["n"], "references": {"lot": "lot"}});
-    let mut food = Food::of(with_orders(rules, json!({"schema": true, "policy": party("/seller"), "keyed": keyed})));
+    let mut food = Food::of(with_orders(
+        rules,
+        json!({"schema": true, "policy": party("/seller"), "keyed": keyed}),
+    ));
     assert_eq!(food.commit(SHOP, vec![lot("L-1", 500)]), "ok");
     food
 }
@@ -64,7 +67,10 @@ fn key_alone_names_what_all_signers_can_have_seen() {
     let own = || vec![lot("L-1", 1)];
     assert_eq!(signed_after(0, vec![], vec![]), "L-1@Org02");
     assert_eq!(signed_after(0, vec![], own()), "L-1@Org01");
-    assert!(signed_after(60, own(), vec![]).contains("too recent"), "both dates may be false by 30 s");
+    assert!(
+        signed_after(60, own(), vec![]).contains("too recent"),
+        "both dates may be false by 30 s"
+    );
     assert_eq!(signed_after(61, own(), vec![]), "L-1@Org01");
 }
 
@@ -80,7 +86,8 @@ fn later_record_of_another_owner_spoils_no_offer() {
 #[test]
 fn edits_that_are_dated_ahead_are_not_endorsed() {
     let food = market(RulesVersion::FOURTH);
-    let draft = Draft::of((&offer(&food, vec![order("Org02", "L-1")])).into(), &food.network.id).unwrap();
+    let draft =
+        Draft::of((&offer(&food, vec![order("Org02", "L-1")])).into(), &food.network.id).unwrap();
     let ahead_by = |millis| draft.check_date(draft.body.created.minus_millis(millis));
     assert_eq!(ahead_by(CLOCK_WINDOW_MILLIS), Ok(()));
     assert!(ahead_by(CLOCK_WINDOW_MILLIS + 1).unwrap_err().to_string().contains("in the future"));

@@ -14,7 +14,9 @@ mod purges;
 mod sheets;
 mod steps;
 
-use minidlt_protocol::{genesis::Genesis, keyed::Edit, transaction::Operation, types::RulesVersion};
+use minidlt_protocol::{
+    genesis::Genesis, keyed::Edit, transaction::Operation, types::RulesVersion,
+};
 use serde_json::{Value, json};
 
 use crate::common::{
@@ -52,7 +54,14 @@ fn lot(number: &str, kg: u32) -> Edit {
 
 fn shipment(number: &str, lots: &[&str]) -> Value {
     let lines: Vec<Value> = lots.iter().map(|lot| json!({"lot": lot})).collect();
-    json!({"year": 2026, "number": number, "from": "Org01", "to": "Org02", "status": "packed", "lines": lines})
+    json!({
+        "year": 2026,
+        "number": number,
+        "from": "Org01",
+        "to": "Org02",
+        "status": "packed",
+        "lines": lines,
+    })
 }
 
 /// A chain with two lots of Org01, a shipment of the first, and an asset of each organisation.
@@ -64,7 +73,8 @@ fn stocked_by(rules: RulesVersion) -> Food {
     let mut food = Food::of(Genesis { rules, ..food_genesis() });
     let asset = |id, holder| create("asset", json!({"id": id, "holder": holder}));
     // A reference may come before its record.
-    let mut edits = vec![create("shipment", shipment("S/1", &["L-1"])), lot("L-1", 480), lot("L-2", 20)];
+    let mut edits =
+        vec![create("shipment", shipment("S/1", &["L-1"])), lot("L-1", 480), lot("L-2", 20)];
     edits.extend([asset("A", "Org01"), asset("B", "Org02")]);
     assert_eq!(food.commit(FARM, edits), "ok");
     food

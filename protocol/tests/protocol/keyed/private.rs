@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use minidlt_protocol::{
     codec,
     keyed::{Moment, Revisions as _},
-    private::{Attachment, ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share},
+    private::{
+        Attachment, ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge,
+        Share,
+    },
     registry::{Policy, Role},
     state::StateError,
     tagged::{Contents, Holdings, HoldingsError, Location, RecordView, Scope, TagTable},
@@ -52,9 +55,12 @@ impl Holders {
 
     fn by(rules: RulesVersion) -> Self {
         let mut holders = Self { food: stocked_by(rules), contents: BTreeMap::new() };
-        let secrets =
-            ["lot", "shipment", "lot"].map(|of| holders.record(of, PrivateEdit::Secret, &json!({"secret": true})));
-        assert_eq!(holders.commit(&secrets).1, ["ok", "ok", "these holders have a secret for this type already"]);
+        let secrets = ["lot", "shipment", "lot"]
+            .map(|of| holders.record(of, PrivateEdit::Secret, &json!({"secret": true})));
+        assert_eq!(
+            holders.commit(&secrets).1,
+            ["ok", "ok", "these holders have a secret for this type already"]
+        );
         holders
     }
 
@@ -63,7 +69,11 @@ impl Holders {
         let content = PrivateContent::new(identity(TRADER.0), seed, Content::from_json(record));
         let (root, Scope { record_type, holders }) = (content.root().unwrap(), scope(record_type));
         self.contents.insert(root, content);
-        PrivateRecord { record_type: Some(record_type), keyed: Some(keyed), ..PrivateRecord::new(root, holders) }
+        PrivateRecord {
+            record_type: Some(record_type),
+            keyed: Some(keyed),
+            ..PrivateRecord::new(root, holders)
+        }
     }
 
     fn tag(&self, record_type: &str, named: &str) -> Hash {
@@ -89,7 +99,8 @@ impl Holders {
     }
 
     fn commit(&mut self, records: &[PrivateRecord]) -> (Vec<Hash>, Vec<String>) {
-        let operations = records.iter().map(|record| Operation::Private(record.clone().into())).collect();
+        let operations =
+            records.iter().map(|record| Operation::Private(record.clone().into())).collect();
         self.block(&[TRADER, PEERS[0], PEERS[1], BROKER], operations)
     }
 
@@ -98,9 +109,16 @@ impl Holders {
         self.block(&signers, vec![Operation::Custody(change.into())]).1.remove(0)
     }
 
-    fn block(&mut self, signers: &[Signer], operations: Vec<Operation>) -> (Vec<Hash>, Vec<String>) {
+    fn block(
+        &mut self,
+        signers: &[Signer],
+        operations: Vec<Operation>,
+    ) -> (Vec<Hash>, Vec<String>) {
         let food = &mut self.food;
-        let all: Vec<_> = operations.into_iter().map(|one| food.network.shared(&food.sign(signers, one))).collect();
+        let all: Vec<_> = operations
+            .into_iter()
+            .map(|one| food.network.shared(&food.sign(signers, one)))
+            .collect();
         (all.iter().map(|one| one.id).collect(), food.block_of(&all))
     }
 }
@@ -112,45 +130,77 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
     // By Python's hashlib and hmac, as protocol/docs/records.md has it.
     assert_eq!(tag.to_string(), "b634c2c15711aa149045c4067eabd7108068cbc4530614c516bd979b6ec17f9b");
     assert_ne!(tag, holders.tag("lot", "P-1@Org02"));
-    let scopes = |of, holder| Scope::all(&holders.food.ledger.state, &name(of), &name(holder)).unwrap();
+    let scopes =
+        |of, holder| Scope::all(&holders.food.ledger.state, &name(of), &name(holder)).unwrap();
     assert_eq!(
         [scopes("lot", "Org02"), scopes("lot", "Org03"), scopes("lo", "Org02")],
         [vec![scope("lot")], vec![], vec![]]
     );
-    let weighing =
-        |holders: &mut Holders, keyed, kg: u64| holders.record("lot", keyed, &json!({"number": "P-1", "kg": kg}));
+    let weighing = |holders: &mut Holders, keyed, kg: u64| {
+        holders.record("lot", keyed, &json!({"number": "P-1", "kg": kg}))
+    };
     let race = [1, 2].map(|kg| weighing(&mut holders, PrivateEdit::Create { tag }, kg));
     let (ids, said) = holders.commit(&race);
-    assert!(said[0] == "ok" && said[1].starts_with("the private record: the key is taken"), "{said:?}");
+    assert!(
+        said[0] == "ok" && said[1].starts_with("the private record: the key is taken"),
+        "{said:?}"
+    );
     let mut moments = vec![holders.food.now()];
     for replaces in 1..12 {
-        let race =
-            [0, 100].map(|more| weighing(&mut holders, PrivateEdit::Amend { tag, replaces }, replaces + 1 + more));
+        let race = [0, 100].map(|more| {
+            weighing(&mut holders, PrivateEdit::Amend { tag, replaces }, replaces + 1 + more)
+        });
         assert_eq!(race.each_ref().map(|one| holders.held(one)), ["ok", "ok"]);
         let said = holders.commit(&race).1;
-        assert!(said[0] == "ok" && said[1].contains(&format!("it has revision {}", replaces + 1)), "{said:?}");
+        assert!(
+            said[0] == "ok" && said[1].contains(&format!("it has revision {}", replaces + 1)),
+            "{said:?}"
+        );
         moments.push(holders.food.now());
     }
     for (moment, revision) in moments.iter().zip(1..) {
         let (reader, registry, both) =
             (&holders.food.ledger.state, &holders.food.ledger.registry, scope("lot").holders);
         let holdings = Holdings::new(reader, &holders, &both[0], registry);
-        let view = RecordView { reader, registry, moment: *moment, private: Some(&holdings), holders: &both };
+        let view = RecordView {
+            reader,
+            registry,
+            moment: *moment,
+            private: Some(&holdings),
+            holders: &both,
+        };
         let found = view.current(&id("lot", "P-1@Org01")).unwrap().unwrap();
-        assert_eq!((found.revision, &found.content.to_json().unwrap()["kg"]), (revision, &json!(revision)));
+        assert_eq!(
+            (found.revision, &found.content.to_json().unwrap()["kg"]),
+            (revision, &json!(revision))
+        );
     }
 
     let purge = |record| CustodyChange::Purge(Purge { record, holders: scope("lot").holders });
-    assert_eq!(holders.custody(purge(ids[1])), "that transaction failed, so it is no private record");
+    assert_eq!(
+        holders.custody(purge(ids[1])),
+        "that transaction failed, so it is no private record"
+    );
     assert_eq!(holders.custody(purge(ids[0])), "ok");
-    let revisions = TagTable::at(&holders.food.ledger.state, Moment::LATEST).revisions_of(&race[0]).unwrap();
+    let revisions =
+        TagTable::at(&holders.food.ledger.state, Moment::LATEST).revisions_of(&race[0]).unwrap();
     assert_eq!((revisions.len(), revisions[0]), (12, ids[0]));
-    let late =
-        [PrivateEdit::Create { tag }, PrivateEdit::Amend { tag, replaces: 12 }].map(|it| weighing(&mut holders, it, 7));
-    assert_eq!(holders.commit(&late).1, ["the private record: its holders have destroyed it; its key stays taken"; 2]);
+    let late = [PrivateEdit::Create { tag }, PrivateEdit::Amend { tag, replaces: 12 }]
+        .map(|it| weighing(&mut holders, it, 7));
+    assert_eq!(
+        holders.commit(&late).1,
+        ["the private record: its holders have destroyed it; its key stays taken"; 2]
+    );
 
-    let secret = TagTable::at(&holders.food.ledger.state, Moment::LATEST).get(&scope("lot"), None, 1).unwrap().unwrap();
-    let share = CustodyChange::Share(Share { record: secret.transaction, root: secret.root, with: name("Org03") });
+    let secret = TagTable::at(&holders.food.ledger.state, Moment::LATEST)
+        .get(&scope("lot"), None, 1)
+        .unwrap()
+        .unwrap();
+    let share = CustodyChange::Share(Share {
+        record: secret.transaction,
+        root: secret.root,
+        with: name("Org03"),
+    });
     for change in [share, purge(secret.transaction)] {
         assert!(holders.custody(change).ends_with("never shared or purged"));
     }
@@ -163,22 +213,30 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
 #[test]
 fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
     let mut holders = Holders::new();
-    let (tag, lot_tag) = (holders.tag("shipment", "2026/P-1@Org01"), holders.tag("lot", "P-9@Org01"));
+    let (tag, lot_tag) =
+        (holders.tag("shipment", "2026/P-1@Org01"), holders.tag("lot", "P-9@Org01"));
     let packed = shipment("P-1", &["L-1", "P-9"]);
     let creation = holders.record("shipment", PrivateEdit::Create { tag }, &packed);
     assert!(holders.held(&creation).ends_with("names lot P-9, which does not exist"));
-    let private_lot = holders.record("lot", PrivateEdit::Create { tag: lot_tag }, &json!({"number": "P-9"}));
+    let private_lot =
+        holders.record("lot", PrivateEdit::Create { tag: lot_tag }, &json!({"number": "P-9"}));
     holders.commit(&[private_lot]);
-    assert_eq!(holders.held(&creation), "ok", "a public lot, and a private one of the same holders");
+    assert_eq!(
+        holders.held(&creation),
+        "ok",
+        "a public lot, and a private one of the same holders"
+    );
     holders.commit(std::slice::from_ref(&creation));
     holders.food.commit(FARM, vec![holders.food.cancel("lot", "L-1@Org01")]);
 
     let receiver = Policy::Leaf { organisation: name("Org02"), role: Role::Submitter.into() };
-    let (amend, cancel) = (PrivateEdit::Amend { tag, replaces: 1 }, PrivateEdit::Cancel { tag, replaces: 1 });
+    let (amend, cancel) =
+        (PrivateEdit::Amend { tag, replaces: 1 }, PrivateEdit::Cancel { tag, replaces: 1 });
     let mut revision = |keyed, fields: Value, needs: Option<&Policy>| {
         let mut content = packed.clone();
         content.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-        let record = PrivateRecord { needs: needs.cloned(), ..holders.record("shipment", keyed, &content) };
+        let record =
+            PrivateRecord { needs: needs.cloned(), ..holders.record("shipment", keyed, &content) };
         (holders.held(&record), record)
     };
     for (keyed, fields, expected) in [
@@ -187,7 +245,11 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
         (amend, json!({"status": "lost"}), "'status' cannot go from"),
         (amend, json!({"from": "Org02"}), "'from' is fixed"),
         (amend, json!({"number": "P-2"}), "its tag is not that of its key"),
-        (amend, json!({"status": "received", "to": "Org03"}), "must be named by the record, and hold it"),
+        (
+            amend,
+            json!({"status": "received", "to": "Org03"}),
+            "must be named by the record, and hold it",
+        ),
         (amend, json!({}), "it changes nothing"),
         (PrivateEdit::Amend { tag, replaces: 2 }, json!({"note": 1}), "this node lacks"),
         (PrivateEdit::Create { tag: Hash::ZERO }, json!({}), "its tag is not that of its key"),
@@ -202,20 +264,31 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
 
     let food = &holders.food;
     let operation = |record: &PrivateRecord| Operation::Private(record.clone().into());
-    let judged = |signers: &[Signer], record| food.check(signers, operation(record)).map(drop).map_err(|it| it.kind());
+    let judged = |signers: &[Signer], record| {
+        food.check(signers, operation(record)).map(drop).map_err(|it| it.kind())
+    };
     let all = [TRADER, PEERS[0], PEERS[1], BROKER];
     assert_eq!(judged(&all, &received), Ok(()));
-    assert_eq!(judged(&all[..3], &received), Err("private-not-held"), "stripped, it is in no block");
+    assert_eq!(
+        judged(&all[..3], &received),
+        Err("private-not-held"),
+        "stripped, it is in no block"
+    );
     let others = [
         (PrivateRecord { keyed: None, ..creation.clone() }, "wrong-operation"),
         (PrivateRecord { record_type: Some(name("note")), ..creation.clone() }, "wrong-operation"),
-        (PrivateRecord { until: Some(NOW.plus_millis(1 << 40)), ..creation.clone() }, "malformed-transaction"),
+        (
+            PrivateRecord { until: Some(NOW.plus_millis(1 << 40)), ..creation.clone() },
+            "malformed-transaction",
+        ),
     ];
     others.iter().for_each(|(record, kind)| assert_eq!(judged(&all, record), Err(*kind)));
     let mut second = (*food.ledger.registry).clone();
     second.rules = RulesVersion::SECOND;
     let unkeyed = PrivateRecord { record_type: Some(name("note")), keyed: None, ..received };
-    let parsed = Transaction::parse((&food.sign(&all, operation(&unkeyed))).into(), &food.network.id).unwrap();
+    let parsed =
+        Transaction::parse((&food.sign(&all, operation(&unkeyed))).into(), &food.network.id)
+            .unwrap();
     assert_eq!(parsed.check_rules(&second).unwrap_err().kind(), "rules-too-old");
     // Earlier programs refuse these fields even as null: one more member in the map.
     let plain = codec::encode(&PrivateRecord::new(Hash::ZERO, scope("lot").holders));
@@ -229,11 +302,14 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
 fn holders_cannot_waive_a_policy_that_blocks_can_apply() {
     let mut holders = Holders::new();
     let keyed = PrivateEdit::Create { tag: holders.tag("lot", "P-1@Org01") };
-    let creation = Operation::Private(holders.record("lot", keyed, &json!({"number": "P-1"})).into());
+    let creation =
+        Operation::Private(holders.record("lot", keyed, &json!({"number": "P-1"})).into());
     let registry = std::sync::Arc::make_mut(&mut holders.food.ledger.registry);
     let buyer = Policy::Leaf { organisation: name("Org02"), role: Role::Submitter.into() };
     registry.record_types.get_mut(&name("lot")).unwrap().policy = Some(buyer);
-    let judged = |signers: &[Signer]| holders.food.check(signers, creation.clone()).map(drop).map_err(|it| it.kind());
+    let judged = |signers: &[Signer]| {
+        holders.food.check(signers, creation.clone()).map(drop).map_err(|it| it.kind())
+    };
     assert_eq!(judged(&[TRADER, PEERS[0], PEERS[1]]), Err("private-not-held"));
     assert_eq!(judged(&[TRADER, PEERS[0], PEERS[1], BROKER]), Ok(()));
 }

@@ -1,4 +1,5 @@
-//! Private types: who holds and reads a record, and what dishonest members and a dishonest majority cannot do.
+//! Private types: who holds and reads a record, and what dishonest members and a dishonest majority
+//! cannot do.
 
 use minidlt_protocol::{
     codec, genesis,
@@ -12,7 +13,9 @@ use serde_json::json;
 
 use super::{
     FARM,
-    consortium::{Consortium, PEERS, attached, forged, operation, order, org, orgs, rewritten, signers},
+    consortium::{
+        Consortium, PEERS, attached, forged, operation, order, org, orgs, rewritten, signers,
+    },
     lot, party, verdict, with_orders,
 };
 use crate::common::{
@@ -23,14 +26,22 @@ use crate::common::{
 
 fn accept(by: usize, holders: &[&str], readers: &[usize]) -> Operation {
     let holders = holders.iter().map(ToString::to_string).collect();
-    let accept = AcceptRecordType { name: name("order"), organisation: org(by), holders, readers: orgs(readers) };
+    let accept = AcceptRecordType {
+        name: name("order"),
+        organisation: org(by),
+        holders,
+        readers: orgs(readers),
+    };
     Operation::Change(Change::AcceptRecordType(accept).into())
 }
 
 #[test]
 fn private_type_takes_no_new_public_record_and_stays_private() {
     let mut all = Consortium::new(&[]);
-    assert_eq!(verdict(&all.food, FARM, vec![create("order", order("1", json!({})))]), "type-is-private");
+    assert_eq!(
+        verdict(&all.food, FARM, vec![create("order", order("1", json!({})))]),
+        "type-is-private"
+    );
     assert_eq!(all.food.commit(FARM, vec![lot("L-1", 1)]), "ok");
     assert_ne!(all.set("lot", json!({"holders": ["farm"]})), "ok");
     assert_eq!(all.set("lot", json!({"holders": ["/farm", "Org03"], "readers": ["Org04"]})), "ok");
@@ -38,7 +49,10 @@ fn private_type_takes_no_new_public_record_and_stays_private() {
     assert_eq!(json!(found.privacy().unwrap().accepted), json!({"Org03": [], "Org04": []}));
     assert!(found.tally_since.is_some());
     assert_eq!(verdict(&all.food, FARM, vec![lot("L-2", 1)]), "type-is-private");
-    assert_eq!(verdict(&all.food, FARM, vec![all.food.set("lot", "L-1@Org01", json!({"kg": 2}))]), "ok");
+    assert_eq!(
+        verdict(&all.food, FARM, vec![all.food.set("lot", "L-1@Org01", json!({"kg": 2}))]),
+        "ok"
+    );
     assert_ne!(all.set("order", json!(null)), "ok");
 }
 
@@ -47,7 +61,11 @@ fn content_names_the_holders_and_the_type_the_readers() {
     let mut all = Consortium::new(&[4]);
     assert_eq!(all.compare("1", json!({"bank": "Nobody"})), Err("unknown-organisation"));
     assert_eq!(all.compare("1", json!({"seller": "Org03"})), Err("author-no-holder"));
-    assert_eq!(all.row("1", json!({"bank": "Org03"})).0.keyed, None, "these holders have no secret");
+    assert_eq!(
+        all.row("1", json!({"bank": "Org03"})).0.keyed,
+        None,
+        "these holders have no secret"
+    );
     let (row, rival) = (all.row("1", json!({"bank": ""})), all.row("1", json!({"buyer": "Org03"})));
     for readers in [&[][..], &[3], &[3, 4]] {
         let row = forged(&row, |it| it.readers = orgs(readers));
@@ -75,10 +93,21 @@ fn majority_gets_no_record_until_all_its_holders_accept() {
         all.agree(&[1, 2], all.row("old", fields.clone()));
         let entries = [&["/seller", "/buyer", "/bank"], holders].concat();
         let accepted = json!({"Org04": orgs(&[1, 2]), "/carrier": orgs(&[1, 2])});
-        assert_eq!(all.set("order", json!({"holders": entries, "readers": orgs(readers), "accepted": accepted})), "ok");
-        assert_eq!(all.judged(&signers(&[2, 3, 4]), accept(1, holders, readers)), "other-organisation");
+        assert_eq!(
+            all.set(
+                "order",
+                json!({"holders": entries, "readers": orgs(readers), "accepted": accepted})
+            ),
+            "ok"
+        );
+        assert_eq!(
+            all.judged(&signers(&[2, 3, 4]), accept(1, holders, readers)),
+            "other-organisation"
+        );
         assert_eq!(all.judged(FARM, accept(1, holders, readers)), "role-missing");
-        let gets = |all: &Consortium| all.row("new", fields.clone()).0.recipients().any(|one| *one == org(4));
+        let gets = |all: &Consortium| {
+            all.row("new", fields.clone()).0.recipients().any(|one| *one == org(4))
+        };
         for by in [2, 1] {
             assert!(!gets(&all));
             assert_eq!(all.execute(&[by], accept(by, holders, readers)), "ok");
@@ -87,7 +116,10 @@ fn majority_gets_no_record_until_all_its_holders_accept() {
         // A change of the type moves no record.
         all.agree(&[1, 2], all.row("old", json!({"carrier": "Org04", "kg": 1})));
         if !readers.is_empty() {
-            assert_eq!(all.set("order", json!({"holders": ["/seller", "/buyer", "/bank", "Org04"]})), "ok");
+            assert_eq!(
+                all.set("order", json!({"holders": ["/seller", "/buyer", "/bank", "Org04"]})),
+                "ok"
+            );
             assert_ne!(all.execute(&[1], accept(1, &[], readers)), "ok");
             assert!(!gets(&all), "it was accepted only as a reader");
         }
@@ -106,7 +138,9 @@ fn holders_join_and_leave_and_only_current_ones_decide() {
     let unnamed = [attached(rewritten(join.clone(), &order("1", json!({"kg": 1}))), &terms)];
     assert!([2, 3].iter().all(|at| all.held(*at, &[], &unnamed).starts_with("wrong-holders")));
     let joining = || operation(&[], std::slice::from_ref(&join));
-    let weight = all.parsed(&[1], joining()).content_weight(std::slice::from_ref(&join.1), &all.food.ledger.registry);
+    let weight = all
+        .parsed(&[1], joining())
+        .content_weight(std::slice::from_ref(&join.1), &all.food.ledger.registry);
     assert_eq!(weight, Weight::Heavy);
     for stripped in [ADMINS[2], PEERS[2], PEERS[1]] {
         let rest: Vec<_> = signers(&[1, 2, 3]).into_iter().filter(|one| *one != stripped).collect();
@@ -118,11 +152,17 @@ fn holders_join_and_leave_and_only_current_ones_decide() {
     all.agree(&[1, 3], all.row("1", json!({"bank": "Org03", "buyer": "", "kg": 4})));
 
     let [former, bank] = [2, 3].map(|at| all.read(at, "1").unwrap());
-    assert_eq!((former.revision, former.superseded_by, former.holders), (3, Some(4), orgs(&[1, 3])));
+    assert_eq!(
+        (former.revision, former.superseded_by, former.holders),
+        (3, Some(4), orgs(&[1, 3]))
+    );
     assert_eq!((bank.revision, bank.superseded_by, bank.documents.len()), (4, None, 1));
     all.view(3, |view| {
         let found = view.get(&id("order", "1@Org01")).unwrap().unwrap();
-        assert_eq!([1, 2].map(|revision| view.revision(&found, revision).unwrap().is_some()), [false, true]);
+        assert_eq!(
+            [1, 2].map(|revision| view.revision(&found, revision).unwrap().is_some()),
+            [false, true]
+        );
     });
 
     let next = all.row("1", json!({"bank": "Org03", "buyer": "", "kg": 5}));
@@ -146,8 +186,12 @@ fn majority_cannot_keep_a_holder_from_leaving() {
         let mut all = Consortium::new(&[]);
         all.agree(&[1, 2], all.row("1", json!({"carrier": "Org02"})));
         assert_ne!(all.set("order", json!({"holders": ["/seller", "/bank"]})), "ok");
-        assert_eq!(all.set("order", json!({"holders": ["/seller", "/buyer", "/bank", entry]})), "ok");
-        let leaving = |all: &Consortium| all.row("1", json!({"carrier": "Org02", "buyer": ""})).0.leaving;
+        assert_eq!(
+            all.set("order", json!({"holders": ["/seller", "/buyer", "/bank", entry]})),
+            "ok"
+        );
+        let leaving =
+            |all: &Consortium| all.row("1", json!({"carrier": "Org02", "buyer": ""})).0.leaving;
         assert_eq!(leaving(&all), orgs(&[2]));
         assert_eq!(all.execute(&[1], accept(1, &[entry], &[])), "ok");
         assert_eq!(leaving(&all), orgs(&[]));
@@ -167,11 +211,16 @@ fn reader_that_joins_needs_no_earlier_revision() {
 #[test]
 fn optional_party_signs_amendments_while_it_is_named_and_always_its_steps() {
     let mut all = Consortium::new(&[]);
-    let mut set = SetRecordType::of(name("order"), all.food.ledger.registry.record_types[&name("order")].clone());
+    let mut set = SetRecordType::of(
+        name("order"),
+        all.food.ledger.registry.record_types[&name("order")].clone(),
+    );
     let step = json!({"from": "open", "to": "paid", "policy": party("/bank"), "fields": ["bank"]});
     let rules = set.keyed.as_mut().unwrap();
     rules.amend = serde_json::from_value(party("/bank")).unwrap();
-    rules.states = serde_json::from_value(json!({"field": "status", "first": ["open"], "steps": [step]})).unwrap();
+    rules.states =
+        serde_json::from_value(json!({"field": "status", "first": ["open"], "steps": [step]}))
+            .unwrap();
     assert_eq!(all.execute(&[2, 3, 4], Operation::Change(Change::SetRecordType(set).into())), "ok");
     let fields = |status: &str, bank: &str| json!({"status": status, "bank": bank});
     all.agree(&[1, 2], all.row("1", fields("open", "")));
@@ -194,10 +243,14 @@ fn optional_party_signs_amendments_while_it_is_named_and_always_its_steps() {
 fn removed_holder_blocks_no_amendment() {
     let mut all = Consortium::new(&[]);
     all.agree(&[1, 2], all.row("1", json!({})));
-    let remove = Change::RemoveOrganisation(RemoveOrganisation { organisation: org(2), revision: 0 });
+    let remove =
+        Change::RemoveOrganisation(RemoveOrganisation { organisation: org(2), revision: 0 });
     assert_eq!(all.execute(&[1, 3, 4], Operation::Change(remove.into())), "ok");
     let rows = [all.row("1", json!({"kg": 1}))];
-    assert_eq!((all.judged(&signers(&[1]), operation(&[], &rows)), all.held(1, &[], &rows).as_str()), ("ok", "ok"));
+    assert_eq!(
+        (all.judged(&signers(&[1]), operation(&[], &rows)), all.held(1, &[], &rows).as_str()),
+        ("ok", "ok")
+    );
     assert_eq!(all.compare("2", json!({})), Err("unfit-holder"));
 }
 
@@ -208,7 +261,10 @@ fn reference_is_checked_by_the_author_and_shown_to_who_has_its_target() {
     assert!(all.held(1, &[], &rows).starts_with("bad-reference"));
     all.agree(&[1, 3], all.row("1", json!({"buyer": "Org03"})));
     all.agree(&[1, 2], rows[0].clone());
-    assert_eq!([1, 2].map(|at| all.read(at, "2").unwrap().links), [vec![id("order", "1@Org01")], vec![]]);
+    assert_eq!(
+        [1, 2].map(|at| all.read(at, "2").unwrap().links),
+        [vec![id("order", "1@Org01")], vec![]]
+    );
 }
 
 #[test]
@@ -231,8 +287,12 @@ fn illegal_lists_are_malformed_and_rules_3_refuse_all_that_is_new() {
     ] {
         assert!(record.check_form().is_err(), "{record:?}");
     }
-    let of_lot = |row| [forged(row, |it| (it.record_type, it.readers) = (Some(name("lot")), vec![]))];
-    assert_eq!(all.judged(&signers(&[1, 2, 3]), operation(&[], &of_lot(&join))), "bad-private-content");
+    let of_lot =
+        |row| [forged(row, |it| (it.record_type, it.readers) = (Some(name("lot")), vec![]))];
+    assert_eq!(
+        all.judged(&signers(&[1, 2, 3]), operation(&[], &of_lot(&join))),
+        "bad-private-content"
+    );
 
     let mut third = (*all.food.ledger.registry).clone();
     third.rules = RulesVersion::THIRD;
@@ -243,18 +303,26 @@ fn illegal_lists_are_malformed_and_rules_3_refuse_all_that_is_new() {
         all.setting("lot", json!({"holders": ["/farm"]})),
         accept(1, &[], &[4]),
     ] {
-        assert_eq!(all.parsed(&[1, 2, 3], new).check_rules(&third).unwrap_err().kind(), "rules-too-old");
+        assert_eq!(
+            all.parsed(&[1, 2, 3], new).check_rules(&third).unwrap_err().kind(),
+            "rules-too-old"
+        );
     }
     // Earlier programs refuse these fields also as null or as an empty list.
-    let with =
-        |map: &[u8], field: &str, value: u8| [&[map[0] + 1], &map[1..], &codec::encode(&field), &[value]].concat();
+    let with = |map: &[u8], field: &str, value: u8| {
+        [&[map[0] + 1], &map[1..], &codec::encode(&field), &[value]].concat()
+    };
     let plain = codec::encode(&PrivateRecord::new(Hash::ZERO, orgs(&[1])));
     for value in [0xf6, 0x80] {
         for field in ["readers", "first_holders", "joining", "leaving"] {
             assert!(codec::decode::<PrivateRecord>(&with(&plain, field, value), 1 << 10).is_err());
         }
         assert!(
-            codec::decode::<KeyRules>(&with(&codec::encode(&KeyRules::default()), "private", value), 1 << 10).is_err()
+            codec::decode::<KeyRules>(
+                &with(&codec::encode(&KeyRules::default()), "private", value),
+                1 << 10
+            )
+            .is_err()
         );
     }
 }
@@ -265,10 +333,16 @@ fn duplicate_is_reported_only_to_an_author_that_holds_it() {
     all.agree(&[1, 2], all.row("1", json!({})));
     all.agree(&[1, 3], all.row("2", json!({"buyer": "Org03"})));
     // A joining holder cannot tell that the key was replaced by a guess.
-    let guess = rewritten(all.row("1", json!({"bank": "Org03"})), &order("2", json!({"bank": "Org03"})));
+    let guess =
+        rewritten(all.row("1", json!({"bank": "Org03"})), &order("2", json!({"bank": "Org03"})));
     assert!(all.held(3, &[], std::slice::from_ref(&guess)).starts_with("duplicate-key"));
     all.view(3, |view| {
-        view.private.unwrap().check(&[], &[(&guess.0, &guess.1)], &org(2), &(Default::default()..=Default::default()))
+        view.private.unwrap().check(
+            &[],
+            &[(&guess.0, &guess.1)],
+            &org(2),
+            &(Default::default()..=Default::default()),
+        )
     })
     .unwrap();
 }
@@ -281,7 +355,9 @@ fn genesis_refuses_invalid_private_types() {
     };
     let valid = json!({"holders": ["/seller", "Org02"], "readers": ["Org04"]});
     assert_eq!(check(RulesVersion::FOURTH, valid.clone()), Ok(()));
-    assert!(check(RulesVersion::THIRD, valid).unwrap_err().contains("'private' from 'rules: 4' on"));
+    assert!(
+        check(RulesVersion::THIRD, valid).unwrap_err().contains("'private' from 'rules: 4' on")
+    );
     for (private, words) in [
         (json!({"holders": ["/seller"], "converted": true}), "the ledger sets"),
         (json!({"holders": ["/seller"], "accepted": {"/seller": []}}), "the ledger sets"),

@@ -1,6 +1,8 @@
 //! Proofs of records.
 
-use minidlt_protocol::{codec, record_proof::RecordProof, state_proof::Base64, transaction::Content};
+use minidlt_protocol::{
+    codec, record_proof::RecordProof, state_proof::Base64, transaction::Content,
+};
 use serde_json::json;
 
 use super::{FARM, stocked};
@@ -48,19 +50,30 @@ fn proof_of_absence_names_its_organisations_and_gives_no_record_away() {
     let proof = food.prove(&absent);
     let proven = proof.verify(&genesis).unwrap();
     assert_eq!((proven.ids.as_slice(), proven.revision), (absent.as_slice(), None));
-    assert!(proof.root.proof.0.windows(3).all(|bytes| bytes != b"L-1") && !proof.to_text().contains("L-1"));
+    assert!(
+        proof.root.proof.0.windows(3).all(|bytes| bytes != b"L-1")
+            && !proof.to_text().contains("L-1")
+    );
     assert!(food.prove(&[id("asset", "Z")]).verify(&genesis).is_ok());
 
     // Each of these is true of the tree, and would mislead: the record lies elsewhere.
-    let (without_owner, with_owner) = (food.prove(&[id("lot", "L-1")]), food.prove(&[id("asset", "A@Org01")]));
-    let of_other_type = RecordProof { definition: with_owner.definition.clone(), ..without_owner.clone() };
+    let (without_owner, with_owner) =
+        (food.prove(&[id("lot", "L-1")]), food.prove(&[id("asset", "A@Org01")]));
+    let of_other_type =
+        RecordProof { definition: with_owner.definition.clone(), ..without_owner.clone() };
     // So is the absence of any other entry of the state.
-    let rootless =
-        RecordProof { key: "L-1".into(), root: food.ledger.prove("nothing"), header: proof.header.clone(), ..before };
+    let rootless = RecordProof {
+        key: "L-1".into(),
+        root: food.ledger.prove("nothing"),
+        header: proof.header.clone(),
+        ..before
+    };
     let rootless = RecordProof { definition: proof.definition, ..rootless };
     let unkeyed = food.prove(&[id("note", "1@Org01")]);
     let misspelt = food.prove(&[id("shipment", "2026/S/1@Org01")]);
-    for (at, forged) in [without_owner, with_owner, of_other_type, rootless, unkeyed, misspelt].iter().enumerate() {
+    for (at, forged) in
+        [without_owner, with_owner, of_other_type, rootless, unkeyed, misspelt].iter().enumerate()
+    {
         assert!(forged.verify(&genesis).is_err(), "{at}");
     }
 }

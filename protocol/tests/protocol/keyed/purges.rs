@@ -1,4 +1,5 @@
-//! Whom a purge binds. The stores erase nothing, like a host that has the contents for another member.
+//! Whom a purge binds. The stores erase nothing, like a host that has the contents for another
+//! member.
 
 use std::sync::Arc;
 
@@ -13,11 +14,13 @@ use serde_json::{Value, json};
 use super::consortium::{Consortium, PEERS, org, orgs};
 use crate::common::{ADMINS, food::id, identity};
 
-/// Org02 holds revisions 1 and 2, Org03 holds 3 and 4, and Org01 all five. Org04 reads them. Also returns their ids.
+/// Org02 holds revisions 1 and 2, Org03 holds 3 and 4, and Org01 all five. Org04 reads them. Also
+/// returns their ids.
 fn with_former_holders(rules: RulesVersion) -> (Consortium, Vec<Hash>) {
     let mut all = Consortium::under(rules, &[4]);
     let mut ids = Vec::new();
-    let revisions = [(&[1, 2][..], "Org02"), (&[1, 2], ""), (&[1, 3], "Org03"), (&[1, 3], ""), (&[1], "")];
+    let revisions =
+        [(&[1, 2][..], "Org02"), (&[1, 2], ""), (&[1, 3], "Org03"), (&[1, 3], ""), (&[1], "")];
     for (holders, buyer) in revisions {
         all.agree(holders, all.row("1", json!({"buyer": buyer, "kg": ids.len()})));
         ids.extend(all.read(1, "1").unwrap().private_id);
@@ -29,8 +32,11 @@ fn with_former_holders(rules: RulesVersion) -> (Consortium, Vec<Hash>) {
 fn seen(all: &Consortium) -> [String; 4] {
     [1, 2, 3, 4].map(|at| {
         all.view(at, |view| {
-            let Some(latest) = view.get(&id("order", "1@Org01")).unwrap() else { return String::new() };
-            let numbers = (1..=6).filter(|number| view.revision(&latest, *number).unwrap().is_some());
+            let Some(latest) = view.get(&id("order", "1@Org01")).unwrap() else {
+                return String::new();
+            };
+            let numbers =
+                (1..=6).filter(|number| view.revision(&latest, *number).unwrap().is_some());
             numbers.map(|number| number.to_string()).collect()
         })
     })
@@ -54,7 +60,10 @@ fn former_holders_and_their_readers_keep_revisions_until_they_sign() {
     assert_eq!(all.compare("1", json!({})), Err("record-cancelled"));
 
     // Nobody signs for another: neither its node, nor a reader, nor the holder of other revisions.
-    assert_eq!(all.judged(&[ADMINS[0], PEERS[0], PEERS[1]], purge(ids[0], &[1, 2])), "private-not-held");
+    assert_eq!(
+        all.judged(&[ADMINS[0], PEERS[0], PEERS[1]], purge(ids[0], &[1, 2])),
+        "private-not-held"
+    );
     for stranger in [3, 4] {
         assert!(all.purge(&[stranger], ids[0]).starts_with("only organisations"));
     }
@@ -98,14 +107,19 @@ fn readers_do_not_wait_for_a_removed_holder() {
 fn policy_stands_in_only_for_holders_that_have_accepted_it() {
     let set = |all: &mut Consortium, revision: Option<u64>, role: &str| {
         let policy = json!({"organisation": "Org01", "role": role});
-        let set = json!({"set_policy": {"name": "private.purge", "revision": revision, "policy": policy}});
+        let set = json!({
+            "set_policy": {"name": "private.purge", "revision": revision, "policy": policy},
+        });
         assert_eq!(all.execute(&[1, 3, 4], change(set)), "ok");
     };
     let accept = |revision: u64| {
         let roles = json!(["admin", format!("accepts-purge-{revision}")]);
-        change(json!({"change_user": {"user": identity(ADMINS[1].0), "revision": revision, "roles": roles}}))
+        change(json!({
+            "change_user": {"user": identity(ADMINS[1].0), "revision": revision, "roles": roles},
+        }))
     };
-    let by_seller = |all: &Consortium| all.judged(&[ADMINS[0], PEERS[0], PEERS[1]], purge(Hash::ZERO, &[1, 2]));
+    let by_seller =
+        |all: &Consortium| all.judged(&[ADMINS[0], PEERS[0], PEERS[1]], purge(Hash::ZERO, &[1, 2]));
 
     let mut old = Consortium::new(&[]);
     set(&mut old, None, "admin");
@@ -114,8 +128,15 @@ fn policy_stands_in_only_for_holders_that_have_accepted_it() {
     let mut all = Consortium::under(RulesVersion::FIFTH, &[]);
     set(&mut all, None, "admin");
     assert_eq!(by_seller(&all), "private-not-held");
-    assert_eq!(all.judged(&[ADMINS[0], ADMINS[1], PEERS[0], PEERS[1]], purge(Hash::ZERO, &[1, 2])), "ok");
-    assert_ne!(all.judged(&[ADMINS[0], ADMINS[2], ADMINS[3]], accept(0)), "ok", "a majority cannot accept for it");
+    assert_eq!(
+        all.judged(&[ADMINS[0], ADMINS[1], PEERS[0], PEERS[1]], purge(Hash::ZERO, &[1, 2])),
+        "ok"
+    );
+    assert_ne!(
+        all.judged(&[ADMINS[0], ADMINS[2], ADMINS[3]], accept(0)),
+        "ok",
+        "a majority cannot accept for it"
+    );
     assert_eq!(all.execute(&[2], accept(0)), "ok");
     assert_eq!(by_seller(&all), "ok");
 

@@ -33,7 +33,9 @@ pub fn judge(
         cancel: false,
         now: food.ledger.head.created,
     };
-    let compared = sheet.compare(&RowToCompare { content: Content::from_json(&row), revision, owner: None }).unwrap();
+    let compared = sheet
+        .compare(&RowToCompare { content: Content::from_json(&row), revision, owner: None })
+        .unwrap();
     let changed: Vec<_> = compared.changes.into_iter().map(|change| change.field).collect();
     match compared.verdict {
         Verdict::New(_) => "new".into(),
@@ -46,7 +48,10 @@ pub fn judge(
 #[test]
 fn sheet_never_undoes_what_others_have_changed() {
     let mut food = stocked();
-    food.commit(FARM, vec![lot("L-3", 7), food.set("lot", "L-1@Org01", json!({"kg": 510, "grade": "A"}))]);
+    food.commit(
+        FARM,
+        vec![lot("L-3", 7), food.set("lot", "L-1@Org01", json!({"kg": 510, "grade": "A"}))],
+    );
     food.commit(FARM, vec![food.cancel("lot", "L-2@Org01")]);
     let row = |number: &str, kg: Value| json!({"number": number, "kg": kg});
     let columns = Some(["number", "kg"].as_slice());
@@ -70,26 +75,40 @@ fn sheet_never_undoes_what_others_have_changed() {
         (row("L-2", json!(21)), None, ["record-cancelled"; 2]),
     ];
     for (row, revision, expected) in cases {
-        let found = [false, true].map(|insist| judge(&food, ("lot", columns, insist), row.clone(), revision));
+        let found = [false, true]
+            .map(|insist| judge(&food, ("lot", columns, insist), row.clone(), revision));
         assert_eq!(found, expected, "{row}, {revision:?}");
     }
     assert_eq!(judge(&food, ("lot", None, false), row("L-1", json!(510)), None), "changed grade");
     let mut mistyped = shipment("S-2", &[]);
     mistyped["to"] = json!("org02");
-    assert_eq!(judge(&food, ("shipment", None, false), mistyped.clone(), None), "unknown-organisation");
+    assert_eq!(
+        judge(&food, ("shipment", None, false), mistyped.clone(), None),
+        "unknown-organisation"
+    );
     let signed = food.check(FARM, Operation::Revise(vec![create("shipment", mistyped)])).unwrap();
     assert_eq!(
-        signed.conflict(&*food.ledger.state, &food.ledger.registry, food.ledger.head.created).unwrap().unwrap().kind(),
+        signed
+            .conflict(&*food.ledger.state, &food.ledger.registry, food.ledger.head.created)
+            .unwrap()
+            .unwrap()
+            .kind(),
         "unknown-organisation"
     );
     let ship = |lots| judge(&food, ("shipment", None, false), shipment("S-2", lots), None);
-    assert_eq!([ship(&["L-3"]), ship(&["L-2"]), ship(&["L-9"])], ["new", "bad-reference", "bad-reference"]);
+    assert_eq!(
+        [ship(&["L-3"]), ship(&["L-2"]), ship(&["L-9"])],
+        ["new", "bad-reference", "bad-reference"]
+    );
 }
 
 #[test]
 fn row_is_not_told_to_insist_on_a_step_back() {
     let mut food = stocked();
-    assert_eq!(food.commit(SHOP, vec![food.set("shipment", SHIPMENT, json!({"status": "received"}))]), "ok");
+    assert_eq!(
+        food.commit(SHOP, vec![food.set("shipment", SHIPMENT, json!({"status": "received"}))]),
+        "ok"
+    );
     let old = |insist| judge(&food, ("shipment", None, insist), shipment("S/1", &["L-1"]), None);
     assert_eq!([false, true].map(old), ["bad-step"; 2]);
 }
@@ -102,6 +121,7 @@ fn row_must_name_its_revision_if_the_history_is_too_long_to_search() {
         food.commit(FARM, vec![food.set("lot", "L-1@Org01", row(kg))]);
     }
     let current = food.get("lot", "L-1@Org01").revision;
-    let found = [None, Some(current)].map(|revision| judge(&food, ("lot", None, false), row(999), revision));
+    let found = [None, Some(current)]
+        .map(|revision| judge(&food, ("lot", None, false), row(999), revision));
     assert_eq!(found, ["earlier-revision", "changed kg"]);
 }

@@ -1,4 +1,5 @@
-//! Whose consent steps and parties need from version 4 of the rules on, and what version 3 still accepts.
+//! Whose consent steps and parties need from version 4 of the rules on, and what version 3 still
+//! accepts.
 
 use minidlt_protocol::{
     genesis,
@@ -29,13 +30,18 @@ fn ordered(rules: RulesVersion, keyed: &Value, to: Value) -> Food {
 }
 
 fn with_steps(steps: Value) -> Value {
-    json!({"key": ["n"], "cancel": party("/to"), "states": {"field": "status", "first": ["open"], "steps": steps}})
+    json!({
+        "key": ["n"],
+        "cancel": party("/to"),
+        "states": {"field": "status", "first": ["open"], "steps": steps},
+    })
 }
 
 /// Whether the sender may sign an edit alone, the receiver, and both.
 fn allowed(food: &Food, edit: &Edit) -> [bool; 3] {
     let peers = [("node0@Org01", 1), ("node1@Org02", 2)];
-    [FARM, SHOP, BOTH].map(|signers| verdict(food, &[signers, &peers].concat(), vec![edit.clone()]) == "ok")
+    [FARM, SHOP, BOTH]
+        .map(|signers| verdict(food, &[signers, &peers].concat(), vec![edit.clone()]) == "ok")
 }
 
 #[test]
@@ -49,14 +55,27 @@ fn nobody_is_named_for_a_step_that_another_took() {
     for (rules, alone) in [(THIRD, true), (FOURTH, false)] {
         let mut food = ordered(rules, &keyed, json!("Org01"));
         let set = |food: &Food, fields| allowed(food, &food.set("order", ORDER, fields));
-        assert_eq!(set(&food, json!({"to": "Org02"})), [true, false, true], "no step was taken yet");
-        for fields in [json!({"status": "received"}), json!({"status": "closed"}), json!({"to": ""})] {
+        assert_eq!(
+            set(&food, json!({"to": "Org02"})),
+            [true, false, true],
+            "no step was taken yet"
+        );
+        for fields in
+            [json!({"status": "received"}), json!({"status": "closed"}), json!({"to": ""})]
+        {
             assert_eq!(food.commit(FARM, vec![food.set("order", ORDER, fields)]), "ok");
             assert_eq!(set(&food, json!({"to": "Org02"})), [alone, false, true]);
-            assert_eq!(set(&food, json!({"to": "Org02", "status": "closed"})), [alone, false, true]);
+            assert_eq!(
+                set(&food, json!({"to": "Org02", "status": "closed"})),
+                [alone, false, true]
+            );
             assert_eq!(set(&food, json!({"note": "late"})), [true, false, true]);
         }
-        assert_eq!(set(&food, json!({"to": "Org02", "status": "open"})), [true, false, true], "it starts over");
+        assert_eq!(
+            set(&food, json!({"to": "Org02", "status": "open"})),
+            [true, false, true],
+            "it starts over"
+        );
     }
 }
 
@@ -78,10 +97,13 @@ fn step_adds_documents_only_if_its_type_says_so() {
     let mut keyed = with_steps(json!([{"from": "open", "to": "received", "policy": party("/to")}]));
     let with_terms = |rules, keyed: &Value| {
         let food = ordered(rules, keyed, json!("Org02"));
-        [food.set("order", ORDER, json!({"status": "received"})), food.cancel("order", ORDER)].map(|edit| {
-            let documents = vec![Attachment { name: "terms.txt".into(), bytes: 3, sha256: Hash::ZERO }];
-            allowed(&food, &Edit { documents, ..edit })
-        })
+        [food.set("order", ORDER, json!({"status": "received"})), food.cancel("order", ORDER)].map(
+            |edit| {
+                let documents =
+                    vec![Attachment { name: "terms.txt".into(), bytes: 3, sha256: Hash::ZERO }];
+                allowed(&food, &Edit { documents, ..edit })
+            },
+        )
     };
     let (receiver, both) = ([false, true, true], [false, false, true]);
     assert_eq!(with_terms(THIRD, &keyed), [receiver, receiver]);
@@ -93,8 +115,10 @@ fn step_adds_documents_only_if_its_type_says_so() {
         // Release 0.3.0 cannot read the member, whatever its value.
         let old = genesis::check(&with_orders(THIRD, json!({"schema": true, "keyed": keyed})));
         assert!(old.unwrap_err().to_string().contains("from 'rules: 4' on"));
-        let set = serde_json::from_value(json!({"name": "order", "schema": true, "keyed": keyed})).unwrap();
-        let refusal = Food::new().check(&[ADMIN], Operation::Change(Change::SetRecordType(set).into()));
+        let set = serde_json::from_value(json!({"name": "order", "schema": true, "keyed": keyed}))
+            .unwrap();
+        let refusal =
+            Food::new().check(&[ADMIN], Operation::Change(Change::SetRecordType(set).into()));
         assert_eq!(refusal.unwrap_err().kind(), "rules-too-old");
     }
 }
@@ -113,11 +137,21 @@ fn owner_signs_for_a_party_that_a_record_does_not_name() {
             assert_eq!(repairs(THIRD, amend.clone(), &to), [[false; 3]; 2]);
             assert_eq!(repairs(FOURTH, amend, &to), [[false, false, true], [true, false, true]]);
         }
-        let or_registrar = json!({"any": [party("/to"), {"organisation": "Org02", "role": "submitter"}]});
-        assert_eq!(repairs(FOURTH, or_registrar, &to), [[false, true, true]; 2], "the owner gains nothing");
+        let or_registrar =
+            json!({"any": [party("/to"), {"organisation": "Org02", "role": "submitter"}]});
+        assert_eq!(
+            repairs(FOURTH, or_registrar, &to),
+            [[false, true, true]; 2],
+            "the owner gains nothing"
+        );
     }
-    let two_of_three = json!({"at_least": 2, "of": [party("/to"), party("/bank"), party("/insurer")]});
-    assert_eq!(repairs(FOURTH, two_of_three, &json!("Org02"))[1], [false, false, true], "the owner counts once");
+    let two_of_three =
+        json!({"at_least": 2, "of": [party("/to"), party("/bank"), party("/insurer")]});
+    assert_eq!(
+        repairs(FOURTH, two_of_three, &json!("Org02"))[1],
+        [false, false, true],
+        "the owner counts once"
+    );
     let food = ordered(FOURTH, &amended_by(party("/to")), json!("Org02"));
     assert_eq!(allowed(&food, &food.set("order", ORDER, json!({"to": ""}))), [false; 3]);
 }

@@ -1,16 +1,16 @@
-//! Queries and simulations of contracts. A function runs on the state of the head, with the rights of the caller, and
-//! what it writes is thrown away.
+//! Queries and simulations of contracts. A function runs on the state of the head, with the rights
+//! of the caller, and what it writes is thrown away.
 //!
-//! It runs on a blocking thread until it ends or its fuel is used up, even if the caller has disconnected. So only a
-//! few run at the same time, and each caller has a share of them. Others wait for their turn, but only for a limited
-//! time.
+//! It runs on a blocking thread until it ends or its fuel is used up, even if the caller has
+//! disconnected. So only a few run at the same time, and each caller has a share of them. Others
+//! wait for their turn, but only for a limited time.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_parse::exact;
 use minidlt_protocol::{
     contract::{
-        Answer, ContractQuery, ContractRefused, DEFAULT_FUEL, Invocation, Invoke, MAX_ARGUMENTS_BYTES, MAX_CALLS,
-        MAX_FUEL, Mode, QueryError, permit_call,
+        Answer, ContractQuery, ContractRefused, DEFAULT_FUEL, Invocation, Invoke,
+        MAX_ARGUMENTS_BYTES, MAX_CALLS, MAX_FUEL, Mode, QueryError, permit_call,
     },
     endorsement::with_peers,
     limits::MAX_ENDORSEMENTS,
@@ -38,8 +38,8 @@ use crate::{
     },
 };
 
-/// Limit: largest body of a query or simulation. Beyond it: 413. Without white space, the arguments may have
-/// [`MAX_ARGUMENTS_BYTES`]; beyond that: 400.
+/// Limit: largest body of a query or simulation. Beyond it: 413. Without white space, the arguments
+/// may have [`MAX_ARGUMENTS_BYTES`]; beyond that: 400.
 const BODY_BYTES: usize = 4 * MAX_ARGUMENTS_BYTES;
 
 const _: () = assert!(QUERY_FUEL <= MAX_FUEL && DEFAULT_FUEL <= QUERY_FUEL);
@@ -61,9 +61,16 @@ pub async fn query(
     let asked = OwnedQuery { invoke, signers: vec![caller.identity.clone()], mode };
     let (height, answer) = ask(&state, &caller, asked).await?;
     match answer.outcome {
-        Ok(output) => Ok(HttpResponse::Ok().json(QueryAnswer { height, result: output.result, fuel: answer.fuel })),
-        Err(stop) => Err(Problem::new(ProblemKind::ContractFailed, stop.to_string())
-            .with(|problem| (problem.fuel, problem.errors) = (Some(answer.fuel), vec![stop.detail()]))),
+        Ok(output) => Ok(HttpResponse::Ok().json(QueryAnswer {
+            height,
+            result: output.result,
+            fuel: answer.fuel,
+        })),
+        Err(stop) => {
+            Err(Problem::new(ProblemKind::ContractFailed, stop.to_string()).with(|problem| {
+                (problem.fuel, problem.errors) = (Some(answer.fuel), vec![stop.detail()])
+            }))
+        }
     }
 }
 
@@ -101,7 +108,9 @@ pub async fn simulate_signed(
         let transaction = Transaction::parse(bytes, &network).map_err(refused)?;
         transaction.check_time(prepare::now()?).map_err(refused)?;
         let Effect::Invoke(invoke) = &transaction.effect else {
-            return Err(Problem::bad_request("simulate=true: only invocations of contracts can be simulated"));
+            return Err(Problem::bad_request(
+                "simulate=true: only invocations of contracts can be simulated",
+            ));
         };
         transaction.verify_all_signatures(&registry).map_err(refused)?;
         Ok((Invocation::clone(invoke), transaction.signers(&registry)))
@@ -111,8 +120,8 @@ pub async fn simulate_signed(
     dry_run(state, caller, invoke, signers).await
 }
 
-/// Simulates an invocation as if it were in the next block. The response also tells why it would be refused now, if it
-/// would be.
+/// Simulates an invocation as if it were in the next block. The response also tells why it would be
+/// refused now, if it would be.
 async fn dry_run(
     state: &web::Data<State>,
     caller: &Caller,
@@ -128,18 +137,21 @@ async fn dry_run(
     }
     let signers = with_peers(signers, &invoke, &registry);
     let mode = Mode::Simulation { created: state.api.members.ledger_clock().now };
-    let (height, Answer { outcome, fuel, writes }) = ask(state, caller, OwnedQuery { invoke, signers, mode }).await?;
+    let (height, Answer { outcome, fuel, writes }) =
+        ask(state, caller, OwnedQuery { invoke, signers, mode }).await?;
     let (result, errors) = match outcome {
         Ok(returned) => (ExecutionResult::Returned(returned), Vec::new()),
         Err(stop) => (ExecutionResult::Failed { reason: stop.to_string() }, vec![stop.detail()]),
     };
     let refusal = refusal.map(|refused| Objection::from(&Refusal::from(refused)));
-    let writes = writes.into_iter().map(|(key, value)| StateEntry { key, value: value.into() }).collect();
+    let writes =
+        writes.into_iter().map(|(key, value)| StateEntry { key, value: value.into() }).collect();
     Ok(HttpResponse::Ok().json(Simulation { height, result, errors, fuel, writes, refusal }))
 }
 
 fn checked(invoke: Invoke) -> Result<Invocation, Problem> {
-    Invocation::try_from(invoke).map_err(|reason| Problem::bad_request(format!("the call is malformed: {reason}")))
+    Invocation::try_from(invoke)
+        .map_err(|reason| Problem::bad_request(format!("the call is malformed: {reason}")))
 }
 
 /// An owned form of [`ContractQuery`], which can move to another thread.
@@ -150,7 +162,11 @@ struct OwnedQuery {
 }
 
 /// Runs the function on the state of the head. Also returns the height of the head.
-async fn ask(state: &web::Data<State>, caller: &Caller, asked: OwnedQuery) -> Result<(Height, Answer), Problem> {
+async fn ask(
+    state: &web::Data<State>,
+    caller: &Caller,
+    asked: OwnedQuery,
+) -> Result<(Height, Answer), Problem> {
     let turn = turn(state, &caller.identity).await?;
     let (node, payer) = (state.clone(), Payer::direct(&caller.identity.organisation));
     blocking(move || {
@@ -160,7 +176,11 @@ async fn ask(state: &web::Data<State>, caller: &Caller, asked: OwnedQuery) -> Re
         let height = node.api.ledger.head().height;
         let question = ContractQuery { invoke: &invoke, signers: &signers, mode };
         let run = || Ok((height, node.api.ledger.ask(&question, height)?));
-        if invoke.fuel > QUERY_FUEL { node.api.members.cpu_shares().simulate(&payer, run) } else { run() }
+        if invoke.fuel > QUERY_FUEL {
+            node.api.members.cpu_shares().simulate(&payer, run)
+        } else {
+            run()
+        }
     })
     .await
 }
@@ -169,7 +189,8 @@ async fn turn(state: &State, caller: &Identity) -> Result<Turn, Problem> {
     match tokio::time::timeout(QUERY_WAIT, state.queries.wait(caller)).await {
         Ok(turn) => turn,
         Err(_) => Err(Problem::too_many_requests(format!(
-            "{QUERIES} queries of contracts, or the caller's share of them, are under way and none ended in {} s",
+            "{QUERIES} queries of contracts, or the caller's share of them, are under way and none \
+             ended in {} s",
             QUERY_WAIT.as_secs()
         ))),
     }
@@ -198,7 +219,8 @@ async fn arguments(
     if body.bytes.is_empty() {
         return Ok(None);
     }
-    let parsed = exact::parse(&body.bytes).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
+    let parsed = exact::parse(&body.bytes)
+        .map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
     Ok(Some(&parsed).filter(|value| **value != Value::Null).map(Content::from_json))
 }
 

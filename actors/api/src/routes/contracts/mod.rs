@@ -1,5 +1,5 @@
-//! Contracts: their modules, their state ([`state`]), and queries and simulations ([`calls`]). The entries of the
-//! contracts are served like all entries of the registry.
+//! Contracts: their modules, their state ([`state`]), and queries and simulations ([`calls`]). The
+//! entries of the contracts are served like all entries of the registry.
 
 pub mod calls;
 pub mod state;
@@ -21,11 +21,14 @@ use crate::{
 };
 
 fn known<'a>(registry: &'a Registry, name: &Name) -> Result<&'a Contract, Problem> {
-    registry.contracts.get(name).ok_or_else(|| Problem::not_found(format!("the ledger has no contract/{name}")))
+    registry
+        .contracts
+        .get(name)
+        .ok_or_else(|| Problem::not_found(format!("the ledger has no contract/{name}")))
 }
 
-/// Returns the module in force. With `proposed`, returns the module that an approval would put in force, so that
-/// members can examine it first.
+/// Returns the module in force. With `proposed`, returns the module that an approval would put in
+/// force, so that members can examine it first.
 pub async fn module(
     state: web::Data<State>,
     path: web::Path<String>,
@@ -33,11 +36,15 @@ pub async fn module(
 ) -> Result<HttpResponse, Problem> {
     let name = part("contract", &path)?;
     let hash = hash_of(known(&state.api.members.registry(), &name)?, &name, query.proposed)?;
-    let gone = move || Problem::not_found(format!("module {hash} was replaced just now; ask again"));
+    let gone =
+        move || Problem::not_found(format!("module {hash} was replaced just now; ask again"));
     let bytes = blocking(move || state.api.ledger.module(&hash)?.ok_or_else(gone)).await?;
     Ok(HttpResponse::Ok()
         .content_type("application/wasm")
-        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.wasm\"")))
+        .insert_header((
+            header::CONTENT_DISPOSITION,
+            format!("attachment; filename=\"{name}.wasm\""),
+        ))
         .body(bytes))
 }
 

@@ -44,19 +44,32 @@ pub async fn list(
     let limit = page_limit(query.limit, PAGE_KEYS, PAGE_KEYS)?;
     let height = height_of(&state, query.height)?;
     let reading = state.clone();
-    in_turn(&state.pages, &caller.identity, move || page(&reading, &name, &query, limit, height)).await
+    in_turn(&state.pages, &caller.identity, move || page(&reading, &name, &query, limit, height))
+        .await
 }
 
-/// Reads up to `limit` rows, and one more to find the next page. A row whose value was removed counts, too, so a page
-/// can have fewer entries than `limit`.
-fn page(state: &State, name: &Name, query: &StateQuery, limit: usize, height: Height) -> Result<String, Problem> {
+/// Reads up to `limit` rows, and one more to find the next page. A row whose value was removed
+/// counts, too, so a page can have fewer entries than `limit`.
+fn page(
+    state: &State,
+    name: &Name,
+    query: &StateQuery,
+    limit: usize,
+    height: Height,
+) -> Result<String, Problem> {
     let prefix = prefix(name);
     let start = [prefix.as_slice(), query.from.as_bytes()].concat();
     // Keys are ASCII, so this byte is greater than any in them.
     let end = query.to.as_ref().map_or(&[u8::MAX][..], |to| to.as_bytes());
     let end = [prefix.as_slice(), end].concat();
-    let rows = if start < end { state.api.ledger.range_at(&start, &end, limit + 1, height)? } else { vec![] };
-    let key_of = |key: &[u8]| String::from_utf8_lossy(key.strip_prefix(prefix.as_slice()).unwrap_or(key)).into_owned();
+    let rows = if start < end {
+        state.api.ledger.range_at(&start, &end, limit + 1, height)?
+    } else {
+        vec![]
+    };
+    let key_of = |key: &[u8]| {
+        String::from_utf8_lossy(key.strip_prefix(prefix.as_slice()).unwrap_or(key)).into_owned()
+    };
     let (mut entries, mut bytes, mut next) = (Vec::new(), 0, None);
     for (at, (key, value)) in rows.into_iter().enumerate() {
         if at == limit || bytes >= PAGE_BYTES {
@@ -76,7 +89,11 @@ fn key_in((name, key): (String, String)) -> Result<(Name, String), Problem> {
     let name = part("contract", &name)?;
     match is_key(key.as_bytes()) {
         true => Ok((name, key)),
-        false => Err(wrong("key", &key, format_args!("1 to {MAX_KEY_BYTES} visible ASCII characters are expected"))),
+        false => Err(wrong(
+            "key",
+            &key,
+            format_args!("1 to {MAX_KEY_BYTES} visible ASCII characters are expected"),
+        )),
     }
 }
 
@@ -90,7 +107,9 @@ pub async fn get(
     response.content_type("application/json");
     let text = match query {
         KeyQuery { proof: true, height: Some(_) } => {
-            return Err(Problem::bad_request("proof with height: only what the head certifies can be proven"));
+            return Err(Problem::bad_request(
+                "proof with height: only what the head certifies can be proven",
+            ));
         }
         KeyQuery { proof: true, height: None } => {
             wait::certified(&state).await;
@@ -98,8 +117,15 @@ pub async fn get(
             let file = format!("attachment; filename=\"state-{name}.proof.json\"");
             response.insert_header((header::CONTENT_DISPOSITION, file));
             let full = state_key(&name, &key);
-            blocking(move || Ok(state.api.ledger.state_proof(&full)?.ok_or_else(Problem::nothing_certified)?.to_text()))
-                .await?
+            blocking(move || {
+                Ok(state
+                    .api
+                    .ledger
+                    .state_proof(&full)?
+                    .ok_or_else(Problem::nothing_certified)?
+                    .to_text())
+            })
+            .await?
         }
         KeyQuery { proof: false, height } => {
             let height = height_of(&state, height)?;

@@ -35,7 +35,8 @@ pub fn mark(filter: &Filter, height: Height) -> ContractEvents {
     ContractEvents { height, created: None, contract: filter.contract.clone(), events: vec![] }
 }
 
-/// Searches for the first block in `from..=head` with selected events. Stops earlier if the work for one turn is done.
+/// Searches for the first block in `from..=head` with selected events. Stops earlier if the work
+/// for one turn is done.
 pub fn next(state: &State, filter: &Filter, from: Height, head: Height) -> Result<Scan, Problem> {
     let key = events_of(&filter.contract);
     let before = from.previous().map(|height| ChangePosition { height, position: u64::MAX });
@@ -73,7 +74,12 @@ fn all_of(state: &State, key: &[u8], height: Height) -> Result<Vec<ChangePositio
     }
 }
 
-fn frame(state: &State, filter: &Filter, height: Height, places: &[ChangePosition]) -> Result<Option<String>, Problem> {
+fn frame(
+    state: &State,
+    filter: &Filter,
+    height: Height,
+    places: &[ChangePosition],
+) -> Result<Option<String>, Problem> {
     let outline = state.api.ledger.outline(height)?;
     let outline = outline.ok_or_else(|| Problem::internal(format!("block {height} is missing")))?;
     let mut events = Vec::new();
@@ -85,11 +91,16 @@ fn frame(state: &State, filter: &Filter, height: Height, places: &[ChangePositio
             );
             Problem::internal(format!("the events of block {height} do not read"))
         })?;
-        events
-            .extend(of_call.into_iter().filter(|one| filter.event.as_ref().is_none_or(|name| *name == one.event.name)));
+        events.extend(
+            of_call
+                .into_iter()
+                .filter(|one| filter.event.as_ref().is_none_or(|name| *name == one.event.name)),
+        );
     }
     let created = Some(outline.header.created);
-    (!events.is_empty()).then(|| encode(&ContractEvents { created, events, ..mark(filter, height) })).transpose()
+    (!events.is_empty())
+        .then(|| encode(&ContractEvents { created, events, ..mark(filter, height) }))
+        .transpose()
 }
 
 /// The events of one transaction.
@@ -104,5 +115,7 @@ fn emitted(state: &State, place: ChangePosition) -> Result<Vec<ContractEvent>, S
         return Err(format!("transaction {transaction} is not indexed as one that returned"));
     };
     let events = returned.events.into_iter();
-    Ok(events.map(|event| ContractEvent { transaction, position, author: body.author.clone(), event }).collect())
+    Ok(events
+        .map(|event| ContractEvent { transaction, position, author: body.author.clone(), event })
+        .collect())
 }

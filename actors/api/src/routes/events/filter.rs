@@ -1,5 +1,5 @@
-//! Blocks with only the transactions that a reader asks for. Each block still has a frame, so the reader resumes and checks
-//! the chain as in any stream of blocks.
+//! Blocks with only the transactions that a reader asks for. Each block still has a frame, so the
+//! reader resumes and checks the chain as in any stream of blocks.
 
 use minidlt_protocol::{transaction::Operation, types::Height, view::TransactionView};
 use minidlt_services::private_records::Access;
@@ -12,13 +12,20 @@ use crate::{
     server::{json::encode, problem::Problem},
 };
 
-pub fn frame(state: &State, height: Height, filter: &Filter, access: Option<&Access>) -> Result<String, Problem> {
+pub fn frame(
+    state: &State,
+    height: Height,
+    filter: &Filter,
+    access: Option<&Access>,
+) -> Result<String, Problem> {
     let text = match height {
         Height::GENESIS => blocks::text_of(state, height, Results::OfFallible, None)?,
         _ => {
             // The filter sees only what the reader would be shown without it.
             let mut block = blocks::view(state, height, Results::OfFallible, access)?;
-            block.iter_mut().for_each(|block| block.content.retain(|transaction| keeps(filter, transaction)));
+            block
+                .iter_mut()
+                .for_each(|block| block.content.retain(|transaction| keeps(filter, transaction)));
             block.as_ref().map(encode).transpose()?
         }
     };
@@ -32,11 +39,18 @@ fn keeps(filter: &Filter, view: &TransactionView) -> bool {
         // It names no type, and whoever keeps a private record must hear of its purge.
         Operation::Custody(_) => true,
         _ => {
-            contents(body).into_iter().any(|(record_type, content)| filter.passes(record_type, content))
-                || body.operation.private_records().iter().zip(view.private_views()).any(|(private, shown)| {
-                    !private.is_secret()
-                        && filter.passes(private.record_type.as_ref(), shown.content.flatten().as_ref())
-                })
+            contents(body)
+                .into_iter()
+                .any(|(record_type, content)| filter.passes(record_type, content))
+                || body.operation.private_records().iter().zip(view.private_views()).any(
+                    |(private, shown)| {
+                        !private.is_secret()
+                            && filter.passes(
+                                private.record_type.as_ref(),
+                                shown.content.flatten().as_ref(),
+                            )
+                    },
+                )
         }
     }
 }

@@ -19,14 +19,15 @@ use crate::{
     server::{json::encode, problem::Problem},
 };
 
-/// Limit: the number of latest blocks whose frames are shared by all streams. Others are encoded again.
+/// Limit: the number of latest blocks whose frames are shared by all streams. Others are encoded
+/// again.
 const RECENT: usize = 4;
 
 /// Frames of blocks up to this size are made at once: another thread would take longer to wake.
 const SMALL_BLOCK_BYTES: usize = 8 << 10;
 
-/// The latest frames. Each is encoded once for all streams that are near the head. None has private contents: they might
-/// be destroyed while a frame is kept.
+/// The latest frames. Each is encoded once for all streams that are near the head. None has private
+/// contents: they might be destroyed while a frame is kept.
 #[derive(Default)]
 pub struct Frames(Mutex<VecDeque<(Height, View, ByteString)>>);
 
@@ -42,9 +43,12 @@ impl Frames {
         if is_old(state, height) || access.is_some() {
             return frame_of(state, height, view, access).await;
         }
-        // Locked while encoding, so that other streams wait for this frame instead of encoding their own.
+        // Locked while encoding, so that other streams wait for this frame instead of encoding
+        // their own.
         let mut recent = self.0.lock().await;
-        if let Some((.., frame)) = recent.iter().find(|(at, seen, _)| (*at, *seen) == (height, view)) {
+        if let Some((.., frame)) =
+            recent.iter().find(|(at, seen, _)| (*at, *seen) == (height, view))
+        {
             return Ok(frame.clone());
         }
         let frame = frame_of(state, height, view, None).await?;
@@ -61,9 +65,20 @@ pub fn is_old(state: &State, height: Height) -> bool {
 }
 
 /// The reader's right to see private records, if the block may have some.
-pub fn private_access(state: &State, height: Height, view: View, reader: &Identity) -> Option<Access> {
+pub fn private_access(
+    state: &State,
+    height: Height,
+    view: View,
+    reader: &Identity,
+) -> Option<Access> {
     let is_private = |transaction: &SharedTransaction| !transaction.private_records().is_empty();
-    let has_private = || state.api.ledger.recent(height).is_none_or(|block| block.transactions.iter().any(is_private));
+    let has_private = || {
+        state
+            .api
+            .ledger
+            .recent(height)
+            .is_none_or(|block| block.transactions.iter().any(is_private))
+    };
     state.private.access(reader).ok().filter(|_| view == View::Full && has_private())
 }
 
@@ -74,7 +89,8 @@ async fn frame_of(
     access: Option<Access>,
 ) -> Result<ByteString, Problem> {
     // What contracts return and emit is not in the block, and can be much larger.
-    let calls = |one: &SharedTransaction| matches!(one.effect, Effect::Invoke(_) | Effect::Contract(_));
+    let calls =
+        |one: &SharedTransaction| matches!(one.effect, Effect::Invoke(_) | Effect::Contract(_));
     let recent = state.api.ledger.recent(height).filter(|_| access.is_none());
     let is_small = recent.is_some_and(|block| {
         let size: usize = block.transactions.iter().map(|one| one.size()).sum();
@@ -93,14 +109,25 @@ async fn frame_of(
 }
 
 fn ids(state: &State, height: Height) -> Result<Option<String>, Problem> {
-    let (network, recovery) = (&state.lineage.network_at(height), blocks::recovery_before(state, height));
+    let (network, recovery) =
+        (&state.lineage.network_at(height), blocks::recovery_before(state, height));
     if height == Height::GENESIS {
         let created = state.lineage.founding().created;
-        return encode(&BlockIds { height, hash: *network, created, proposer: None, recovery, ids: Vec::new() })
-            .map(Some);
+        return encode(&BlockIds {
+            height,
+            hash: *network,
+            created,
+            proposer: None,
+            recovery,
+            ids: Vec::new(),
+        })
+        .map(Some);
     }
     let (header, ids) = match state.api.ledger.recent(height) {
-        Some(block) => (block.header.clone(), block.transactions.iter().map(|transaction| transaction.id).collect()),
+        Some(block) => (
+            block.header.clone(),
+            block.transactions.iter().map(|transaction| transaction.id).collect(),
+        ),
         None => {
             let Some(block) = state.api.ledger.block(height)? else { return Ok(None) };
             let ids = blocks::ids_of(state, &block)?;
@@ -108,5 +135,6 @@ fn ids(state: &State, height: Height) -> Result<Option<String>, Problem> {
         }
     };
     let (hash, created) = (header.hash(network), header.created);
-    encode(&BlockIds { height, hash, created, proposer: Some(header.proposer), recovery, ids }).map(Some)
+    encode(&BlockIds { height, hash, created, proposer: Some(header.proposer), recovery, ids })
+        .map(Some)
 }

@@ -1,20 +1,22 @@
-//! The stream of committed blocks, of the events of one contract, or of the revisions of one record type, over a websocket.
+//! The stream of committed blocks, of the events of one contract, or of the revisions of one record
+//! type, over a websocket.
 //!
-//! Each stream stores the height that it sends next. It reads blocks up to the head, then waits for a new head. So one
-//! loop sends old and new blocks, and none is lost or repeated in between.
+//! Each stream stores the height that it sends next. It reads blocks up to the head, then waits for
+//! a new head. So one loop sends old and new blocks, and none is lost or repeated in between.
 //!
-//! A stream of events or revisions has frames only for blocks that have some. So that the reader knows where to
-//! resume, a frame without events tells how far the stream has come: when it first reaches the head, and later instead
-//! of pings.
+//! A stream of events or revisions has frames only for blocks that have some. So that the reader
+//! knows where to resume, a frame without events tells how far the stream has come: when it first
+//! reaches the head, and later instead of pings.
 //!
-//! On request, a stream of blocks also tells when there are changes of proposals, so that whoever is asked to sign need not
-//! ask again and again.
+//! On request, a stream of blocks also tells when there are changes of proposals, so that whoever
+//! is asked to sign need not ask again and again.
 //!
-//! A stream sends one frame at a time (back-pressure). A frame counts as taken when the connection asks for more data,
-//! which it does only after it has written its buffer to the socket. So a reader that stops reading holds one frame in
-//! memory. After [`crate::Limits::frame_time`] its stream is closed, with the height to resume from. The queue of
-//! actix-ws is not enough for this: it limits only the number of frames, and they are moved from it into an unbounded
-//! buffer. Frames of old or filtered blocks, with private records, and of events or revisions are not shared. So a
+//! A stream sends one frame at a time (back-pressure). A frame counts as taken when the connection
+//! asks for more data, which it does only after it has written its buffer to the socket. So a
+//! reader that stops reading holds one frame in memory. After [`crate::Limits::frame_time`] its
+//! stream is closed, with the height to resume from. The queue of actix-ws is not enough for this:
+//! it limits only the number of frames, and they are moved from it into an unbounded buffer. Frames
+//! of old or filtered blocks, with private records, and of events or revisions are not shared. So a
 //! stream makes one of them when it has a turn, and only a few of them are in memory at a time.
 
 mod contract;
@@ -85,19 +87,35 @@ fn subject(query: EventsQuery, conditions: Vec<Condition>) -> Result<Subject, Pr
             proposals: None,
             ..
         } => Ok(Subject::Revisions(name, conditions)),
-        EventsQuery { revisions: Some(_), .. } => Err(Problem::bad_request("revisions goes only with from and where")),
-        EventsQuery { private: Some(_), .. } => Err(Problem::bad_request("private goes only with revisions")),
-        EventsQuery { record_type, view: None | Some(View::Full), contract: None, event: None, .. } if is_filtered => {
-            Ok(Subject::Matches(conditions::Filter { record_type, conditions }))
+        EventsQuery { revisions: Some(_), .. } => {
+            Err(Problem::bad_request("revisions goes only with from and where"))
         }
-        _ if is_filtered => Err(Problem::bad_request("type or where with view=ids, contract or event")),
-        EventsQuery { view, contract: None, event: None, .. } => Ok(Subject::Blocks(view.unwrap_or_default())),
+        EventsQuery { private: Some(_), .. } => {
+            Err(Problem::bad_request("private goes only with revisions"))
+        }
+        EventsQuery {
+            record_type,
+            view: None | Some(View::Full),
+            contract: None,
+            event: None,
+            ..
+        } if is_filtered => Ok(Subject::Matches(conditions::Filter { record_type, conditions })),
+        _ if is_filtered => {
+            Err(Problem::bad_request("type or where with view=ids, contract or event"))
+        }
+        EventsQuery { view, contract: None, event: None, .. } => {
+            Ok(Subject::Blocks(view.unwrap_or_default()))
+        }
         EventsQuery { view: None, contract: Some(contract), event, proposals: None, .. } => {
             Ok(Subject::Events(Filter { contract, event }))
         }
-        EventsQuery { proposals: Some(_), .. } => Err(Problem::bad_request("proposals with contract or event")),
+        EventsQuery { proposals: Some(_), .. } => {
+            Err(Problem::bad_request("proposals with contract or event"))
+        }
         EventsQuery { contract: None, .. } => Err(Problem::bad_request("event without contract")),
-        _ => Err(Problem::bad_request("view with contract: a frame has that contract's events alone")),
+        _ => Err(Problem::bad_request(
+            "view with contract: a frame has that contract's events alone",
+        )),
     }
 }
 
@@ -133,17 +151,21 @@ pub async fn get(
                 access => access.is_ok(),
             };
     }
-    if let Some(name) = query.record_type.as_ref().filter(|name| !registry.record_types.contains_key(*name)) {
+    if let Some(name) =
+        query.record_type.as_ref().filter(|name| !registry.record_types.contains_key(*name))
+    {
         return Err(no_type(name));
     }
     apply_type(&mut conditions, query.revisions.as_ref().or(query.record_type.as_ref()), &registry);
     let subject = subject(query, conditions)?;
     let place = place(&state, &caller.identity)?;
-    let (response, session, incoming) = actix_ws::handle(&request, payload)
-        .map_err(|error| Problem::bad_request(format!("a websocket over HTTP/1.1 is expected here: {error}")))?;
+    let (response, session, incoming) = actix_ws::handle(&request, payload).map_err(|error| {
+        Problem::bad_request(format!("a websocket over HTTP/1.1 is expected here: {error}"))
+    })?;
     let incoming = incoming.max_frame_size(EVENT_MESSAGE_BYTES);
     let (asked, taken) = watch::channel(());
-    let response = response.map_body(|_, inner| ObservedBody { inner, asked }).map_into_boxed_body();
+    let response =
+        response.map_body(|_, inner| ObservedBody { inner, asked }).map_into_boxed_body();
     // Without `from`, the stream begins with the next block after this moment.
     let next = from.unwrap_or_else(|| state.api.ledger.head().height.next());
     let turns = state.replays.of(&caller.identity);
@@ -176,17 +198,20 @@ fn place(state: &State, caller: &Identity) -> Result<Reservation, Problem> {
     subscribers.take(caller, 1).map_err(|full| match full {
         Full::Whole => {
             let most = subscribers.callers.most;
-            Problem::too_many_subscribers(format!("{most} streams of events are open, the most this node serves"))
+            Problem::too_many_subscribers(format!(
+                "{most} streams of events are open, the most this node serves"
+            ))
         }
-        Full::Organisation => {
-            Problem::too_many_subscribers(organisation_full(&caller.organisation, "streams of events"))
-        }
+        Full::Organisation => Problem::too_many_subscribers(organisation_full(
+            &caller.organisation,
+            "streams of events",
+        )),
         Full::Caller => Problem::caller_has_its_streams(caller, subscribers.callers.quotas.quota()),
     })
 }
 
-/// A response body that signals when the connection asks for more data and there is none: then all earlier data was
-/// taken.
+/// A response body that signals when the connection asks for more data and there is none: then all
+/// earlier data was taken.
 struct ObservedBody {
     inner: BoxBody,
     asked: watch::Sender<()>,
@@ -199,7 +224,10 @@ impl MessageBody for ObservedBody {
         self.inner.size()
     }
 
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Bytes, Self::Error>>> {
+    fn poll_next(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Bytes, Self::Error>>> {
         let polled = Pin::new(&mut self.inner).poll_next(context);
         if polled.is_pending() {
             self.asked.send_replace(());
@@ -212,9 +240,11 @@ impl MessageBody for ObservedBody {
 enum End {
     /// The reader closed the stream or disconnected.
     Gone,
-    /// A stream was closed, because its reader took nothing for too long. Correct the reader's program.
+    /// A stream was closed, because its reader took nothing for too long. Correct the reader's
+    /// program.
     Slow,
-    /// A stream was closed, because its reader sent something other than control frames. Correct its program.
+    /// A stream was closed, because its reader sent something other than control frames. Correct
+    /// its program.
     Unwelcome,
     /// The reader may not use the API any more, and why.
     Dismissed(&'static str),
@@ -234,10 +264,11 @@ impl End {
     }
 }
 
-/// Limit: the time between pings, or between frames that tell the progress. They keep proxies and firewalls from
-/// closing an idle connection.
+/// Limit: the time between pings, or between frames that tell the progress. They keep proxies and
+/// firewalls from closing an idle connection.
 const PING_EVERY: Duration = Duration::from_secs(20);
-/// Limit: how long a stream waits for private contents. Then it omits those of a reader, and ends for those of a holder.
+/// Limit: how long a stream waits for private contents. Then it omits those of a reader, and ends
+/// for those of a holder.
 const CONTENTS_WAIT: Duration = Duration::from_secs(60);
 /// How often a stream checks whether private contents have arrived.
 const CONTENTS_POLL: Duration = Duration::from_millis(100);
@@ -258,7 +289,8 @@ struct Stream {
     lacking_since: Option<Instant>,
     /// If the reader wants to hear of them.
     proposals: Option<ProposalChanges>,
-    /// The height up to which the reader knows that it has everything. `None` before the first frame.
+    /// The height up to which the reader knows that it has everything. `None` before the first
+    /// frame.
     reported: Option<Height>,
     /// Whether the stream has reached the head once.
     has_caught_up: bool,
@@ -283,11 +315,15 @@ impl Stream {
         let (code, description) = match end {
             End::Gone => (CloseCode::Normal, None),
             End::Slow => (CloseCode::Policy, Some(format!("too slow; {resume}"))),
-            End::Unwelcome => {
-                (CloseCode::Unsupported, Some(format!("nothing is read here but control frames; {resume}")))
-            }
+            End::Unwelcome => (
+                CloseCode::Unsupported,
+                Some(format!("nothing is read here but control frames; {resume}")),
+            ),
             End::Dismissed(why) => (CloseCode::Policy, Some(format!("{why}; {resume}"))),
-            End::Lacking => (CloseCode::Again, Some(format!("this node is still fetching private records; {resume}"))),
+            End::Lacking => (
+                CloseCode::Again,
+                Some(format!("this node is still fetching private records; {resume}")),
+            ),
             End::Stopping => (CloseCode::Away, Some(format!("the node stops; {resume}"))),
             End::Failed => (CloseCode::Error, Some(format!("the node failed; {resume}"))),
         };
@@ -298,7 +334,8 @@ impl Stream {
 
     /// Sends everything from `next` on, until the stream ends.
     async fn deliver(&mut self) -> End {
-        let (mut heads, mut signed_out) = (self.state.api.ledger.heads(), self.state.signed_out.subscribe());
+        let (mut heads, mut signed_out) =
+            (self.state.api.ledger.heads(), self.state.signed_out.subscribe());
         loop {
             let head = heads.borrow_and_update().height;
             if let Err(end) = self.catch_up(head).await {
@@ -353,7 +390,8 @@ impl Stream {
             Subject::Matches(filter) => {
                 let (node, filter, height) = (state.clone(), filter.clone(), self.next);
                 let access = private_access(&state, height, View::Full, &self.reader.identity);
-                let frame = blocking(move || filter::frame(&node, height, &filter, access.as_ref())).await;
+                let frame =
+                    blocking(move || filter::frame(&node, height, &filter, access.as_ref())).await;
                 frame.map(|frame| (height, Some(frame.into())))
             }
             Subject::Events(filter) => {
@@ -362,13 +400,28 @@ impl Stream {
                 found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
             }
             Subject::Revisions(name, conditions) => {
-                let (node, name, conditions, from) = (state.clone(), name.clone(), conditions.clone(), self.next);
-                let access = self.with_private.then(|| state.private.access(&self.reader.identity)).transpose();
-                let access = access.map_err(|_| End::Dismissed("you may no longer read private records"))?;
-                let is_overdue = self.lacking_since.is_some_and(|since| since.elapsed() > CONTENTS_WAIT);
-                let found =
-                    blocking(move || records::next(&node, &name, &conditions, access.as_ref(), from, head, is_overdue))
-                        .await;
+                let (node, name, conditions, from) =
+                    (state.clone(), name.clone(), conditions.clone(), self.next);
+                let access = self
+                    .with_private
+                    .then(|| state.private.access(&self.reader.identity))
+                    .transpose();
+                let access =
+                    access.map_err(|_| End::Dismissed("you may no longer read private records"))?;
+                let is_overdue =
+                    self.lacking_since.is_some_and(|since| since.elapsed() > CONTENTS_WAIT);
+                let found = blocking(move || {
+                    records::next(
+                        &node,
+                        &name,
+                        &conditions,
+                        access.as_ref(),
+                        from,
+                        head,
+                        is_overdue,
+                    )
+                })
+                .await;
                 let Some(found) = found.transpose() else {
                     drop(turn);
                     if is_overdue {
@@ -392,7 +445,9 @@ impl Stream {
         let is_large = frame.len() as u64 > SMALL_ANSWER_BYTES;
         let _turn = match turn {
             // The frame was shared only until now. Then each connection has its own copy.
-            None if is_large => Some(state.replays.turn(self.turns.clone()).await.ok_or(End::Stopping)?),
+            None if is_large => {
+                Some(state.replays.turn(self.turns.clone()).await.ok_or(End::Stopping)?)
+            }
             // Streams that follow the head do not wait for the reader of a small frame.
             // It needs a name: with `_`, the turn would last until the frame is taken.
             Some(_given_back) if !is_large && !is_old => None,
@@ -400,9 +455,9 @@ impl Stream {
         };
         let frame = match self.integers {
             Integers::AsNumbers => frame,
-            Integers::AsText => {
-                blocking(move || Ok(integers::as_text(&frame).into())).await.map_err(|_| End::Stopping)?
-            }
+            Integers::AsText => blocking(move || Ok(integers::as_text(&frame).into()))
+                .await
+                .map_err(|_| End::Stopping)?,
         };
         in_time(&state, frame.len(), self.send(frame)).await?;
         self.next = upto.next();
@@ -410,10 +465,13 @@ impl Stream {
         Ok(())
     }
 
-    /// Whether other streams may have the next frame, too. Each other frame is in memory once for each stream.
+    /// Whether other streams may have the next frame, too. Each other frame is in memory once for
+    /// each stream.
     fn shares_frame(&self) -> bool {
         match self.subject {
-            Subject::Blocks(view) => private_access(&self.state, self.next, view, &self.reader.identity).is_none(),
+            Subject::Blocks(view) => {
+                private_access(&self.state, self.next, view, &self.reader.identity).is_none()
+            }
             Subject::Matches(_) | Subject::Events(_) | Subject::Revisions(..) => false,
         }
     }
@@ -469,10 +527,12 @@ struct ProposalChanges {
     told: Option<u64>,
 }
 
-/// The number of the next change that the reader may learn of. Waits for ever if it wants to hear of none.
+/// The number of the next change that the reader may learn of. Waits for ever if it wants to hear
+/// of none.
 async fn next_change(proposals: &mut Option<ProposalChanges>) -> u64 {
     if let Some(ProposalChanges { changes, with_private, told }) = proposals
-        && let Ok(now) = changes.wait_for(|now| Some(now.seen(*with_private)) != *told).await.map(|now| *now)
+        && let Ok(now) =
+            changes.wait_for(|now| Some(now.seen(*with_private)) != *told).await.map(|now| *now)
     {
         return *told.insert(now.seen(*with_private));
     }
@@ -480,7 +540,11 @@ async fn next_change(proposals: &mut Option<ProposalChanges>) -> u64 {
 }
 
 /// Waits until the reader has taken a frame of this size, up to the time limit.
-async fn in_time(state: &State, bytes: usize, taken: impl Future<Output = Result<(), Closed>>) -> Result<(), End> {
+async fn in_time(
+    state: &State,
+    bytes: usize,
+    taken: impl Future<Output = Result<(), Closed>>,
+) -> Result<(), End> {
     let parts = 1 + (bytes / PART_BYTES) as u32;
     match timeout(state.api.limits.frame_time * parts, taken).await {
         Ok(taken) => taken.map_err(|Closed| End::Gone),
@@ -504,7 +568,9 @@ async fn listen(mut incoming: MessageStream, mut session: Session) -> End {
             }
             Message::Pong(_) | Message::Nop => {}
             Message::Close(_) => return End::Gone,
-            Message::Text(_) | Message::Binary(_) | Message::Continuation(_) => return End::Unwelcome,
+            Message::Text(_) | Message::Binary(_) | Message::Continuation(_) => {
+                return End::Unwelcome;
+            }
         }
     }
     End::Gone

@@ -19,17 +19,24 @@ use crate::{
     server::{json::encode, problem::Problem},
 };
 
-/// Limit: private contents in a frame of revisions, with those that they replace. Further ones are listed by id.
+/// Limit: private contents in a frame of revisions, with those that they replace. Further ones are
+/// listed by id.
 const FRAME_CONTENT_BYTES: usize = 16 << 20;
 
 /// A frame which tells that there are no more revisions up to this height.
 pub fn mark(record_type: &Name, height: Height) -> RecordEvents {
-    RecordEvents { height, created: None, record_type: record_type.clone(), revisions: vec![], omitted: vec![] }
+    RecordEvents {
+        height,
+        created: None,
+        record_type: record_type.clone(),
+        revisions: vec![],
+        omitted: vec![],
+    }
 }
 
-/// Looks at the first block in `from..=head` that may have revisions. `None` while this node is still fetching private ones.
-/// With `is_overdue`, it does not wait for those that its organisation only reads. It never waits for a
-/// record that is written off.
+/// Looks at the first block in `from..=head` that may have revisions. `None` while this node is
+/// still fetching private ones. With `is_overdue`, it does not wait for those that its organisation
+/// only reads. It never waits for a record that is written off.
 pub fn next(
     state: &State,
     record_type: &Name,
@@ -45,18 +52,25 @@ pub fn next(
     }
     let ledger = &state.api.ledger;
     let is_without = ledger.recent(height).is_some_and(|block| {
-        block.transactions.iter().all(|transaction| !transaction.effect.kind().record_types().contains(&record_type))
+        block
+            .transactions
+            .iter()
+            .all(|transaction| !transaction.effect.kind().record_types().contains(&record_type))
     });
     if is_without {
         return Ok(Some(Scan { upto: height, frame: None }));
     }
-    let block = ledger.block(height)?.ok_or_else(|| Problem::internal(format!("block {height} is missing")))?;
+    let block = ledger
+        .block(height)?
+        .ok_or_else(|| Problem::internal(format!("block {height} is missing")))?;
     let (registry, mut revisions) = (state.api.members.registry(), Vec::new());
     let (_, rules) = type_named(record_type, &registry)?;
     let (mut omitted, mut size) = (Vec::new(), 0);
     let is_wanted = |made: &RecordEvent| meets(conditions, &made.content);
     for (bytes, position) in block.transactions.iter().zip(0..) {
-        let broken = |reason: &dyn std::fmt::Display| ReadError(format!("transaction {height}.{position}: {reason}"));
+        let broken = |reason: &dyn std::fmt::Display| {
+            ReadError(format!("transaction {height}.{position}: {reason}"))
+        };
         let (signed, body) = open(bytes.as_slice()).map_err(|error| broken(&error))?;
         if !body.operation.kind().record_types().contains(&record_type) {
             continue;
@@ -71,7 +85,10 @@ pub fn next(
             revisions.extend(is_wanted(&made).then_some(made));
         }
         let Some(access) = access else { continue };
-        let records = body.operation.private_ids(id).filter(|(_, one)| one.record_type.as_ref() == Some(record_type));
+        let records = body
+            .operation
+            .private_ids(id)
+            .filter(|(_, one)| one.record_type.as_ref() == Some(record_type));
         for (id, private) in records.filter(|(_, one)| !one.is_secret()) {
             if size >= FRAME_CONTENT_BYTES {
                 if access.view().receives(&id, private)? {
@@ -82,13 +99,17 @@ pub fn next(
             let mut gaps = Gaps::default();
             let held = contents::read(state, access, (id, private), true, &mut gaps)?;
             if !gaps.is_empty() {
-                if !gaps.is_complete() && (!is_overdue || private.holders.contains(access.view().organisation)) {
+                if !gaps.is_complete()
+                    && (!is_overdue || private.holders.contains(access.view().organisation))
+                {
                     return Ok(None);
                 }
                 omitted.push(id);
             }
             let bytes = held.as_ref().map_or(0, contents::size);
-            if let Some(made) = held.and_then(|held| event(&held.into_edit(private)?)).filter(is_wanted) {
+            if let Some(made) =
+                held.and_then(|held| event(&held.into_edit(private)?)).filter(is_wanted)
+            {
                 size += bytes;
                 revisions.push(made.with_private(id, private));
             }
@@ -98,6 +119,11 @@ pub fn next(
         revisions.iter().flat_map(|made| &made.private_id).for_each(|id| access.log(id));
     }
     let has_any = !(revisions.is_empty() && omitted.is_empty());
-    let frame = RecordEvents { created: Some(block.header.created), revisions, omitted, ..mark(record_type, height) };
+    let frame = RecordEvents {
+        created: Some(block.header.created),
+        revisions,
+        omitted,
+        ..mark(record_type, height)
+    };
     Ok(Some(Scan { upto: height, frame: has_any.then(|| encode(&frame)).transpose()? }))
 }

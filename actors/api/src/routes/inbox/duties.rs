@@ -46,8 +46,10 @@ impl<'a> Duties<'a> {
             if !current.standing.is_active() && !self.registry.is_versioned(name) {
                 continue;
             }
-            let versions =
-                self.registry.type_versions(name).filter_map(|number| self.registry.type_version(name, number));
+            let versions = self
+                .registry
+                .type_versions(name)
+                .filter_map(|number| self.registry.type_version(name, number));
             for version in versions.chain([current]) {
                 self.add_queries(name, version, &mut queries);
             }
@@ -62,10 +64,14 @@ impl<'a> Duties<'a> {
             for scope in self.scopes(version, rules, step) {
                 let mut conditions = vec![format!("{}:eq:{}", states.field, json!(step.from))];
                 if let Scope::Naming(pointer) = scope
-                    && let Some(field) = pointer.strip_prefix('/').filter(|field| !field.contains(['/', '~', ':']))
+                    && let Some(field) =
+                        pointer.strip_prefix('/').filter(|field| !field.contains(['/', '~', ':']))
                 {
                     // This range includes sub-accounts: `0` follows `/`.
-                    conditions.extend([format!("{field}:ge:\"{own}\""), format!("{field}:lt:\"{own}0\"")]);
+                    conditions.extend([
+                        format!("{field}:ge:\"{own}\""),
+                        format!("{field}:lt:\"{own}0\""),
+                    ]);
                 }
                 let owner = matches!(scope, Scope::Owned).then(|| own.clone());
                 queries.insert(Query { record_type: name.clone(), conditions, owner });
@@ -73,14 +79,22 @@ impl<'a> Duties<'a> {
         }
     }
 
-    /// The states to which the user can take a record, by the version of its type under which it lives.
+    /// The states to which the user can take a record, by the version of its type under which it
+    /// lives.
     pub fn next_states(&self, record: &Record) -> Vec<String> {
         let own = &self.user.organisation;
         // Readers and former holders take no steps.
-        let is_held = record.superseded_by.is_none() && (record.holders.is_empty() || record.holders.contains(own));
-        let version = self.registry.type_version(&record.record_type, terms_of(record.consent.as_deref()));
-        let version = version.or(self.registry.record_types.get(&record.record_type)).filter(|_| is_held);
-        let Some(version @ RecordType { keyed: Some(rules @ KeyRules { states: Some(states), .. }), .. }) = version
+        let is_held = record.superseded_by.is_none()
+            && (record.holders.is_empty() || record.holders.contains(own));
+        let version =
+            self.registry.type_version(&record.record_type, terms_of(record.consent.as_deref()));
+        let version =
+            version.or(self.registry.record_types.get(&record.record_type)).filter(|_| is_held);
+        let Some(
+            version @ RecordType {
+                keyed: Some(rules @ KeyRules { states: Some(states), .. }), ..
+            },
+        ) = version
         else {
             return Vec::new();
         };
@@ -88,9 +102,10 @@ impl<'a> Duties<'a> {
         let includes_record = |scope: &Scope<'_>| match scope {
             Scope::All => true,
             Scope::Owned => record.owner == *own,
-            Scope::Naming(pointer) => {
-                content.pointer(pointer).and_then(Value::as_str).is_some_and(|named| self.owns(named))
-            }
+            Scope::Naming(pointer) => content
+                .pointer(pointer)
+                .and_then(Value::as_str)
+                .is_some_and(|named| self.owns(named)),
             Scope::Unmatched => self.is_unmatched(rules, record),
         };
         let steps = states.steps.iter().filter(|step| content[&states.field] == step.from);
@@ -100,7 +115,12 @@ impl<'a> Duties<'a> {
             .collect()
     }
 
-    fn scopes(&self, version: &'a RecordType, rules: &'a KeyRules, step: &'a Step) -> Vec<Scope<'a>> {
+    fn scopes(
+        &self,
+        version: &'a RecordType,
+        rules: &'a KeyRules,
+        step: &'a Step,
+    ) -> Vec<Scope<'a>> {
         // Such a step would wait for ever.
         if step.from == step.to {
             return Vec::new();
@@ -110,18 +130,28 @@ impl<'a> Duties<'a> {
         }
         match step.policy.as_ref().or(rules.amend.as_ref()) {
             Some(policy) => self.scopes_of(policy),
-            None => version.policy.iter().flat_map(|policy| self.scopes_of(policy)).chain([Scope::Owned]).collect(),
+            None => version
+                .policy
+                .iter()
+                .flat_map(|policy| self.scopes_of(policy))
+                .chain([Scope::Owned])
+                .collect(),
         }
     }
 
     fn scopes_of(&self, policy: &'a Policy) -> Vec<Scope<'a>> {
         let own = &self.user.organisation;
         let (role, scope) = match policy {
-            Policy::Majority { majority } if self.registry.voters().any(|voter| voter == own) => (majority, Scope::All),
-            Policy::Leaf { organisation, role } | Policy::Several { organisation, role, .. } if organisation == own => {
+            Policy::Majority { majority } if self.registry.voters().any(|voter| voter == own) => {
+                (majority, Scope::All)
+            }
+            Policy::Leaf { organisation, role } | Policy::Several { organisation, role, .. }
+                if organisation == own =>
+            {
                 (role, Scope::All)
             }
-            Policy::Named { organisation_in, role } | Policy::SeveralNamed { organisation_in, role, .. } => {
+            Policy::Named { organisation_in, role }
+            | Policy::SeveralNamed { organisation_in, role, .. } => {
                 (role, Scope::Naming(organisation_in))
             }
             _ => return policy.parts().iter().flat_map(|part| self.scopes_of(part)).collect(),
@@ -130,16 +160,22 @@ impl<'a> Duties<'a> {
     }
 
     fn is_unmatched(&self, rules: &KeyRules, record: &Record) -> bool {
-        if record.consent.as_ref().is_some_and(|consent| consent.parties.contains(&self.user.organisation)) {
+        if record
+            .consent
+            .as_ref()
+            .is_some_and(|consent| consent.parties.contains(&self.user.organisation))
+        {
             return false;
         }
         let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
         // Nobody is asked to agree to their own limit, freeze or forced payment.
         let takes_part = |transfer: &Transfer| {
-            let mut accounts = transfer.consenting_payer().into_iter().chain(transfer.to.as_deref());
+            let mut accounts =
+                transfer.consenting_payer().into_iter().chain(transfer.to.as_deref());
             transfer.control().is_none() && accounts.any(|account| self.owns(account))
         };
-        Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.transfers.iter().any(takes_part))
+        Moves::of(rules, &id, &record.content)
+            .is_ok_and(|moves| moves.transfers.iter().any(takes_part))
     }
 
     fn owns(&self, account: &str) -> bool {

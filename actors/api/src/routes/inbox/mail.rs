@@ -1,4 +1,5 @@
-//! Subscriptions to mail about an inbox, and the task that sends it. Nothing else waits for that task.
+//! Subscriptions to mail about an inbox, and the task that sends it. Nothing else waits for that
+//! task.
 
 use std::{
     collections::BTreeSet,
@@ -38,13 +39,17 @@ pub async fn put(
     let user = caller.identity.clone();
     let wanted: MailRequest = body::json(&state, &user, &request, payload).await?;
     if !is_served(&state, &user) {
-        return Err(Problem::forbidden("this node sends mail only to its own users; ask one of your organisation"));
+        return Err(Problem::forbidden(
+            "this node sends mail only to its own users; ask one of your organisation",
+        ));
     }
-    let unavailable = || Problem::not_found("this node sends no mail; ask its operator to set sign_in.mail");
+    let unavailable =
+        || Problem::not_found("this node sends no mail; ask its operator to set sign_in.mail");
     let mailer = state.mailer.clone().ok_or_else(unavailable)?;
     caller.confirms(&state, &request)?;
     let node = state.clone();
-    blocking(move || mailer.subscriptions.set(user, &wanted, |other| is_served(&node, other))).await?;
+    blocking(move || mailer.subscriptions.set(user, &wanted, |other| is_served(&node, other)))
+        .await?;
     Ok(HttpResponse::Ok().json(status(&state, &caller.identity)))
 }
 
@@ -54,7 +59,9 @@ fn is_served(state: &State, user: &Identity) -> bool {
 
 fn status(state: &State, user: &Identity) -> MailStatus {
     let mut status = MailStatus::default();
-    let Some(mailer) = state.mailer.as_ref().filter(|_| is_served(state, user)) else { return status };
+    let Some(mailer) = state.mailer.as_ref().filter(|_| is_served(state, user)) else {
+        return status;
+    };
     let subscription = mailer.subscriptions.get(user);
     status.available = true;
     status.failing = subscription.is_failing();
@@ -82,7 +89,10 @@ async fn round(state: &web::Data<State>, mailer: &Arc<Mailer>) -> Duration {
     let mut work = Duration::ZERO;
     for user in mailer.subscriptions.users() {
         let subscription = mailer.subscriptions.get(&user);
-        if !subscription.is_due(now()) || !is_served(state, &user) || is_up_to_date(state).await.is_err() {
+        if !subscription.is_due(now())
+            || !is_served(state, &user)
+            || is_up_to_date(state).await.is_err()
+        {
             continue;
         }
         let began = Instant::now();
@@ -99,7 +109,8 @@ async fn round(state: &web::Data<State>, mailer: &Arc<Mailer>) -> Duration {
         }
         let sent = mailer.send(&user, &subscription.address, &inbox).await;
         if let Err(error) = &sent {
-            log::warn!(user:%, error:%; "mail for {user} was not sent, and is tried again: {error}");
+            log::warn!(user:%, error:%; "mail for {user} was not sent, and is tried again: \
+                                         {error}");
         }
         let note = move |subscription: &mut Subscription| match sent {
             Ok(()) => subscription.note_sent(waiting, now()),

@@ -18,18 +18,28 @@ use crate::{
     server::{auth::By, json::encode, parameters::query, problem::Problem, turns::in_turn},
 };
 
-pub async fn get(state: web::Data<State>, By(caller): By, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
     let (completeness, rest) = Completeness::split(&request)?;
     let limit = query::<InboxQuery>(&rest)?.limit.unwrap_or(INBOX_RECORDS);
     if limit > INBOX_RECORDS {
         return Err(Problem::bad_request(format!("limit: at most {INBOX_RECORDS}, not {limit}")));
     }
-    let WithGaps { answer: mut inbox, gaps, .. } = search::inbox_of(&state, &caller.identity).await?;
+    let WithGaps { answer: mut inbox, gaps, .. } =
+        search::inbox_of(&state, &caller.identity).await?;
     inbox.proposals.truncate(limit);
     inbox.steps.truncate(limit);
     let answer = completeness.answer(inbox, gaps)?;
     if let Ok(access) = state.private.access(&caller.identity) {
-        answer.answer.steps.iter().flat_map(|step| &step.record.private_id).for_each(|id| access.log(id));
+        answer
+            .answer
+            .steps
+            .iter()
+            .flat_map(|step| &step.record.private_id)
+            .for_each(|id| access.log(id));
     }
     in_turn(&state.questions, &caller.identity, move || encode(&answer)).await
 }

@@ -24,13 +24,18 @@ use crate::{
     server::{problem::Problem, turns::made_in_turn},
 };
 
-/// The queries take turns with pages of this size, so that a backlog of one type does not hide another.
+/// The queries take turns with pages of this size, so that a backlog of one type does not hide
+/// another.
 const PAGE_RECORDS: usize = 250;
 
-pub async fn inbox_of(state: &web::Data<State>, user: &Identity) -> Result<WithGaps<Inbox>, Problem> {
+pub async fn inbox_of(
+    state: &web::Data<State>,
+    user: &Identity,
+) -> Result<WithGaps<Inbox>, Problem> {
     let head = state.api.ledger.head();
     state.api.index.reach(Some(head.height), INDEX_WAIT).await;
-    let as_of = AsOf { moment: Moment { created: head.created, height: head.height }, height: head.height };
+    let as_of =
+        AsOf { moment: Moment { created: head.created, height: head.height }, height: head.height };
     let search = Search { state: state.clone(), user: user.clone(), as_of };
     made_in_turn(&state.questions, user, move || search.run()).await
 }
@@ -79,13 +84,17 @@ impl Search {
             && let Some(Cursor { query, begin }) = open.pop_front()
         {
             pages_left -= 1;
-            let page = self.state.api.index.records(&query, begin.as_ref(), PAGE_RECORDS, private)?;
+            let page =
+                self.state.api.index.records(&query, begin.as_ref(), PAGE_RECORDS, private)?;
             for record in page.records.into_iter().map(Record::from) {
                 let next = duties.next_states(&record);
                 if !next.is_empty() {
                     let id = id_of(&record);
                     bytes += record.content.as_bytes().len();
-                    found.insert((record.height, record.name.clone(), id), WaitingStep::new(id, record, next));
+                    found.insert(
+                        (record.height, record.name.clone(), id),
+                        WaitingStep::new(id, record, next),
+                    );
                 }
             }
             open.extend(page.next.map(|next| Cursor { query, begin: Some(next) }));
@@ -97,7 +106,11 @@ impl Search {
         Ok(inbox)
     }
 
-    fn cursor(&self, Query { record_type, conditions, owner }: &Query, duties: &Duties<'_>) -> Cursor {
+    fn cursor(
+        &self,
+        Query { record_type, conditions, owner }: &Query,
+        duties: &Duties<'_>,
+    ) -> Cursor {
         // A condition that cannot be written only leaves the search wider.
         let mut conditions = Vec::from_iter(conditions.iter().filter_map(|text| text.parse().ok()));
         apply_type(&mut conditions, Some(record_type), duties.registry);
@@ -113,5 +126,7 @@ impl Search {
 }
 
 fn id_of(Record { private_id, transaction, record_type, name, .. }: &Record) -> Hash {
-    private_id.unwrap_or_else(|| Hash::from_bytes(sha256(format!("{transaction} {record_type} {name}").as_bytes())))
+    private_id.unwrap_or_else(|| {
+        Hash::from_bytes(sha256(format!("{transaction} {record_type} {name}").as_bytes()))
+    })
 }

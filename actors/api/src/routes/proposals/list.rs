@@ -7,7 +7,9 @@ use minidlt_protocol::{
     proposals::Proposal,
     types::{Hash, Identity},
 };
-use minidlt_wire::{Folder, FolderCounts, ProposalsQuery, WaitingProposals, limits::LISTED_PROPOSALS};
+use minidlt_wire::{
+    Folder, FolderCounts, ProposalsQuery, WaitingProposals, limits::LISTED_PROPOSALS,
+};
 use tokio::time::timeout;
 
 use super::view::Viewer;
@@ -23,12 +25,18 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// A place in a folder's order. Its text is a page's `next`.
 type Cursor = (u64, Hash);
 
-pub async fn get(state: web::Data<State>, By(caller): By, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
     let (completeness, rest) = Completeness::split(&request)?;
     let ProposalsQuery { changes, folder, limit, after } = query(&rest)?;
     let limit = limit.unwrap_or(LISTED_PROPOSALS);
     if limit > LISTED_PROPOSALS {
-        return Err(Problem::bad_request(format!("limit: at most {LISTED_PROPOSALS}, not {limit}")));
+        return Err(Problem::bad_request(format!(
+            "limit: at most {LISTED_PROPOSALS}, not {limit}"
+        )));
     }
     let after = after.as_deref().map(cursor).transpose()?;
     let store = state.api.proposals.inbox.store.clone();
@@ -50,7 +58,9 @@ pub async fn get(state: web::Data<State>, By(caller): By, request: HttpRequest) 
         let (counts, mut chosen) = sort(&viewer, all, folder);
         chosen.drain(..chosen.partition_point(|(place, _)| Some(*place) <= after));
         let (mut shown, mut count) = (PageItems::default(), 0);
-        while let Some((_, proposal)) = chosen.get(count).filter(|_| count < limit && !shown.is_full()) {
+        while let Some((_, proposal)) =
+            chosen.get(count).filter(|_| count < limit && !shown.is_full())
+        {
             let proposal = viewer.current(proposal)?;
             if proposal.ending().is_none() || folder == Some(Folder::Ended) {
                 shown.push(&viewer.listed(&proposal)?);
@@ -72,7 +82,8 @@ pub fn asking(state: &web::Data<State>, user: &Identity) -> Vec<Hash> {
     chosen.into_iter().map(|((_, id), _)| id).collect()
 }
 
-/// Counts all folders, and returns the proposals of one in their order. Without a folder, those that wait.
+/// Counts all folders, and returns the proposals of one in their order. Without a folder, those
+/// that wait.
 fn sort(
     viewer: &Viewer,
     all: Vec<Arc<Proposal>>,
@@ -88,7 +99,8 @@ fn sort(
             Folder::Ended => &mut counts.ended,
         } += 1;
         if wanted.map_or(folder != Folder::Ended, |wanted| wanted == folder) {
-            let time = if folder == Folder::Ended { u64::MAX - time.millis() } else { time.millis() };
+            let time =
+                if folder == Folder::Ended { u64::MAX - time.millis() } else { time.millis() };
             chosen.push(((time, proposal.id()), proposal));
         }
     }
@@ -97,6 +109,7 @@ fn sort(
 }
 
 fn cursor(text: &str) -> Result<Cursor, Problem> {
-    let read = text.split_once('-').and_then(|(time, id)| Some((time.parse().ok()?, id.parse().ok()?)));
+    let read =
+        text.split_once('-').and_then(|(time, id)| Some((time.parse().ok()?, id.parse().ok()?)));
     read.ok_or_else(|| Problem::bad_request("after: it is not the `next` of an earlier answer"))
 }

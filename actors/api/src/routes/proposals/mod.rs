@@ -1,5 +1,6 @@
-//! Proposals: transactions that wait for the endorsements of people. Whoever is asked reads here what a transaction does,
-//! and signs or declines it. When nobody is missing any more, the nodes submit it.
+//! Proposals: transactions that wait for the endorsements of people. Whoever is asked reads here
+//! what a transaction does, and signs or declines it. When nobody is missing any more, the nodes
+//! submit it.
 
 pub mod list;
 mod view;
@@ -24,7 +25,8 @@ use minidlt_services::{
     submission::Submission,
 };
 use minidlt_wire::{
-    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, ProposeQuery, WithdrawnProposal, WithdrawnTag,
+    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, ProposeQuery, WithdrawnProposal,
+    WithdrawnTag,
     limits::{PREPARATION_BYTES, SMALL_BODY_BYTES},
 };
 
@@ -51,7 +53,9 @@ pub async fn get(
     in_turn(&state.shown, &caller.identity, move || {
         let proposal = viewer.current(&*viewer.find(&id)?)?;
         match proposal.ending().filter(|_| ended != Some(true)) {
-            Some(ending) => Err(Problem::not_found(format!("proposal {id} waits no more: {}", ending.reason))),
+            Some(ending) => {
+                Err(Problem::not_found(format!("proposal {id} waits no more: {}", ending.reason)))
+            }
             None => viewer.whole(&proposal),
         }
     })
@@ -65,13 +69,22 @@ pub async fn attachment(
 ) -> Result<HttpResponse, Problem> {
     let (id, name) = path.into_inner();
     let (id, viewer): (Hash, _) = (part("id", &id)?, Viewer::new(&state, &caller.identity));
-    let (turn, node, wanted) = (state.transfers.wait(&caller.identity).await?, state.clone(), name.clone());
+    let (turn, node, wanted) =
+        (state.transfers.wait(&caller.identity).await?, state.clone(), name.clone());
     let file = blocking(move || {
-        let unknown = || Problem::not_found(format!("proposal {id} has no attachment {wanted:?} here"));
-        let proposal = node.api.proposals.inbox.store.get_by_prefix(&id).filter(|proposal| viewer.sees(proposal));
+        let unknown =
+            || Problem::not_found(format!("proposal {id} has no attachment {wanted:?} here"));
+        let proposal = node
+            .api
+            .proposals
+            .inbox
+            .store
+            .get_by_prefix(&id)
+            .filter(|proposal| viewer.sees(proposal));
         let proposal = proposal.ok_or(NotKept::Unknown(id))?;
         let named = proposal.transaction().private_ids().filter(|(record, _)| *record == id);
-        let content = proposal.transaction().documents().or(viewer.contents(named, usize::MAX)?.pop());
+        let content =
+            proposal.transaction().documents().or(viewer.contents(named, usize::MAX)?.pop());
         let content = content.ok_or_else(unknown)?;
         let attached = content.attached().unwrap_or_default();
         let (leaf, _) = attached.iter().find(|(_, one)| one.name == wanted).ok_or_else(unknown)?;
@@ -80,7 +93,8 @@ pub async fn attachment(
     Ok(attachments::respond(name, file.await?, Arc::new(turn)))
 }
 
-/// Takes a proposal, or endorsements for one that is there. Of those that nobody knows yet, a bad one is refused.
+/// Takes a proposal, or endorsements for one that is there. Of those that nobody knows yet, a bad
+/// one is refused.
 pub async fn post(
     state: web::Data<State>,
     By(caller): By,
@@ -100,18 +114,29 @@ pub async fn post(
     if query.knows_versions != Some(true) && registry.rules >= RulesVersion::FIFTH {
         let transaction = submission.transaction.clone();
         let signer = caller.identity.clone();
-        made_in_turn(&state.shown, &caller.identity, move || check_readable(&transaction, &signer, &registry)).await?;
+        made_in_turn(&state.shown, &caller.identity, move || {
+            check_readable(&transaction, &signer, &registry)
+        })
+        .await?;
     }
-    let by = Proposer { identity: caller.identity.clone(), may_read_private: viewer.may_read_private() };
+    let by =
+        Proposer { identity: caller.identity.clone(), may_read_private: viewer.may_read_private() };
     let taken = state.api.proposals.propose.send(Propose { by, submission }).await;
-    let proposal = taken.map_err(|error| Problem::not_ready(format!("proposals are not taken: {error}")))??;
-    let shown = made_in_turn(&state.shown, &caller.identity, move || viewer.whole(&proposal)).await?;
+    let proposal = taken
+        .map_err(|error| Problem::not_ready(format!("proposals are not taken: {error}")))??;
+    let shown =
+        made_in_turn(&state.shown, &caller.identity, move || viewer.whole(&proposal)).await?;
     Ok(HttpResponse::Accepted().content_type(JSON).body(shown))
 }
 
 /// Refuses another's proposal whose payments a library of 0.4.0 has shown wrongly to its signer.
-fn check_readable(transaction: &TransactionBytes, signer: &Identity, registry: &Registry) -> Result<(), Problem> {
-    let (_, body) = transaction::open(transaction.as_slice()).map_err(|refusal| Problem::refused(&refusal))?;
+fn check_readable(
+    transaction: &TransactionBytes,
+    signer: &Identity,
+    registry: &Registry,
+) -> Result<(), Problem> {
+    let (_, body) =
+        transaction::open(transaction.as_slice()).map_err(|refusal| Problem::refused(&refusal))?;
     match misread_proposal(&body.operation, registry) {
         Some(detail) if body.author != *signer => Err(Problem::new(ProblemKind::BadMove, detail)),
         _ => Ok(()),
@@ -137,10 +162,12 @@ pub async fn note(
         check_not_submitted(&state, id).await?;
     }
     let inbox = state.api.proposals.inbox.clone();
-    in_turn(&state.shown, &caller.identity, move || viewer.whole(&*inbox.add_note(&id, &note)?)).await
+    in_turn(&state.shown, &caller.identity, move || viewer.whole(&*inbox.add_note(&id, &note)?))
+        .await
 }
 
-/// Ends a proposal off the ledger. Other nodes believe this only of nodes of its author's organisation.
+/// Ends a proposal off the ledger. Other nodes believe this only of nodes of its author's
+/// organisation.
 pub async fn withdraw(
     state: web::Data<State>,
     By(caller): By,
@@ -152,11 +179,14 @@ pub async fn withdraw(
     let (own, organisation) = (&caller.identity, &author.organisation);
     let is_admin = own.organisation == *organisation && caller.require(Role::Admin).is_ok();
     if *own != author && !is_admin {
-        return Err(Problem::forbidden(format!("only {author} and admins of {organisation} can withdraw it")));
+        return Err(Problem::forbidden(format!(
+            "only {author} and admins of {organisation} can withdraw it"
+        )));
     }
     if !state.api.serves(organisation) {
         return Err(Problem::forbidden(format!(
-            "only a node of {organisation} can withdraw it for all: ask that; without one, it waits until it expires"
+            "only a node of {organisation} can withdraw it for all: ask that; without one, it \
+             waits until it expires"
         )));
     }
     caller.confirms(&state, &request)?;
@@ -167,11 +197,17 @@ pub async fn withdraw(
 }
 
 async fn check_not_submitted(state: &State, id: Hash) -> Result<(), Problem> {
-    if let PoolStatus::Pending(_) = state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
+    if let PoolStatus::Pending(_) =
+        state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await?
+    {
         return Err(NotKept::Complete.into());
     }
     // It leaves the mempool only after it is on the ledger.
-    state.api.ledger.locate(&id)?.map_or(Ok(()), |_| Err(Problem::refused(&Refusal::AlreadyCommitted)))
+    state
+        .api
+        .ledger
+        .locate(&id)?
+        .map_or(Ok(()), |_| Err(Problem::refused(&Refusal::AlreadyCommitted)))
 }
 
 impl From<NotKept> for Problem {
@@ -185,9 +221,10 @@ impl From<NotKept> for Problem {
             NotKept::Complete => ProblemKind::Busy,
             NotKept::Full(_) => ProblemKind::TooManyRequests,
             NotKept::Unwritten(_) => ProblemKind::NotReady,
-            NotKept::Ended(_) | NotKept::Disclosure(_) | NotKept::NoReader(_) | NotKept::NotNeeded => {
-                ProblemKind::Forbidden
-            }
+            NotKept::Ended(_)
+            | NotKept::Disclosure(_)
+            | NotKept::NoReader(_)
+            | NotKept::NotNeeded => ProblemKind::Forbidden,
         };
         Self::new(kind, reason.to_string())
     }

@@ -15,7 +15,9 @@ use minidlt_protocol::{
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::vault::Visibility;
-use minidlt_wire::{Folder, Gaps, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal};
+use minidlt_wire::{
+    Folder, Gaps, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal,
+};
 
 use crate::{
     State,
@@ -39,21 +41,34 @@ pub struct Viewer {
 impl Viewer {
     pub fn new(state: &web::Data<State>, who: &Identity) -> Self {
         let (access, registry) = (state.private.access(who).ok(), state.api.members.registry());
-        Self { state: state.clone(), who: who.clone(), access, registry, now: state.api.proposals.inbox.now() }
+        Self {
+            state: state.clone(),
+            who: who.clone(),
+            access,
+            registry,
+            now: state.api.proposals.inbox.now(),
+        }
     }
 
     pub fn may_read_private(&self) -> bool {
         self.access.is_some()
     }
 
-    /// A node keeps no proposal that it cannot check, so a list lacks those that need these contents.
+    /// A node keeps no proposal that it cannot check, so a list lacks those that need these
+    /// contents.
     pub fn gaps(&self) -> Result<Gaps, Problem> {
         let api = &self.state.api;
         let reader = api.ledger.state();
-        let types = self.registry.record_types.iter().filter(|(_, found)| found.keyed.is_some()).map(|(name, _)| name);
+        let types = self
+            .registry
+            .record_types
+            .iter()
+            .filter(|(_, found)| found.keyed.is_some())
+            .map(|(name, _)| name);
         let mut gaps = Gaps::default();
         if self.access.is_none() {
-            gaps.hidden = may_have_private((&reader, &self.registry), types, &self.who.organisation)?;
+            gaps.hidden =
+                may_have_private((&reader, &self.registry), types, &self.who.organisation)?;
         } else if api.vault.count_lacking(1)? > 0 {
             let contents = api.vault.contents(&self.who.organisation, &reader);
             for name in types {
@@ -75,7 +90,8 @@ impl Viewer {
     }
 
     pub fn find(&self, id: &Hash) -> Result<Arc<Proposal>, Problem> {
-        let found = self.state.api.proposals.inbox.store.get(id).filter(|proposal| self.sees(proposal));
+        let found =
+            self.state.api.proposals.inbox.store.get(id).filter(|proposal| self.sees(proposal));
         Ok(found.ok_or(NotKept::Unknown(*id))?)
     }
 
@@ -85,22 +101,32 @@ impl Viewer {
         match proposal.ending() {
             Some(ending) => (Folder::Ended, ending.time),
             None if transaction.expires < self.now => (Folder::Ended, transaction.expires),
-            None if proposal.asks(&self.who, &self.registry) => (Folder::AsksYou, transaction.created),
+            None if proposal.asks(&self.who, &self.registry) => {
+                (Folder::AsksYou, transaction.created)
+            }
             None if transaction.author == self.who => (Folder::Yours, transaction.created),
             None => (Folder::Others, transaction.created),
         }
     }
 
-    /// A proposal as the next review will find it, if it has been committed or withdrawn or has expired since the last.
+    /// A proposal as the next review will find it, if it has been committed or withdrawn or has
+    /// expired since the last.
     pub fn current(&self, proposal: &Proposal) -> Result<Proposal, Problem> {
         let ended = match self.state.api.ledger.locate(&proposal.id())? {
             Some(located) => proposal.committed(located.height, &located.outcome, self.now),
-            None => self.state.api.proposals.inbox.after_withdrawals(proposal).or_else(|| proposal.expired(self.now)),
+            None => self
+                .state
+                .api
+                .proposals
+                .inbox
+                .after_withdrawals(proposal)
+                .or_else(|| proposal.expired(self.now)),
         };
         Ok(ended.unwrap_or_else(|| proposal.clone()))
     }
 
-    /// The contents of these private records of a proposal, if the caller may read all and they fit into `room` bytes.
+    /// The contents of these private records of a proposal, if the caller may read all and they fit
+    /// into `room` bytes.
     pub fn contents<'a>(
         &self,
         records: impl Iterator<Item = (Hash, &'a PrivateRecord)>,
@@ -122,7 +148,9 @@ impl Viewer {
     }
 
     pub fn listed(&self, proposal: &Proposal) -> Result<String, Problem> {
-        let draft = (proposal.transaction().size() <= LISTED_BYTES).then(|| opened(proposal)).transpose()?;
+        let draft = (proposal.transaction().size() <= LISTED_BYTES)
+            .then(|| opened(proposal))
+            .transpose()?;
         let mut view = self.view(proposal, draft.as_ref(), LISTED_BYTES)?;
         view.notes.drain(..view.notes.len().saturating_sub(LISTED_NOTES));
         encode(&view)
@@ -138,23 +166,36 @@ impl Viewer {
         })
     }
 
-    /// Nobody relays a private record, so its author must learn of a holder that this node cannot reach.
+    /// Nobody relays a private record, so its author must learn of a holder that this node cannot
+    /// reach.
     fn missing_link(&self, transaction: &Transaction) -> Option<String> {
         let (api, registry) = (&self.state.api, &self.registry);
-        let is_connected = |node: &&Identity| **node == api.me || api.members.programs().known_by(node).is_some();
-        let holders = transaction.holders().filter(|_| api.serves(&transaction.author.organisation))?;
-        let reached = Vec::from_iter(registry.nodes.keys().filter(is_connected).map(|node| &node.organisation));
-        let holder = holders.iter().find(|one| registry.is_active(one) && !reached.contains(&registry.host_of(one)))?;
+        let is_connected =
+            |node: &&Identity| **node == api.me || api.members.programs().known_by(node).is_some();
+        let holders =
+            transaction.holders().filter(|_| api.serves(&transaction.author.organisation))?;
+        let reached = Vec::from_iter(
+            registry.nodes.keys().filter(is_connected).map(|node| &node.organisation),
+        );
+        let holder = holders
+            .iter()
+            .find(|one| registry.is_active(one) && !reached.contains(&registry.host_of(one)))?;
         Some(format!(
-            ", and for a connection with a node of {holder}: one of the two nodes must be reachable by the other"
+            ", and for a connection with a node of {holder}: one of the two nodes must be \
+             reachable by the other"
         ))
     }
 
     /// Other reasons follow from this one, and would mislead.
     fn suspension(&self, author: &Identity) -> Option<Objection> {
         self.registry.users.get(author).filter(|user| user.standing == MemberStatus::Suspended)?;
-        let detail = format!("its author {author} is suspended; it can be signed again when that is over");
-        Some(Objection { kind: ProblemKind::AuthorStanding.name().into(), detail, errors: Vec::new() })
+        let detail =
+            format!("its author {author} is suspended; it can be signed again when that is over");
+        Some(Objection {
+            kind: ProblemKind::AuthorStanding.name().into(),
+            detail,
+            errors: Vec::new(),
+        })
     }
 
     fn view<'a>(
@@ -166,21 +207,27 @@ impl Viewer {
         let (transaction, complete) = (proposal.transaction(), proposal.is_complete());
         let waiting = proposal.ending().is_none().then_some(transaction);
         let policies = waiting.map(|waiting| waiting.explain(&self.registry)).unwrap_or_default();
-        let refusal = waiting.map(|waiting| refusal(&self.state, waiting, &self.registry, complete)).transpose()?;
-        // A complete one is ordered despite a shortfall, and funds may come first. So only the ledger tells its end.
+        let refusal = waiting
+            .map(|waiting| refusal(&self.state, waiting, &self.registry, complete))
+            .transpose()?;
+        // A complete one is ordered despite a shortfall, and funds may come first. So only the
+        // ledger tells its end.
         let refusal = refusal.flatten().filter(|it| !(complete && it.kind == "shortfall"));
         let inbox = &self.state.api.proposals.inbox;
         // A signer relies on the original being void, so the author's note is not enough.
         let is_void = |id: &Hash| !inbox.lacks_withdrawal(id, &transaction.author);
         let replaces = inbox.store.now().replaced_by(proposal);
         let notes = proposal.notes_for(&self.who.organisation);
-        let notes = notes.filter(|one| one.note.kind != NoteKind::Replace || is_void(&transaction.id));
+        let notes =
+            notes.filter(|one| one.note.kind != NoteKind::Replace || is_void(&transaction.id));
         let mut ended = proposal.ending().cloned();
         if let Some(ending) = &mut ended
             && matches!(ending.outcome, Outcome::Replaced | Outcome::Withdrawn)
             && !is_void(&transaction.id)
         {
-            ending.reason.push_str(", but not on the ledger: a copy can be committed until it expires");
+            ending
+                .reason
+                .push_str(", but not on the ledger: a copy can be committed until it expires");
         }
         let mut contents = self.contents(transaction.private_ids(), content_bytes)?;
         Ok(WaitingProposal {

@@ -1,5 +1,5 @@
-//! Compares the rows of a sheet with the records on the ledger. The route only decides what the caller may read:
-//! the comparison itself is in [`minidlt_protocol::comparison`].
+//! Compares the rows of a sheet with the records on the ledger. The route only decides what the
+//! caller may read: the comparison itself is in [`minidlt_protocol::comparison`].
 
 use std::collections::BTreeMap;
 
@@ -56,8 +56,13 @@ pub async fn post(
         Some(keeper) => private_books::caught_up(&state, &keeper).await.is_ok(),
         None => false,
     };
-    let question =
-        Question { state: state.clone(), caller: caller.identity.clone(), record_type: name, query, has_books };
+    let question = Question {
+        state: state.clone(),
+        caller: caller.identity.clone(),
+        record_type: name,
+        query,
+        has_books,
+    };
     let bytes = body.bytes.clone();
     let text = state.preparations.run(&caller.identity, move || question.answer(&bytes));
     Ok(json_text(text.await?))
@@ -76,14 +81,19 @@ struct Question {
 impl Question {
     fn answer(&self, body: &[u8]) -> Result<String, Problem> {
         let registry = self.state.api.members.registry();
-        let looks = registry.record_types.get(&self.record_type).map_or(1, RecordType::looks_per_value);
-        with_json(&self.state, &self.caller, body, looks, |asked| encode(&self.compare(member("", &asked)?)?))
+        let looks =
+            registry.record_types.get(&self.record_type).map_or(1, RecordType::looks_per_value);
+        with_json(&self.state, &self.caller, body, looks, |asked| {
+            encode(&self.compare(member("", &asked)?)?)
+        })
     }
 
     fn compare(&self, asked: Rows) -> Result<ComparedRows, Problem> {
         let count = asked.rows.len();
         if count > COMPARED_ROWS {
-            return Err(Problem::payload_too_large(format!("{count} rows; at most {COMPARED_ROWS} are compared")));
+            return Err(Problem::payload_too_large(format!(
+                "{count} rows; at most {COMPARED_ROWS} are compared"
+            )));
         }
         let registry = &*self.state.api.members.registry();
         let (moment, height) = moment(&self.state, RecordQuery::default())?;
@@ -98,8 +108,13 @@ impl Question {
             height,
             now: self.state.api.members.ledger_clock().now,
         };
-        let has_no_key = registry.record_types.get(&self.record_type).is_some_and(|found| found.keyed.is_none());
-        if has_no_key && !request.asked.cancel { self.without_key(&request) } else { self.with_key(request, moment) }
+        let has_no_key =
+            registry.record_types.get(&self.record_type).is_some_and(|found| found.keyed.is_none());
+        if has_no_key && !request.asked.cancel {
+            self.without_key(&request)
+        } else {
+            self.with_key(request, moment)
+        }
     }
 
     /// This tells nothing of what is held, so whoever submits may ask.
@@ -113,15 +128,24 @@ impl Question {
     fn with_key(&self, request: Request<'_>, moment: Moment) -> Result<ComparedRows, Problem> {
         let Self { state, caller, record_type, .. } = self;
         let holders = request.asked.holders.clone();
-        let mut selection = Selection::new(state, caller, record_type, holders, Some(request.has_private()))?;
+        let mut selection =
+            Selection::new(state, caller, record_type, holders, Some(request.has_private()))?;
         // Only those who may read private records learn which keys are held.
         selection.access = selection.access.or_else(|| state.private.access(caller).ok());
         let definition = type_named(record_type, request.registry)?;
         let own = &caller.organisation;
         let known = private_books::balances(state, own, moment);
-        let balances = (self.has_books && selection.access.is_some()).then_some(&known as &PrivateBalances<'_>);
+        let balances = (self.has_books && selection.access.is_some())
+            .then_some(&known as &PrivateBalances<'_>);
         selection.read(state, moment, |view, contents| {
-            let mut node = LocalNode { state, own, selection: &selection, contents, balances, causes: BTreeMap::new() };
+            let mut node = LocalNode {
+                state,
+                own,
+                selection: &selection,
+                contents,
+                balances,
+                causes: BTreeMap::new(),
+            };
             compare_keyed(request, definition, view, &mut node)
         })
     }
@@ -146,7 +170,9 @@ impl ComparingNode for LocalNode<'_, '_> {
     }
 
     fn explain_missing(&mut self) -> Result<Option<ErrorDetail>, Problem> {
-        let Some(id) = self.contents.and_then(IndexedContents::take_missed) else { return Ok(None) };
+        let Some(id) = self.contents.and_then(IndexedContents::take_missed) else {
+            return Ok(None);
+        };
         if !self.causes.contains_key(&id) {
             self.causes.extend(explain(self.state, &id, self.own)?.map(|cause| (id, cause)));
         }

@@ -1,4 +1,5 @@
-//! Where a list of records, balances or movements continues, and of which moment it is. It works on any node.
+//! Where a list of records, balances or movements continues, and of which moment it is. It works on
+//! any node.
 
 use actix_web::HttpRequest;
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
@@ -38,27 +39,44 @@ pub struct Pages<P = Place> {
 }
 
 impl<P: Serialize + DeserializeOwned> Pages<P> {
-    pub fn of(state: &State, request: &HttpRequest, asked: RecordQuery, after: Option<&str>) -> Result<Self, Problem> {
+    pub fn of(
+        state: &State,
+        request: &HttpRequest,
+        asked: RecordQuery,
+        after: Option<&str>,
+    ) -> Result<Self, Problem> {
         let mut named: Vec<(String, String)> = query(request.query_string())?;
-        named.extend(request.match_info().iter().map(|(name, text)| (format!("/{name}"), text.into())));
-        let question = [&state.lineage.network_at(Height::GENESIS).as_bytes()[..], &digest(&named)].concat();
+        named.extend(
+            request.match_info().iter().map(|(name, text)| (format!("/{name}"), text.into())),
+        );
+        let question =
+            [&state.lineage.network_at(Height::GENESIS).as_bytes()[..], &digest(&named)].concat();
         let Some(text) = after else {
             let (moment, height) = moment(state, asked)?;
             return Ok(Self { as_of: AsOf { moment, height }, begin: None, question });
         };
         let bytes = URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
-        let body = bytes.split_last_chunk().filter(|(body, found)| **found == seal(&question, body));
-        let read =
-            body.and_then(|(body, _)| codec::decode::<(Timestamp, Height, Height, P)>(body, MAX_CURSOR_BYTES).ok());
-        let (created, at, height, place) =
-            read.ok_or_else(|| wrong("after", text, "give the 'next' of the page before, with the same question"))?;
+        let body =
+            bytes.split_last_chunk().filter(|(body, found)| **found == seal(&question, body));
+        let read = body.and_then(|(body, _)| {
+            codec::decode::<(Timestamp, Height, Height, P)>(body, MAX_CURSOR_BYTES).ok()
+        });
+        let (created, at, height, place) = read.ok_or_else(|| {
+            wrong("after", text, "give the 'next' of the page before, with the same question")
+        })?;
         let own = state.api.ledger.head().height;
         if height > own {
-            let detail =
-                format!("the page before came from a node that has block {height}; this one ends with block {own}");
+            let detail = format!(
+                "the page before came from a node that has block {height}; this one ends with \
+                 block {own}"
+            );
             return Err(Problem::not_ready(detail));
         }
-        Ok(Self { as_of: AsOf { moment: Moment { created, height: at }, height }, begin: Some(place), question })
+        Ok(Self {
+            as_of: AsOf { moment: Moment { created, height: at }, height },
+            begin: Some(place),
+            question,
+        })
     }
 
     /// The `after` of the page that begins at this place.

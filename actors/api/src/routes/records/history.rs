@@ -41,8 +41,10 @@ pub async fn get(
     let (completeness, rest) = Completeness::split(&request)?;
     let query: RevisionsQuery = query(&rest)?;
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
-    let target = target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
-    let (after, limit) = (query.after.unwrap_or_default(), page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?);
+    let target =
+        target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
+    let (after, limit) =
+        (query.after.unwrap_or_default(), page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?);
     in_turn(&state.pages, &caller.identity, move || {
         let (moment, height) = moment(&reading, RecordQuery::default())?;
         target.selection.read(&reading, moment, |view, contents| {
@@ -80,7 +82,11 @@ impl History<'_> {
         Ok(Subject::Current(self.target.find(self.view, self.contents, (height, false))?.into()))
     }
 
-    fn revision(&mut self, subject: &Subject, revision: u64) -> Result<Option<ViewedRecord>, Problem> {
+    fn revision(
+        &mut self,
+        subject: &Subject,
+        revision: u64,
+    ) -> Result<Option<ViewedRecord>, Problem> {
         let found = match subject {
             Subject::Current(current) => self.view.revision(current, revision),
             Subject::Missing(held) => self.view.revision_of(held, revision),
@@ -107,7 +113,8 @@ impl History<'_> {
     }
 }
 
-/// Skips the revisions that are missing, or were not for this organisation. The next one then shows no changes.
+/// Skips the revisions that are missing, or were not for this organisation. The next one then shows
+/// no changes.
 fn page(
     state: &State,
     history: &mut History<'_>,
@@ -135,7 +142,8 @@ fn page(
         let (content, size) = (json(&found), found.revision.content.as_bytes().len());
         let changes = before.map(|before| changes(&before, &content)).unwrap_or_default();
         let (endorsers, read) = endorsers(state, &found.revision)?.unzip();
-        // This bounds the work, and the answer. A private revision is completed from all earlier ones.
+        // This bounds the work, and the answer. A private revision is completed from all earlier
+        // ones.
         bytes += read.unwrap_or_default().max(size);
         bytes += found.private.as_ref().map_or(0, |_| done as usize * size.max(REVISION_BYTES));
         revisions.push(HistoricRecord { record: history.show(found)?, endorsers, changes });
@@ -145,10 +153,18 @@ fn page(
 }
 
 /// Who endorsed a revision, and the size of its transaction. `None` if that is not on this chain.
-fn endorsers(state: &State, revision: &Revision) -> Result<Option<(Vec<Identity>, usize)>, ReadError> {
-    let Some((_, bytes)) = state.api.ledger.transaction(&revision.transaction)? else { return Ok(None) };
+fn endorsers(
+    state: &State,
+    revision: &Revision,
+) -> Result<Option<(Vec<Identity>, usize)>, ReadError> {
+    let Some((_, bytes)) = state.api.ledger.transaction(&revision.transaction)? else {
+        return Ok(None);
+    };
     let (signed, _) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
-    Ok(Some((signed.endorsements.into_iter().map(|one| one.endorser).collect(), bytes.as_slice().len())))
+    Ok(Some((
+        signed.endorsements.into_iter().map(|one| one.endorser).collect(),
+        bytes.as_slice().len(),
+    )))
 }
 
 /// The revisions that a successful transaction made: its edits, then its private records.
@@ -165,7 +181,8 @@ pub fn superseded(state: &State, receipt: &Receipt) -> Result<usize, ReadError> 
     if !receipt.result.is_ok() {
         return Ok(0);
     }
-    let bytes = STANDARD.decode(&receipt.transaction).map_err(|error| ReadError(error.to_string()))?;
+    let bytes =
+        STANDARD.decode(&receipt.transaction).map_err(|error| ReadError(error.to_string()))?;
     let (_, body) = open(&bytes).map_err(|error| ReadError(error.to_string()))?;
     Ok(made_by(state, &body)?.iter().filter(|one| one.current > one.revision).count())
 }
@@ -181,9 +198,14 @@ pub fn made_by_edits<'a>(
         // A type is never removed, and its key never changes.
         let rules = keyed_type(&edit.record_type, &registry).ok();
         let id = rules.and_then(|(_, rules)| edit.id(rules, &body.author.organisation).ok());
-        let found = id.as_ref().map(|id| RecordTable::at(&*reader, Moment::LATEST).standing(id)).transpose()?.flatten();
-        let (id, (current, cancelled)) =
-            id.zip(found).ok_or_else(|| ReadError("a record that was committed is missing".into()))?;
+        let found = id
+            .as_ref()
+            .map(|id| RecordTable::at(&*reader, Moment::LATEST).standing(id))
+            .transpose()?
+            .flatten();
+        let (id, (current, cancelled)) = id
+            .zip(found)
+            .ok_or_else(|| ReadError("a record that was committed is missing".into()))?;
         let (name, revision) = (id.name(), edit.replaces.unwrap_or_default() + 1);
         Ok(RevisionStatus { record_type: id.record_type, name, revision, current, cancelled })
     };
@@ -191,7 +213,10 @@ pub fn made_by_edits<'a>(
 }
 
 /// The same for a private record, as far as all members see it. `None` if it is no revision.
-fn private_status(state: &State, private: &PrivateRecord) -> Result<Option<RevisionStatus>, ReadError> {
+fn private_status(
+    state: &State,
+    private: &PrivateRecord,
+) -> Result<Option<RevisionStatus>, ReadError> {
     let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(None) };
     let last = TagTable::at(&state.api.ledger.state(), Moment::LATEST).last(&scope, keyed.tag())?;
     Ok(keyed.tag().zip(last).map(|(tag, last)| RevisionStatus {

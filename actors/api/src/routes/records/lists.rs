@@ -8,8 +8,12 @@ use minidlt_storage::index::{
     records,
 };
 use minidlt_wire::{
-    Direction, Directions, LinksQuery, RecordLink, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
-    limits::{DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS, WALKED_RECORDS},
+    Direction, Directions, LinksQuery, RecordLink, RecordLinks, RecordPage, RecordQuery,
+    RecordsQuery,
+    limits::{
+        DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS,
+        WALKED_RECORDS,
+    },
 };
 
 use super::{
@@ -42,10 +46,18 @@ pub async fn of_type(
 ) -> Result<HttpResponse, Problem> {
     let record_type: Name = part("type", &path)?;
     let (completeness, rest) = Completeness::split(&request)?;
-    let (RecordsQuery { owner, cancelled, height, time, limit, after, holders, private, .. }, mut conditions) =
-        with_conditions(&rest)?;
+    let (
+        RecordsQuery { owner, cancelled, height, time, limit, after, holders, private, .. },
+        mut conditions,
+    ) = with_conditions(&rest)?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
-    let selection = Selection::new(&state, &caller.identity, &record_type, named(holders.as_deref())?, private)?;
+    let selection = Selection::new(
+        &state,
+        &caller.identity,
+        &record_type,
+        named(holders.as_deref())?,
+        private,
+    )?;
     let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let registry = state.api.members.registry();
     apply_type(&mut conditions, Some(&record_type), &registry);
@@ -54,22 +66,39 @@ pub async fn of_type(
     if !conditions.is_empty() {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
     }
-    let asked = records::RecordQuery { record_type, as_of, conditions, owner, with_cancelled: cancelled == Some(true) };
+    let asked = records::RecordQuery {
+        record_type,
+        as_of,
+        conditions,
+        owner,
+        with_cancelled: cancelled == Some(true),
+    };
     let own = caller.identity.organisation.clone();
     in_turn(&state.questions, &caller.identity, move || {
         selection.read(&reading, as_of.moment, |view, contents| {
-            let private_omitted = (private == Some(false))
-                .then(|| may_have_private((view.reader, view.registry), [&asked.record_type], &own));
+            let private_omitted = (private == Some(false)).then(|| {
+                may_have_private((view.reader, view.registry), [&asked.record_type], &own)
+            });
             let private_omitted = private_omitted.transpose()?;
             let private = contents.map(|contents| PrivateSource::new(view, contents));
-            let page =
-                reading.api.index.records(&asked, pages.begin.as_ref().map(|(id, _)| id), limit, private.as_ref())?;
+            let page = reading.api.index.records(
+                &asked,
+                pages.begin.as_ref().map(|(id, _)| id),
+                limit,
+                private.as_ref(),
+            )?;
             let records = page.records.into_iter().filter(|found| names.are_in(&found.revision));
             let records = records.map(|found| selection.show(found)).collect();
             let next = page.next.map(|id| pages.cursor((id, false)));
             let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
             gaps.hidden = selection.hides(view, [&asked.record_type])?;
-            let page = RecordPage { height: as_of.height, records, next, lacking: gaps.lacking(), private_omitted };
+            let page = RecordPage {
+                height: as_of.height,
+                records,
+                next,
+                lacking: gaps.lacking(),
+                private_omitted,
+            };
             encode(&completeness.answer(page, gaps)?)
         })
     })
@@ -83,7 +112,8 @@ pub async fn links(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let (completeness, rest) = Completeness::split(&request)?;
-    let LinksQuery { direction, depth, height, time, limit, after, holders, private } = query(&rest)?;
+    let LinksQuery { direction, depth, height, time, limit, after, holders, private } =
+        query(&rest)?;
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
@@ -105,18 +135,29 @@ pub async fn links(
             let found = target.find(view, contents, (as_of.height, time.is_some()))?;
             let private = contents.map(|contents| PrivateSource::new(view, contents));
             let depth = depth.unwrap_or(u32::MAX);
-            let asked = LinkQuery { record: found.id.clone(), as_of, directions, depth, most_records: WALKED_RECORDS };
+            let asked = LinkQuery {
+                record: found.id.clone(),
+                as_of,
+                directions,
+                depth,
+                most_records: WALKED_RECORDS,
+            };
             let begin = pages.begin.clone();
-            let begin = begin.map(|(id, is_in)| (if is_in { links::Direction::In } else { links::Direction::Out }, id));
+            let begin = begin.map(|(id, is_in)| {
+                (if is_in { links::Direction::In } else { links::Direction::Out }, id)
+            });
             let page = reading.api.index.links(&asked, begin.as_ref(), limit, private.as_ref())?;
-            let next = page.next.map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
+            let next = page
+                .next
+                .map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
             let links = page.links.into_iter().map(|link| shown(link, &target.selection)).collect();
             let record = target.show(view, found)?;
             let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
             // Public records name no private ones.
-            gaps.hidden =
-                direction != Directions::Out && target.selection.hides(view, referring_types(view.registry))?;
-            let page = RecordLinks { height: as_of.height, record, links, next, lacking: gaps.lacking() };
+            gaps.hidden = direction != Directions::Out
+                && target.selection.hides(view, referring_types(view.registry))?;
+            let page =
+                RecordLinks { height: as_of.height, record, links, next, lacking: gaps.lacking() };
             encode(&completeness.answer(page, gaps)?)
         })
     })
@@ -127,10 +168,18 @@ fn referring_types(registry: &Registry) -> impl Iterator<Item = &Name> {
     registry.record_types.keys().filter(|name| !registry.references_of(name).is_empty())
 }
 
-fn shown(Link { direction, depth, via, id, revision, private }: Link, selection: &Selection) -> RecordLink {
+fn shown(
+    Link { direction, depth, via, id, revision, private }: Link,
+    selection: &Selection,
+) -> RecordLink {
     let direction = match direction {
         links::Direction::Out => Direction::Out,
         links::Direction::In => Direction::In,
     };
-    RecordLink { direction, depth, via, record: selection.show(ViewedRecord { id, revision, private }) }
+    RecordLink {
+        direction,
+        depth,
+        via,
+        record: selection.show(ViewedRecord { id, revision, private }),
+    }
 }

@@ -1,4 +1,5 @@
-//! Keyed records. What their routes share: finding the type, the moment and the record that a request means.
+//! Keyed records. What their routes share: finding the type, the moment and the record that a
+//! request means.
 
 pub mod compare;
 pub mod cursor;
@@ -9,7 +10,9 @@ pub mod selection;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
-    keyed::{Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, keyed_type, split_name},
+    keyed::{
+        Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, keyed_type, split_name,
+    },
     private::PrivateRefused,
     record_proof::{MAX_PROVEN_OWNERS, ProveError, RecordProof},
     registry::{KeyRules, RecordType, Registry},
@@ -35,7 +38,10 @@ use crate::{
 };
 
 /// A type with a key.
-pub fn type_named<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
+pub fn type_named<'a>(
+    name: &Name,
+    registry: &'a Registry,
+) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
     keyed_type(name, registry).map_err(|refused| match registry.record_types.contains_key(name) {
         true => Problem::refused(&Refusal::from(refused)),
         false => no_type(name),
@@ -48,20 +54,28 @@ pub fn no_type(name: &Name) -> Problem {
 
 pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Problem {
     let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
-    let detail = format!("several organisations have a {record_type} {name}; ask for one of {names}");
+    let detail =
+        format!("several organisations have a {record_type} {name}; ask for one of {names}");
     Problem::new(ProblemKind::AmbiguousKey, detail)
 }
 
 /// The moment that was asked for, or else that of the head; and the last block that can count.
-fn moment(state: &State, RecordQuery { height, time }: RecordQuery) -> Result<(Moment, Height), Problem> {
+fn moment(
+    state: &State,
+    RecordQuery { height, time }: RecordQuery,
+) -> Result<(Moment, Height), Problem> {
     let head = state.api.ledger.head();
     let latest = Moment { created: head.created, height: head.height };
     check_time("time", time)?;
     match (height, time) {
         (Some(_), Some(_)) => Err(Problem::bad_request("height with time: give one of them")),
-        (Some(height), None) if height > head.height => Err(Problem::no_such_block(height, head.height)),
+        (Some(height), None) if height > head.height => {
+            Err(Problem::no_such_block(height, head.height))
+        }
         (Some(height), None) => Ok((state.api.ledger.moment(height)?, height)),
-        (None, time) => Ok((time.map_or(latest, |time| latest.min(Moment::after(time))), head.height)),
+        (None, time) => {
+            Ok((time.map_or(latest, |time| latest.min(Moment::after(time))), head.height))
+        }
     }
 }
 
@@ -73,7 +87,8 @@ pub(super) struct Target {
     selection: Selection,
 }
 
-/// Adds the links and documents of a private revision. In a type without `private`, it is shown even without them.
+/// Adds the links and documents of a private revision. In a type without `private`, it is shown
+/// even without them.
 fn complete(view: &View<'_>, found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
     match view.complete(found.clone()) {
         Err(HoldingsError::Refused(PrivateRefused::NotHere))
@@ -89,9 +104,13 @@ fn complete(view: &View<'_>, found: ViewedRecord) -> Result<ViewedRecord, Holdin
 fn lacking(contents: Option<&IndexedContents<'_>>) -> String {
     let gaps = contents.map(IndexedContents::gaps).unwrap_or_default();
     match gaps.missing {
-        0 if gaps.written_off > 0 => format!(", but it may be among those that are written off ({})", gaps.written_off),
+        0 if gaps.written_off > 0 => {
+            format!(", but it may be among those that are written off ({})", gaps.written_off)
+        }
         0 => String::new(),
-        count => format!(", but it may be among the private revisions that this node is still getting ({count})"),
+        count => format!(
+            ", but it may be among the private revisions that this node is still getting ({count})"
+        ),
     }
 }
 
@@ -109,10 +128,14 @@ impl Target {
         holders: Option<&str>,
         private: Option<bool>,
     ) -> Result<Self, Problem> {
-        Ok(Self { selection: Selection::new(state, caller, &self.record_type, named(holders)?, private)?, ..self })
+        Ok(Self {
+            selection: Selection::new(state, caller, &self.record_type, named(holders)?, private)?,
+            ..self
+        })
     }
 
-    /// The other organisations whose records a key alone might have meant. A public record needs no private index.
+    /// The other organisations whose records a key alone might have meant. A public record needs no
+    /// private index.
     fn other_owners(&self, view: &View<'_>, found: &ViewedRecord) -> Result<Vec<Name>, Problem> {
         let view = View { private: view.private.filter(|_| found.private.is_some()), ..*view };
         Ok(if self.name == found.id.key { view.other_owners(&found.id)? } else { vec![] })
@@ -132,9 +155,13 @@ impl Target {
             Lookup::Found(id, held) => Ok(Some((id, *held))),
             Lookup::Missing => {
                 // Only now: a record may be from an earlier schema.
-                check_spelling(key, rules, schema.content()).map_err(|why| wrong("key", name, why))?;
+                check_spelling(key, rules, schema.content())
+                    .map_err(|why| wrong("key", name, why))?;
                 if contents.map_or(Ok(false), |contents| contents.lacks_held(record_type))? {
-                    let detail = format!("this node has no {record_type} {name}{}; try again later", lacking(contents));
+                    let detail = format!(
+                        "this node has no {record_type} {name}{}; try again later",
+                        lacking(contents)
+                    );
                     return Err(Problem::not_ready(detail));
                 }
                 Ok(None)
@@ -151,9 +178,14 @@ impl Target {
     ) -> Problem {
         let when = if is_time { "at that time".into() } else { format!("as of block {height}") };
         let holders = &self.selection.holders;
-        let held = if holders.is_empty() { String::new() } else { format!(" that exactly {} hold", listed(holders)) };
+        let held = if holders.is_empty() {
+            String::new()
+        } else {
+            format!(" that exactly {} hold", listed(holders))
+        };
         let Self { record_type, name, .. } = self;
-        let is_private = type_named(record_type, view.registry).is_ok_and(|(_, rules)| rules.private.is_some());
+        let is_private =
+            type_named(record_type, view.registry).is_ok_and(|(_, rules)| rules.private.is_some());
         let hint = if self.selection.hides(view, [record_type]).unwrap_or(true) {
             "; this node does not show you private records"
         } else if is_private {
@@ -161,8 +193,11 @@ impl Target {
         } else {
             ""
         };
-        Problem::not_found(format!("there is no {record_type} {name}{held} {when}{}{hint}", lacking(contents)))
-            .at(height)
+        Problem::not_found(format!(
+            "there is no {record_type} {name}{held} {when}{}{hint}",
+            lacking(contents)
+        ))
+        .at(height)
     }
 
     /// Its latest revision. `when` is the last block that counts, and whether a time was asked for.
@@ -185,12 +220,14 @@ impl Target {
         Ok(Record { other_owners, ..self.selection.show(complete(view, found)?) })
     }
 
-    /// How a statement names the record, and the fields that hold its key. A purged record still has a history.
+    /// How a statement names the record, and the fields that hold its key. A purged record still
+    /// has a history.
     pub fn for_statement(&self, state: &State) -> Result<(RecordName, Vec<String>), Problem> {
         let (moment, height) = moment(state, RecordQuery::default())?;
         self.selection.read(state, moment, |view, contents| {
-            let (id, held) =
-                self.identify(view, contents)?.ok_or_else(|| self.absent(view, contents, (height, false)))?;
+            let (id, held) = self
+                .identify(view, contents)?
+                .ok_or_else(|| self.absent(view, contents, (height, false)))?;
             let Some(HeldRecord { scope: Scope { record_type, holders }, tag, .. }) = held else {
                 return Ok((RecordName::Public(id), vec![]));
             };
@@ -212,13 +249,15 @@ impl Target {
                 (Some((_, Some(held))), Some(contents)) => {
                     // A host may have the current revision for another of its members.
                     let latest = view.latest(&held)?.map(|found| found.revision.revision);
-                    if latest != Some(held.last.revision) && held.last.standing != Standing::Purged {
+                    if latest != Some(held.last.revision) && held.last.standing != Standing::Purged
+                    {
                         return Err(ProveError::NotHeld(held.last.revision).into());
                     }
                     let head = ledger.certified_at(head.height, head.certified_version)?;
                     let head = head.ok_or_else(Problem::nothing_certified)?;
                     let disclose = minidlt_parse::names::of_parameter(disclose);
-                    let (proof, id) = RecordProof::of_private(&**view.reader, head, &held, contents, &disclose)?;
+                    let (proof, id) =
+                        RecordProof::of_private(&**view.reader, head, &held, contents, &disclose)?;
                     self.selection.access.iter().for_each(|access| access.log(&id));
                     return Ok(proof);
                 }
@@ -242,9 +281,16 @@ impl Target {
             None => registry.organisations.keys().collect(),
         };
         if owners.len() > MAX_PROVEN_OWNERS {
-            return Err(wrong("key", key, "too many organisations might have it; name one, as in KEY@OWNER"));
+            return Err(wrong(
+                "key",
+                key,
+                "too many organisations might have it; name one, as in KEY@OWNER",
+            ));
         }
-        Ok(owners.into_iter().map(|owner| RecordId::new(&self.record_type, rules, key.into(), owner)).collect())
+        Ok(owners
+            .into_iter()
+            .map(|owner| RecordId::new(&self.record_type, rules, key.into(), owner))
+            .collect())
     }
 }
 

@@ -1,4 +1,5 @@
-//! Conditions on references. One record can be named as `KEY` or as `KEY@OWNER`, and a recall must find both.
+//! Conditions on references. One record can be named as `KEY` or as `KEY@OWNER`, and a recall must
+//! find both.
 
 use std::slice;
 
@@ -17,10 +18,15 @@ impl Names {
     pub fn widen(conditions: &mut [Condition], rules: &KeyRules, registry: &Registry) -> Self {
         let mut names = Vec::new();
         for Condition { field, test } in conditions {
-            let Some((target, Test::Equals(values))) = rules.references.get(field).map(|it| (it, test)) else {
+            let Some((target, Test::Equals(values))) =
+                rules.references.get(field).map(|it| (it, test))
+            else {
                 continue;
             };
-            let Ok((_, of_target @ KeyRules { common: false, .. })) = keyed_type(target, registry) else { continue };
+            let Ok((_, of_target @ KeyRules { common: false, .. })) = keyed_type(target, registry)
+            else {
+                continue;
+            };
             let Some(Scalar::Text(name)) = values.last().cloned() else { continue };
             match split_name(&name, of_target, registry) {
                 (key, None) => {
@@ -28,7 +34,8 @@ impl Names {
                     values.extend(registry.organisations.keys().map(whole));
                 }
                 (key, Some(owner)) => {
-                    let written = Condition { field: field.clone(), test: Test::Equals(values.clone()) };
+                    let written =
+                        Condition { field: field.clone(), test: Test::Equals(values.clone()) };
                     names.push((written, RecordId::new(target, of_target, key.into(), &owner)));
                     values.push(Scalar::text(key).into_owned());
                     values.extend(Amount::parse(key).map(Scalar::Number));
@@ -38,8 +45,11 @@ impl Names {
         Self(names)
     }
 
-    /// Whether a revision that meets the wider conditions names these records. Its links say whose a key alone is.
+    /// Whether a revision that meets the wider conditions names these records. Its links say whose
+    /// a key alone is.
     pub fn are_in(&self, Revision { content, links, .. }: &Revision) -> bool {
-        self.0.iter().all(|(written, id)| links.binary_search(id).is_ok() || meets(slice::from_ref(written), content))
+        self.0.iter().all(|(written, id)| {
+            links.binary_search(id).is_ok() || meets(slice::from_ref(written), content)
+        })
     }
 }

@@ -1,4 +1,5 @@
-//! Which records a request means: the public ones, those of some holders, or all that the caller may read here.
+//! Which records a request means: the public ones, those of some holders, or all that the caller
+//! may read here.
 
 use std::collections::BTreeSet;
 
@@ -43,13 +44,17 @@ pub fn with_own(caller: &Identity, named: Vec<Name>) -> Result<Vec<Name>, Proble
     let own = named.first().map(|_| caller.organisation.clone());
     let holders: BTreeSet<Name> = named.into_iter().chain(own).collect();
     if holders.len() > MAX_HOLDERS {
-        return Err(Problem::bad_request(format!("{} holders; a record has at most {MAX_HOLDERS}", holders.len())));
+        return Err(Problem::bad_request(format!(
+            "{} holders; a record has at most {MAX_HOLDERS}",
+            holders.len()
+        )));
     }
     Ok(Vec::from_iter(holders))
 }
 
 impl Selection {
-    /// A caller who may not read private records here gets the public ones, and is refused if there can be none.
+    /// A caller who may not read private records here gets the public ones, and is refused if there
+    /// can be none.
     pub fn new(
         state: &State,
         caller: &Identity,
@@ -61,29 +66,43 @@ impl Selection {
         let rules = registry.record_types.get(record_type).and_then(|found| found.keyed.as_ref());
         let access = match private {
             Some(false) if named.is_empty() => None,
-            Some(false) => return Err(Problem::bad_request("holders with private=false: give one of them")),
+            Some(false) => {
+                return Err(Problem::bad_request("holders with private=false: give one of them"));
+            }
             _ if !named.is_empty() || rules.is_some_and(KeyRules::is_all_private) => {
                 Some(state.private.access(caller)?)
             }
             Some(true) => state.private.access(caller).ok(),
             None => None,
         };
-        let denied = (private == Some(true) && access.is_none()).then(|| caller.organisation.clone());
+        let denied =
+            (private == Some(true) && access.is_none()).then(|| caller.organisation.clone());
         Ok(Self { access, holders: with_own(caller, named)?, denied })
     }
 
     /// All that the caller may read here, of any type.
     pub fn readable(state: &State, caller: &Identity) -> Self {
         let access = state.private.access(caller).ok();
-        Self { denied: access.is_none().then(|| caller.organisation.clone()), access, holders: Vec::new() }
+        Self {
+            denied: access.is_none().then(|| caller.organisation.clone()),
+            access,
+            holders: Vec::new(),
+        }
     }
 
     /// Whether the caller asked for private records in vain, and may have some of these types.
-    pub fn hides<'a>(&self, view: &View<'_>, types: impl IntoIterator<Item = &'a Name>) -> Result<bool, HoldingsError> {
-        self.denied.as_ref().map_or(Ok(false), |own| may_have_private((view.reader, view.registry), types, own))
+    pub fn hides<'a>(
+        &self,
+        view: &View<'_>,
+        types: impl IntoIterator<Item = &'a Name>,
+    ) -> Result<bool, HoldingsError> {
+        self.denied
+            .as_ref()
+            .map_or(Ok(false), |own| may_have_private((view.reader, view.registry), types, own))
     }
 
-    /// Reads these records as they were at a moment. `read` gets the vault's contents if private records count.
+    /// Reads these records as they were at a moment. `read` gets the vault's contents if private
+    /// records count.
     pub fn read<T>(
         &self,
         state: &State,
@@ -93,14 +112,16 @@ impl Selection {
         let (reader, registry) = (&state.api.ledger.state(), &*state.api.members.registry());
         let own = self.access.as_ref().map(|access| access.view().organisation);
         let contents = own.map(|own| state.api.vault.contents(own, reader));
-        let holdings = own
-            .zip(contents.as_ref())
-            .map(|(own, contents)| Holdings::new(reader, contents, own, registry).with_books(&state.api.vault.books));
-        let view = View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders };
+        let holdings = own.zip(contents.as_ref()).map(|(own, contents)| {
+            Holdings::new(reader, contents, own, registry).with_books(&state.api.vault.books)
+        });
+        let view =
+            View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders };
         let mut answer = read(&view, contents.as_ref());
         if let Err(problem) = &mut answer
             && problem.body.detail == PrivateRefused::NotHere.to_string()
-            && let Some((own, id)) = own.zip(contents.as_ref().and_then(IndexedContents::take_missed))
+            && let Some((own, id)) =
+                own.zip(contents.as_ref().and_then(IndexedContents::take_missed))
             && let Some(cause) = explain(state, &id, own)?
         {
             problem.body.detail.clone_from(&cause.message);
@@ -122,7 +143,8 @@ impl Selection {
     }
 }
 
-/// Whether an organisation may have private records of one of these types. This uses only public facts.
+/// Whether an organisation may have private records of one of these types. This uses only public
+/// facts.
 pub fn may_have_private<'a>(
     (reader, registry): (&SharedReader, &Registry),
     types: impl IntoIterator<Item = &'a Name>,

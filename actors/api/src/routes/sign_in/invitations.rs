@@ -1,4 +1,5 @@
-//! Invitations. Accepting one grants nothing: its login counts once somebody who may has put its key on the ledger.
+//! Invitations. Accepting one grants nothing: its login counts once somebody who may has put its
+//! key on the ledger.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +38,8 @@ fn inviting<'a>(state: &'a State, caller: &Caller) -> Result<&'a SignIn, Problem
     Ok(sign_in)
 }
 
-/// As on the ledger, only an admin manages a user who has a privileged role, is invited with one, or is to get one.
+/// As on the ledger, only an admin manages a user who has a privileged role, is invited with one,
+/// or is to get one.
 fn may_manage(
     caller: &Caller,
     (user, name): (&Identity, &UserName),
@@ -49,16 +51,26 @@ fn may_manage(
     let offered = logins.invitations.get(name).map(|invitation| &invitation.roles);
     match held.into_iter().chain(offered).flatten().chain(roles).find(|role| role.is_privileged()) {
         Some(role) if !caller.roles.contains(&Role::Admin) => Err(Problem::forbidden(format!(
-            "{user} has or would get the role '{role}', so only an admin can make or withdraw this invitation; ask one"
+            "{user} has or would get the role '{role}', so only an admin can make or withdraw this \
+             invitation; ask one"
         ))),
         _ => Ok(()),
     }
 }
 
-/// Checks the invitation of an organisation: a new one, or a hosted one that moves here or needs a new admin.
-fn may_host(sign_in: &SignIn, caller: &Caller, organisation: &Name, registry: &Registry) -> Result<(), Problem> {
+/// Checks the invitation of an organisation: a new one, or a hosted one that moves here or needs a
+/// new admin.
+fn may_host(
+    sign_in: &SignIn,
+    caller: &Caller,
+    organisation: &Name,
+    registry: &Registry,
+) -> Result<(), Problem> {
     if caller.identity.organisation != sign_in.organisation {
-        return Err(Problem::forbidden(format!("only admins of {} invite organisations here", sign_in.organisation)));
+        return Err(Problem::forbidden(format!(
+            "only admins of {} invite organisations here",
+            sign_in.organisation
+        )));
     }
     let checked = match registry.host_of(organisation) {
         _ if registry.rules < JoinRequest::SINCE => Err(JoinRefusal::Rules(registry.rules).into()),
@@ -68,15 +80,22 @@ fn may_host(sign_in: &SignIn, caller: &Caller, organisation: &Name, registry: &R
     checked.map_err(|refused| Problem::refused(&Refusal::from(refused)))
 }
 
-/// Checks that an organisation's request is the one that it was invited to make, and that the ledger would take it.
-fn check_join(state: &State, join: Option<&Join>, admin: &Identity, key: PublicKey) -> Result<(), Problem> {
+/// Checks that an organisation's request is the one that it was invited to make, and that the
+/// ledger would take it.
+fn check_join(
+    state: &State,
+    join: Option<&Join>,
+    admin: &Identity,
+    key: PublicKey,
+) -> Result<(), Problem> {
     let fits = |Join { request, .. }: &&Join| {
-        (request.network, &request.admin(), request.admin_key, request.votes) == (state.network, admin, key, false)
+        (request.network, &request.admin(), request.admin_key, request.votes)
+            == (state.network, admin, key, false)
             && request.host.as_ref() == Some(&state.api.me.organisation)
     };
-    let join = join
-        .filter(fits)
-        .ok_or_else(|| Problem::bad_request("join: it is missing, or does not match the invitation"))?;
+    let join = join.filter(fits).ok_or_else(|| {
+        Problem::bad_request("join: it is missing, or does not match the invitation")
+    })?;
     let (change, members) = (Change::Join(join.clone().into()), &state.api.members);
     let entries = governance::entries(&change, &members.registry(), members.ledger_clock().now);
     entries.map(drop).map_err(|refused| Problem::refused(&Refusal::from(refused)))
@@ -85,25 +104,46 @@ fn check_join(state: &State, join: Option<&Join>, admin: &Identity, key: PublicK
 /// Those that are open or wait to be confirmed.
 fn open(sign_in: &SignIn, registry: &Registry) -> Vec<(UserName, Invitation)> {
     let logins = sign_in.logins.now();
-    let open = |user: &UserName| Some((user.clone(), logins.invitation(user, sign_in.key_of(user, registry))?.clone()));
+    let open = |user: &UserName| {
+        Some((user.clone(), logins.invitation(user, sign_in.key_of(user, registry))?.clone()))
+    };
     logins.invitations.keys().filter_map(open).collect()
 }
 
-fn shown(sign_in: &SignIn, registry: &Registry, (user, invitation): (UserName, Invitation)) -> wire::Invitation {
-    let Invitation { roles, display_name, invited_by, expires, public_key, account, join, .. } = invitation;
+fn shown(
+    sign_in: &SignIn,
+    registry: &Registry,
+    (user, invitation): (UserName, Invitation),
+) -> wire::Invitation {
+    let Invitation { roles, display_name, invited_by, expires, public_key, account, join, .. } =
+        invitation;
     let user = sign_in.identity(&user);
-    let moves = user.organisation != invited_by.organisation && registry.organisations.contains_key(&user.organisation);
-    wire::Invitation { user, join, moves, roles, display_name, invited_by, expires, public_key, account }
+    let moves = user.organisation != invited_by.organisation
+        && registry.organisations.contains_key(&user.organisation);
+    wire::Invitation {
+        user,
+        join,
+        moves,
+        roles,
+        display_name,
+        invited_by,
+        expires,
+        public_key,
+        account,
+    }
 }
 
 pub async fn list(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
     let sign_in = inviting(&state, &caller)?;
     let registry = state.api.members.registry();
     let mut all = open(sign_in, &registry);
-    all.retain(|(_, invitation)| invitation.invited_by.organisation == caller.identity.organisation);
+    all.retain(|(_, invitation)| {
+        invitation.invited_by.organisation == caller.identity.organisation
+    });
     all.sort_by_key(|(_, invitation)| invitation.expires);
-    Ok(HttpResponse::Ok()
-        .json(Invitations { invitations: all.into_iter().map(|one| shown(sign_in, &registry, one)).collect() }))
+    Ok(HttpResponse::Ok().json(Invitations {
+        invitations: all.into_iter().map(|one| shown(sign_in, &registry, one)).collect(),
+    }))
 }
 
 pub async fn invite(
@@ -117,15 +157,21 @@ pub async fn invite(
         body::json(&state, &caller.identity, &request, payload).await?;
     let name = display_name.as_deref().map(str::parse::<DisplayName>).transpose();
     name.map_err(|error| Problem::bad_request(format!("display_name: {error}")))?;
-    let identity = Identity::new(user, organisation.unwrap_or_else(|| caller.identity.organisation.clone()));
+    let identity =
+        Identity::new(user, organisation.unwrap_or_else(|| caller.identity.organisation.clone()));
     let (registry, user) = (state.api.members.registry(), sign_in.name_of(&identity));
     if identity.organisation != caller.identity.organisation {
         may_host(sign_in, &caller, &identity.organisation, &registry)?;
         roles = [Role::Admin].into();
     }
-    let is_revoked = registry.users.get(&identity).is_some_and(|user| user.standing == MemberStatus::Revoked);
-    if (is_revoked && identity.organisation == caller.identity.organisation) || registry.nodes.contains_key(&identity) {
-        return Err(Problem::bad_request(format!("user: {identity} is a node or a revoked user; choose another name")));
+    let is_revoked =
+        registry.users.get(&identity).is_some_and(|user| user.standing == MemberStatus::Revoked);
+    if (is_revoked && identity.organisation == caller.identity.organisation)
+        || registry.nodes.contains_key(&identity)
+    {
+        return Err(Problem::bad_request(format!(
+            "user: {identity} is a node or a revoked user; choose another name"
+        )));
     }
     caller.confirms(&state, &request)?;
     let (token, expires) = (token(), after(INVITATION_TIME));
@@ -147,7 +193,8 @@ pub async fn invite(
     })
     .await?;
     audit::note(&caller.identity, format_args!("has invited {identity}"));
-    Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/invitation/{token}", sign_in.settings.url), expires }))
+    Ok(HttpResponse::Ok()
+        .json(Link { url: format!("{}/#/invitation/{token}", sign_in.settings.url), expires }))
 }
 
 pub async fn withdraw(
@@ -157,8 +204,11 @@ pub async fn withdraw(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let (sign_in, own) = (inviting(&state, &caller)?, caller.identity.organisation.clone());
-    let identity =
-        if path.contains('@') { part("user", &path)? } else { Identity::new(part("user", &path)?, own.clone()) };
+    let identity = if path.contains('@') {
+        part("user", &path)?
+    } else {
+        Identity::new(part("user", &path)?, own.clone())
+    };
     caller.confirms(&state, &request)?;
     let user = sign_in.name_of(&identity);
     let none = Problem::not_found(format!("{identity} has no open invitation"));
@@ -177,34 +227,46 @@ pub async fn withdraw(
 
 fn used(sign_in: &SignIn) -> Problem {
     refused(format!(
-        "this invitation was used, was withdrawn, or is too old; if you have used it, sign in; else ask an administrator \
-         of {} for a new one",
+        "this invitation was used, was withdrawn, or is too old; if you have used it, sign in; \
+         else ask an administrator of {} for a new one",
         sign_in.organisation
     ))
 }
 
 fn with_token(visit: &SignInRequest, token: &str) -> Result<(UserName, Invitation), Problem> {
-    let (all, token) = (open(&visit.sign_in, &visit.state.api.members.registry()), Some(digest(token)));
-    all.into_iter().find(|(_, invitation)| invitation.token == token).ok_or_else(|| used(&visit.sign_in))
+    let (all, token) =
+        (open(&visit.sign_in, &visit.state.api.members.registry()), Some(digest(token)));
+    all.into_iter()
+        .find(|(_, invitation)| invitation.token == token)
+        .ok_or_else(|| used(&visit.sign_in))
 }
 
 pub async fn read(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let LinkToken { token } = visit.body(payload).await?;
-    Ok(HttpResponse::Ok().json(shown(&visit.sign_in, &visit.state.api.members.registry(), with_token(&visit, &token)?)))
+    Ok(HttpResponse::Ok().json(shown(
+        &visit.sign_in,
+        &visit.state.api.members.registry(),
+        with_token(&visit, &token)?,
+    )))
 }
 
 pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let Acceptance { token, login, join } = visit.body(payload).await?;
-    let ((user, Invitation { token, invited_by, .. }), sign_in) = (with_token(&visit, &token)?, &visit.sign_in);
+    let ((user, Invitation { token, invited_by, .. }), sign_in) =
+        (with_token(&visit, &token)?, &visit.sign_in);
     let (identity, public_key) = (sign_in.identity(&user), login.public_key);
-    // Otherwise the key that the user has on the ledger could be named, and the login would count at once.
+    // Otherwise the key that the user has on the ledger could be named, and the login would count
+    // at once.
     sign_in.confirm(&visit.request, &visit.state.network, &identity, &public_key)?;
     let (is_of_organisation, needs_provider) =
         (invited_by.organisation != identity.organisation, sign_in.needs_provider(&user));
     if is_of_organisation {
         check_join(&visit.state, join.as_ref(), &identity, public_key)?;
     }
-    let at_provider = visit.session().filter(|_| needs_provider).and_then(|session| match session.holder.clone() {
+    let at_provider = visit.session().filter(|_| needs_provider).and_then(|session| match session
+        .holder
+        .clone()
+    {
         Holder::Credential(account @ Credential::Account { .. }) => Some((account, session)),
         _ => None,
     });
@@ -212,14 +274,20 @@ pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpR
     let additions = Additions::new(sign_in, &user, None, account, login)?;
     let session = match needs_provider {
         true => session.ok_or_else(|| refused("sign in with the company's account first"))?,
-        false => Session::of(additions.passkey().ok_or_else(|| Problem::bad_request("passkey: it is missing"))?),
+        false => Session::of(
+            additions.passkey().ok_or_else(|| Problem::bad_request("passkey: it is missing"))?,
+        ),
     };
     let (account, used) = (session.account.clone(), used(sign_in));
     change(&visit.state, move |logins| {
         // Two may accept it at once.
-        let invitation =
-            logins.invitations.get_mut(&user).filter(|invitation| invitation.token == token).ok_or(used)?;
-        (invitation.token, invitation.public_key, invitation.account) = (None, Some(public_key), account);
+        let invitation = logins
+            .invitations
+            .get_mut(&user)
+            .filter(|invitation| invitation.token == token)
+            .ok_or(used)?;
+        (invitation.token, invitation.public_key, invitation.account) =
+            (None, Some(public_key), account);
         invitation.join = join.filter(|_| is_of_organisation);
         additions.add_to(logins)
     })

@@ -20,17 +20,21 @@ use crate::{
     },
 };
 
-/// Limit: the longest id or key of a passkey, sealed key, or name of a device, in bytes. Beyond it: 400.
+/// Limit: the longest id or key of a passkey, sealed key, or name of a device, in bytes. Beyond
+/// it: 400.
 const LOGIN_FIELD_BYTES: usize = 1_400;
 
 pub fn check_size(member: &str, text: Option<&str>) -> Result<(), Problem> {
     match text.is_some_and(|text| text.len() > LOGIN_FIELD_BYTES) {
-        true => Err(Problem::bad_request(format!("{member}: it has more than {LOGIN_FIELD_BYTES} bytes"))),
+        true => Err(Problem::bad_request(format!(
+            "{member}: it has more than {LOGIN_FIELD_BYTES} bytes"
+        ))),
         false => Ok(()),
     }
 }
 
-/// The logins that a request asks for: for the credential of its session, a new passkey, and a known one that seals the key.
+/// The logins that a request asks for: for the credential of its session, a new passkey, and a
+/// known one that seals the key.
 pub struct Additions {
     held: Option<Login>,
     passkey: Option<Login>,
@@ -62,13 +66,22 @@ impl Additions {
         // Its line in the settings is its login, so that removing the line ends it.
         let held = held.clone().filter(|_| listed.is_none());
         if sealed_by.is_some() && (sealed_key.is_none() || passkey.is_some()) {
-            return Err(Problem::bad_request("sealed_by: send it with sealed_key, and without passkey"));
+            return Err(Problem::bad_request(
+                "sealed_by: send it with sealed_key, and without passkey",
+            ));
         }
         let all = sign_in.logins.now();
         let own_passkey = |id: String| {
-            let mut own = all.logins.iter().filter(|login| login.user == *user && Some(login.public_key) == current);
-            let found = own.find(|login| login.credential.passkey() == Some(&id)).map(|login| login.credential.clone());
-            found.ok_or_else(|| Problem::bad_request("sealed_by: name one of the passkeys that /v1/logins lists"))
+            let mut own = all
+                .logins
+                .iter()
+                .filter(|login| login.user == *user && Some(login.public_key) == current);
+            let found = own
+                .find(|login| login.credential.passkey() == Some(&id))
+                .map(|login| login.credential.clone());
+            found.ok_or_else(|| {
+                Problem::bad_request("sealed_by: name one of the passkeys that /v1/logins lists")
+            })
         };
         let sealing = sealed_by.map(own_passkey).transpose()?;
         let mut login = |credential| Login {
@@ -80,7 +93,8 @@ impl Additions {
             device: device.clone(),
             created: clock::now(),
         };
-        let passkey = passkey.map(|NewPasskey { id, public_key }| login(Credential::Passkey { id, public_key }));
+        let passkey = passkey
+            .map(|NewPasskey { id, public_key }| login(Credential::Passkey { id, public_key }));
         Ok(Self { passkey, sealing: sealing.map(&mut login), held: held.map(login) })
     }
 
@@ -89,22 +103,34 @@ impl Additions {
     }
 
     pub fn add_to(self, logins: &mut Logins) -> Result<(), Problem> {
-        // Nothing shows that the caller holds a passkey that it names. So it must not name another's.
-        if self.passkey().as_ref().and_then(Credential::passkey).is_some_and(|id| logins.with_passkey(id).is_some()) {
+        // Nothing shows that the caller holds a passkey that it names. So it must not name
+        // another's.
+        if self
+            .passkey()
+            .as_ref()
+            .and_then(Credential::passkey)
+            .is_some_and(|id| logins.with_passkey(id).is_some())
+        {
             return Err(refused("this node has this passkey already; make a new one"));
         }
         let is_known = |new: &Login| {
-            logins.with(&new.credential).any(|login| (&login.user, login.public_key) == (&new.user, new.public_key))
+            logins
+                .with(&new.credential)
+                .any(|login| (&login.user, login.public_key) == (&new.user, new.public_key))
         };
         let held = self.held.filter(|held| held.sealed_key.is_some() || !is_known(held));
-        held.into_iter().chain(self.passkey).chain(self.sealing).try_for_each(|login| Ok(logins.add(login)?))
+        held.into_iter()
+            .chain(self.passkey)
+            .chain(self.sealing)
+            .try_for_each(|login| Ok(logins.add(login)?))
     }
 }
 
 pub async fn list(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
     let (sign_in, user) = &at_home(&state, &caller)?;
     let (all, key) = (sign_in.logins.now(), sign_in.key_of(user, &state.api.members.registry()));
-    let own = all.logins.iter().filter(|login| login.user == *user && Some(login.public_key) == key);
+    let own =
+        all.logins.iter().filter(|login| login.user == *user && Some(login.public_key) == key);
     let shown = |Login { id, credential, sealed_key, device, created, .. }: Login| {
         let passkey = credential.passkey().map(str::to_owned);
         wire::Login { id, passkey, sealed_key, device, created }
@@ -122,7 +148,10 @@ pub async fn add(
     let new: NewLogin = body::json(&state, &caller.identity, &request, payload).await?;
     // A passkey outlasts the CA that a stolen certificate is from.
     let Proof::Ticket(ticket @ Ticket::Cookie(session)) = &caller.proof else {
-        return Err(Problem::forbidden(format!("only who has signed in at {} adds a login", sign_in.settings.url)));
+        return Err(Problem::forbidden(format!(
+            "only who has signed in at {} adds a login",
+            sign_in.settings.url
+        )));
     };
     caller.confirms(&state, &request)?;
     let held = match sign_in.session(ticket).map(|session| session.holder) {
@@ -134,9 +163,11 @@ pub async fn add(
     if on_ledger != Some(key) {
         sign_in.confirm(&request, &state.network, &caller.identity, &key)?;
     }
-    let (is_by_link, additions) = (held.is_none(), Additions::new(sign_in, &user, on_ledger, held, new)?);
+    let (is_by_link, additions) =
+        (held.is_none(), Additions::new(sign_in, &user, on_ledger, held, new)?);
     // From now on it signs the person in, so a later key must be carried over to it.
-    let passkey = additions.passkey().filter(|_| !sign_in.needs_provider(&user) && on_ledger == Some(key));
+    let passkey =
+        additions.passkey().filter(|_| !sign_in.needs_provider(&user) && on_ledger == Some(key));
     change(&state, |logins| additions.add_to(logins)).await?;
     if is_by_link {
         let link = Holder::Link { user, keys: on_ledger.into_iter().chain([key]).collect() };
@@ -157,7 +188,10 @@ pub async fn remove(
     let (who, name) = (caller.identity.clone(), user.clone());
     change(&state, move |all| {
         let own = all.logins.iter().find(|login| login.id == *id && login.user == name);
-        let credential = own.ok_or_else(|| Problem::not_found(format!("{who} has no such login")))?.credential.clone();
+        let credential = own
+            .ok_or_else(|| Problem::not_found(format!("{who} has no such login")))?
+            .credential
+            .clone();
         all.logins.retain(|login| login.credential != credential);
         Ok(())
     })

@@ -1,4 +1,5 @@
-//! Signing in and out. Anybody may use these routes at the address for signing in, and nobody elsewhere.
+//! Signing in and out. Anybody may use these routes at the address for signing in, and nobody
+//! elsewhere.
 
 pub mod invitations;
 pub mod logins;
@@ -8,14 +9,17 @@ use std::{
     sync::Arc,
 };
 
-use actix_web::{FromRequest, HttpRequest, HttpResponse, HttpResponseBuilder, dev::Payload, http::header, web};
+use actix_web::{
+    FromRequest, HttpRequest, HttpResponse, HttpResponseBuilder, dev::Payload, http::header, web,
+};
 use minidlt_protocol::{registry::MemberStatus, types::Hash};
 use minidlt_services::{
     logins::{Credential, Login, Logins, UserName},
     messages::sync::Progress,
 };
 use minidlt_wire::{
-    self as wire, Assertion, Link, LinkToken, NewLink, OpenedLink, SessionState, limits::SIGN_IN_BYTES,
+    self as wire, Assertion, Link, LinkToken, NewLink, OpenedLink, SessionState,
+    limits::SIGN_IN_BYTES,
 };
 use serde::{Deserialize, de::DeserializeOwned};
 use tokio::time::timeout;
@@ -55,21 +59,33 @@ impl FromRequest for SignInRequest {
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
         let (state, sign_in) = (request.app_data().cloned(), request.app_data().cloned());
-        let visit = state.zip(sign_in).map(|(state, sign_in)| Self { state, sign_in, request: request.clone() });
-        ready(visit.ok_or_else(|| Problem::not_found("people sign in at the url that /v1/sign-in names, not here")))
+        let visit = state.zip(sign_in).map(|(state, sign_in)| Self {
+            state,
+            sign_in,
+            request: request.clone(),
+        });
+        ready(visit.ok_or_else(|| {
+            Problem::not_found("people sign in at the url that /v1/sign-in names, not here")
+        }))
     }
 }
 
 impl SignInRequest {
     async fn body<T: DeserializeOwned>(&self, payload: web::Payload) -> Result<T, Problem> {
-        let read = timeout(self.state.api.limits.head_time, payload.to_bytes_limited(SIGN_IN_BYTES)).await;
-        let read = read.map_err(|_| Problem::request_timeout("the body did not come in time; try again"))?;
+        let read =
+            timeout(self.state.api.limits.head_time, payload.to_bytes_limited(SIGN_IN_BYTES)).await;
+        let read =
+            read.map_err(|_| Problem::request_timeout("the body did not come in time; try again"))?;
         let read = read.map_err(|_| Problem::body_too_large(SIGN_IN_BYTES))?;
-        parameters::json(&read.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?)
+        parameters::json(
+            &read.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?,
+        )
     }
 
     fn ticket(&self) -> Option<Ticket> {
-        self.sign_in.cookie(&self.request, SESSION_COOKIE).map(|token| Ticket::Cookie(digest(token)))
+        self.sign_in
+            .cookie(&self.request, SESSION_COOKIE)
+            .map(|token| Ticket::Cookie(digest(token)))
     }
 
     fn session(&self) -> Option<Session> {
@@ -81,9 +97,16 @@ impl SignInRequest {
     }
 
     /// Opens a session in place of the one that the browser has.
-    fn open(&self, session: Session, response: &mut HttpResponseBuilder) -> Result<wire::Session, Problem> {
+    fn open(
+        &self,
+        session: Session,
+        response: &mut HttpResponseBuilder,
+    ) -> Result<wire::Session, Problem> {
         let person = self.person(&session);
-        let token = self.sign_in.sessions.open(session, person.user.as_ref().map(|user| self.sign_in.name_of(user)))?;
+        let token = self
+            .sign_in
+            .sessions
+            .open(session, person.user.as_ref().map(|user| self.sign_in.name_of(user)))?;
         self.end();
         response.append_header(self.sign_in.set_cookie(SESSION_COOKIE, Some(&token)));
         if let Some(user) = person.user.as_ref().filter(|_| person.state == SessionState::Active) {
@@ -101,7 +124,10 @@ impl SignInRequest {
     }
 
     fn provider(&self) -> Result<&Provider, Problem> {
-        self.sign_in.provider.as_ref().ok_or_else(|| Problem::not_found("this node has no provider; use your passkey"))
+        self.sign_in
+            .provider
+            .as_ref()
+            .ok_or_else(|| Problem::not_found("this node has no provider; use your passkey"))
     }
 
     fn shown(&self, answer: Result<HttpResponse, Problem>) -> HttpResponse {
@@ -114,7 +140,8 @@ pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpR
     let sign_out_url = visit.as_ref().and_then(|visit| visit.session()?.sign_out_url);
     let session = visit.and_then(|visit| Some(visit.person(&visit.session()?)));
     let own = &state.api.me.organisation;
-    let is_hosted = session.iter().flat_map(|session| &session.user).any(|user| user.organisation != *own);
+    let is_hosted =
+        session.iter().flat_map(|session| &session.user).any(|user| user.organisation != *own);
     HttpResponse::Ok().json(wire::SignIn {
         hosts: state.api.members.registry().tenants(own).hosted().next().is_some(),
         url: sign_in.map(|sign_in| sign_in.settings.url.clone()),
@@ -130,22 +157,30 @@ pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpR
     })
 }
 
-pub async fn by_passkey(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub async fn by_passkey(
+    visit: SignInRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
     let (assertion, sign_in): (Assertion, _) = (visit.body(payload).await?, &visit.sign_in);
     let logins = sign_in.logins.now();
     // Otherwise whoever has left the company would still get in.
-    if sign_in.provider.is_some() && logins.with_passkey(&assertion.id).is_none_or(|login| !login.user.is_hosted()) {
+    if sign_in.provider.is_some()
+        && logins.with_passkey(&assertion.id).is_none_or(|login| !login.user.is_hosted())
+    {
         return Err(refused("here, everybody signs in with the company's account"));
     }
-    let Some(Login { user, credential: credential @ Credential::Passkey { public_key, .. }, .. }) =
-        logins.with_passkey(&assertion.id)
+    let Some(Login {
+        user, credential: credential @ Credential::Passkey { public_key, .. }, ..
+    }) = logins.with_passkey(&assertion.id)
     else {
         let organisation = &sign_in.organisation;
-        let advice = format!("choose another, or ask an administrator of {organisation} for an invitation");
+        let advice =
+            format!("choose another, or ask an administrator of {organisation} for an invitation");
         return Err(refused(format!("this node does not know this passkey; {advice}")));
     };
     let challenge = passkey::verify(&assertion, public_key, &sign_in.settings.url);
-    let challenge = challenge.ok_or_else(|| refused("the passkey has not verified you for this page; try again"))?;
+    let challenge = challenge
+        .ok_or_else(|| refused("the passkey has not verified you for this page; try again"))?;
     sign_in.challenges.spend(&challenge, &user.to_string()).map_err(refused)?;
     let mut response = HttpResponse::Ok();
     let person = visit.open(Session::of(credential.clone()), &mut response)?;
@@ -154,8 +189,12 @@ pub async fn by_passkey(visit: SignInRequest, payload: web::Payload) -> Result<H
 
 pub async fn by_link(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let LinkToken { token } = visit.body(payload).await?;
-    let used =
-        || refused("this link was used before, or is too old; make a new one in Your key, or with minidlt console");
+    let used = || {
+        refused(
+            "this link was used before, or is too old; make a new one in Your key, or with minidlt \
+             console",
+        )
+    };
     let (session, sealed_key) = visit.sign_in.sessions.follow(&token).ok_or_else(used)?;
     let mut response = HttpResponse::Ok();
     let session = visit.open(session, &mut response)?;
@@ -167,7 +206,10 @@ pub async fn to_provider(visit: SignInRequest) -> HttpResponse {
         let state = visit.sign_in.challenges.issue();
         let address = visit.provider()?.address(&state, &visit.sign_in.challenges).await?;
         let cookie = visit.sign_in.set_cookie(STATE_COOKIE, Some(&state));
-        Ok(HttpResponse::SeeOther().insert_header((header::LOCATION, address)).append_header(cookie).finish())
+        Ok(HttpResponse::SeeOther()
+            .insert_header((header::LOCATION, address))
+            .append_header(cookie)
+            .finish())
     };
     visit.shown(answer.await)
 }
@@ -188,12 +230,18 @@ pub async fn from_provider(visit: SignInRequest, Query(callback): Query<Callback
         let provider = visit.provider()?;
         let own = sign_in.cookie(&visit.request, STATE_COOKIE);
         let state = state.filter(|state| Some(state.as_str()) == own && challenges.is_open(state));
-        let stale = "this sign-in was used before, took too long, or began in another browser; sign in again";
+        let stale = "this sign-in was used before, took too long, or began in another browser; \
+                     sign in again";
         let state = state.ok_or_else(|| refused(stale))?;
         let said = error_text(&error.unwrap_or_default(), error_description.as_deref());
-        let denied = format!("the provider has not signed you in ({said}); try again, or ask those who run it");
-        let session = provider.redeem(code.ok_or_else(|| refused(denied))?, &state, challenges).await?;
-        challenges.spend(&state, session.account.as_deref().unwrap_or_default()).map_err(refused)?;
+        let denied = format!(
+            "the provider has not signed you in ({said}); try again, or ask those who run it"
+        );
+        let session =
+            provider.redeem(code.ok_or_else(|| refused(denied))?, &state, challenges).await?;
+        challenges
+            .spend(&state, session.account.as_deref().unwrap_or_default())
+            .map_err(refused)?;
         let mut response = HttpResponse::SeeOther();
         visit.open(session, &mut response)?;
         Ok(response
@@ -222,43 +270,61 @@ pub async fn make_link(
     // No session outlasts the one that it came from, or links would be a way around the provider.
     let expires = match &caller.proof {
         Proof::Certificate(_) => after(SESSION_TIME),
-        Proof::Ticket(ticket) => sign_in.session(ticket).map(|session| session.expires).unwrap_or_default(),
+        Proof::Ticket(ticket) => {
+            sign_in.session(ticket).map(|session| session.expires).unwrap_or_default()
+        }
     };
     let keys = sign_in.key_of(&user, &state.api.members.registry()).into_iter().collect();
-    let session =
-        Session { holder: Holder::Link { user: user.clone(), keys }, expires, account: None, sign_out_url: None };
+    let session = Session {
+        holder: Holder::Link { user: user.clone(), keys },
+        expires,
+        account: None,
+        sign_out_url: None,
+    };
     let (token, expires) = sign_in.sessions.link(session, user, sealed_key)?;
     // A revocation may have come while the body was read.
     caller.why_dismissed(&state).map_or(Ok(()), |why| Err(Problem::forbidden(why)))?;
     audit::note(&caller.identity, format_args!("has made a link to sign in"));
-    Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/link/{token}", sign_in.settings.url), expires }))
+    Ok(HttpResponse::Ok()
+        .json(Link { url: format!("{}/#/link/{token}", sign_in.settings.url), expires }))
 }
 
 /// The node's sign-in, if the caller is one of those whom it is for.
 fn at_home<'a>(state: &'a State, caller: &Caller) -> Result<(&'a SignIn, UserName), Problem> {
     let none = "nobody signs in at this node; its operator can give it the setting sign_in";
-    let (sign_in, who) = (state.sign_in.as_deref().ok_or_else(|| Problem::not_found(none))?, &caller.identity);
-    if !state.api.serves(&who.organisation) || !state.api.members.registry().users.contains_key(who) {
-        let detail = format!("only users of {} sign in here; ask a node of {}", sign_in.organisation, who.organisation);
+    let (sign_in, who) =
+        (state.sign_in.as_deref().ok_or_else(|| Problem::not_found(none))?, &caller.identity);
+    if !state.api.serves(&who.organisation) || !state.api.members.registry().users.contains_key(who)
+    {
+        let detail = format!(
+            "only users of {} sign in here; ask a node of {}",
+            sign_in.organisation, who.organisation
+        );
         return Err(Problem::forbidden(detail));
     }
     Ok((sign_in, sign_in.name_of(who)))
 }
 
-/// Changes the logins. A node that is behind does not: it would forget those of users whom it does not know yet.
+/// Changes the logins. A node that is behind does not: it would forget those of users whom it does
+/// not know yet.
 async fn change<T: Send + 'static>(
     state: &State,
     change: impl FnOnce(&mut Logins) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
     is_up_to_date(state).await?;
-    let sign_in: Arc<SignIn> = state.sign_in.clone().ok_or_else(|| Problem::internal("nobody signs in here"))?;
+    let sign_in: Arc<SignIn> =
+        state.sign_in.clone().ok_or_else(|| Problem::internal("nobody signs in here"))?;
     // What it forgets, the other nodes of its organisation forget, too.
-    let (members, is_current) = (state.api.members.clone(), *state.api.progress.borrow() == Progress::CaughtUp);
+    let (members, is_current) =
+        (state.api.members.clone(), *state.api.progress.borrow() == Progress::CaughtUp);
     let changed = blocking(move || {
         let key_of = |user: &UserName| {
             let (registry, user) = (members.registry(), sign_in.identity(user));
-            let listed = registry.users.get(&user).filter(|user| user.standing != MemberStatus::Revoked);
-            listed.or_else(|| registry.reader_at(&user, &sign_in.organisation)).map(|user| user.public_key)
+            let listed =
+                registry.users.get(&user).filter(|user| user.standing != MemberStatus::Revoked);
+            listed
+                .or_else(|| registry.reader_at(&user, &sign_in.organisation))
+                .map(|user| user.public_key)
         };
         sign_in.logins.change(|logins| {
             if is_current {

@@ -1,6 +1,7 @@
-//! Submits signed transactions: one as JSON or CBOR, or many as a CBOR sequence (RFC 8742). In CBOR, a transaction may
-//! come with the content of its private record. If a transaction lacks only endorsements that peers can give, they are
-//! collected. Submitting twice is harmless, so a caller that got no response may submit again.
+//! Submits signed transactions: one as JSON or CBOR, or many as a CBOR sequence (RFC 8742). In
+//! CBOR, a transaction may come with the content of its private record. If a transaction lacks only
+//! endorsements that peers can give, they are collected. Submitting twice is harmless, so a caller
+//! that got no response may submit again.
 
 mod diagnosis;
 
@@ -89,9 +90,12 @@ pub async fn post(
     let form = Encoding::of(&request)?;
     let most = if time.is_some() { limits.batch.min(WAITED_TRANSACTIONS) } else { limits.batch };
     let (submitted, room) = {
-        let body = body::read(&state, &caller.identity, &request, payload, limits.body_bytes).await?;
+        let body =
+            body::read(&state, &caller.identity, &request, payload, limits.body_bytes).await?;
         let items: Vec<Item> = match form {
-            Encoding::Json => vec![Ok(from_json(&body.bytes, &state.api.members.registry())?.into())],
+            Encoding::Json => {
+                vec![Ok(from_json(&body.bytes, &state.api.members.registry())?.into())]
+            }
             Encoding::Cbor => vec![Submission::read(&body.bytes).map(|one| {
                 let transaction = lowered(one.transaction, &state.api.members.registry());
                 Submission { transaction, ..one }
@@ -100,8 +104,8 @@ pub async fn post(
         };
         // Reserved before anything is submitted: later, the request must not be refused any more.
         let room = quota::reserve(&state, &caller.identity, items.len() * ANSWERED_BYTES)?;
-        // The body is dropped when the Mempool has answered, so it takes no memory while the request waits for a
-        // commit.
+        // The body is dropped when the Mempool has answered, so it takes no memory while the
+        // request waits for a commit.
         (submit(&state, caller.identity.clone(), items, time).await?, room)
     };
     let mut response = match form {
@@ -126,13 +130,17 @@ async fn simulated(
         Ok(Encoding::Json) => from_json(&body.bytes, &state.api.members.registry())?,
         Ok(Encoding::Cbor) => lowered(body.bytes.to_vec().into(), &state.api.members.registry()),
         Ok(Encoding::Sequence) | Err(_) => {
-            return Err(Problem::unsupported_media_type(request.content_type(), "application/json, application/cbor"));
+            return Err(Problem::unsupported_media_type(
+                request.content_type(),
+                "application/json, application/cbor",
+            ));
         }
     };
     calls::simulate_signed(state, caller, bytes).await
 }
 
-/// Memory for the response about one transaction. A problem has about 300 bytes, and quotes at most about 200.
+/// Memory for the response about one transaction. A problem has about 300 bytes, and quotes at most
+/// about 200.
 const ANSWERED_BYTES: usize = 768;
 
 /// Room for a request that waits for a commit, or for a proposal.
@@ -150,14 +158,20 @@ fn split(bytes: &[u8], most: usize) -> Result<Vec<Item>, Problem> {
     while !rest.is_empty() {
         if items.len() == most {
             return Err(Problem::payload_too_large(format!(
-                "the sequence has more than the {most} items accepted; with wait=committed, {WAITED_TRANSACTIONS} are"
+                "the sequence has more than the {most} items accepted; with wait=committed, \
+                 {WAITED_TRANSACTIONS} are"
             )));
         }
-        let size = codec::first_item(rest)
-            .map_err(|error| Problem::bad_request(format!("item {} of the sequence: {error}", items.len())))?;
+        let size = codec::first_item(rest).map_err(|error| {
+            Problem::bad_request(format!("item {} of the sequence: {error}", items.len()))
+        })?;
         let (item, after) = rest.split_at(size);
         let limit = MAX_BULK_TRANSACTION_BYTES;
-        items.push(if size > limit { Err(Refusal::Oversized { size, limit }) } else { Submission::read(item) });
+        items.push(if size > limit {
+            Err(Refusal::Oversized { size, limit })
+        } else {
+            Submission::read(item)
+        });
         rest = after;
     }
     if items.is_empty() {
@@ -175,7 +189,8 @@ struct Outcomes {
 }
 
 impl Outcomes {
-    /// The places of committed transactions. New transactions are looked up only if the caller waits for their commit.
+    /// The places of committed transactions. New transactions are looked up only if the caller
+    /// waits for their commit.
     async fn places(
         &self,
         state: &web::Data<State>,
@@ -196,9 +211,13 @@ async fn submit(
     mut items: Vec<Item>,
     time: Option<Duration>,
 ) -> Result<Outcomes, Problem> {
-    let taken = |one: &mut Submission| Submission { transaction: one.transaction.clone(), content: one.content.take() };
+    let taken = |one: &mut Submission| Submission {
+        transaction: one.transaction.clone(),
+        content: one.content.take(),
+    };
     let submissions = items.iter_mut().flatten().map(taken).collect();
-    let mut answers = state.gateway.submit(caller, submissions, time.unwrap_or(Duration::MAX)).await?.into_iter();
+    let mut answers =
+        state.gateway.submit(caller, submissions, time.unwrap_or(Duration::MAX)).await?.into_iter();
     let mut outcomes = Vec::with_capacity(items.len());
     let mut committed = Vec::new();
     let is_single = items.len() == 1;
@@ -210,7 +229,9 @@ async fn submit(
                 Some(Err(NotTaken { refusal: Refusal::AlreadyCommitted, .. })) => {
                     id(&transaction).inspect(|id| committed.push(*id))
                 }
-                Some(Err(not_taken)) if is_single => Err(diagnosis::named(state, transaction, not_taken).await),
+                Some(Err(not_taken)) if is_single => {
+                    Err(diagnosis::named(state, transaction, not_taken).await)
+                }
                 Some(answer) => answer,
                 None => return Err(ServiceError::TooFewAnswers.into()),
             },
@@ -227,7 +248,11 @@ fn id(bytes: &TransactionBytes) -> Result<Hash, NotTaken> {
     Ok(open(bytes.as_slice()).map(|(signed, body)| id_of(&body.network, &signed.body))?)
 }
 
-async fn one(state: &web::Data<State>, submitted: Outcomes, time: Option<Duration>) -> Result<HttpResponse, Problem> {
+async fn one(
+    state: &web::Data<State>,
+    submitted: Outcomes,
+    time: Option<Duration>,
+) -> Result<HttpResponse, Problem> {
     let id = match submitted.outcomes.first() {
         Some(Ok(id)) => *id,
         Some(Err(not_taken)) => return Err(diagnosis::problem(state, not_taken)),
@@ -243,7 +268,9 @@ async fn one(state: &web::Data<State>, submitted: Outcomes, time: Option<Duratio
             PoolStatus::Expired { expires, cause } => {
                 return Ok(HttpResponse::Ok().json(transactions::dumped(id, expires, &cause)));
             }
-            PoolStatus::Rejected(reason) => return Ok(HttpResponse::Ok().json(transactions::rejected(id, &reason))),
+            PoolStatus::Rejected(reason) => {
+                return Ok(HttpResponse::Ok().json(transactions::rejected(id, &reason)));
+            }
             PoolStatus::Pending(_) | PoolStatus::Unknown => {}
         }
     }
@@ -251,26 +278,34 @@ async fn one(state: &web::Data<State>, submitted: Outcomes, time: Option<Duratio
     Ok(HttpResponse::Accepted().insert_header(place).json(transactions::pending(id)))
 }
 
-async fn many(state: &web::Data<State>, submitted: Outcomes, time: Option<Duration>) -> Result<HttpResponse, Problem> {
+async fn many(
+    state: &web::Data<State>,
+    submitted: Outcomes,
+    time: Option<Duration>,
+) -> Result<HttpResponse, Problem> {
     let places = submitted.places(state, time).await?;
     let outcomes = submitted.outcomes;
     let accepted = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     let refused = outcomes.len() - accepted;
-    let refusals = || outcomes.iter().filter_map(|outcome| outcome.as_ref().err().map(|not| &not.refusal));
-    let refused_one = |not_taken| RefusedTransaction { problem: diagnosis::problem(state, not_taken).body };
+    let refusals =
+        || outcomes.iter().filter_map(|outcome| outcome.as_ref().err().map(|not| &not.refusal));
+    let refused_one =
+        |not_taken| RefusedTransaction { problem: diagnosis::problem(state, not_taken).body };
     if let Some(first) = refusals().next()
         && accepted == 0
         && refusals().all(Refusal::is_transient)
     {
-        // Nothing was accepted, but all of it may be accepted later. One error says so, and the caller need not read
-        // the list.
+        // Nothing was accepted, but all of it may be accepted later. One error says so, and the
+        // caller need not read the list.
         return Err(Problem::refused(first).with(|problem| {
-            problem.transactions = outcomes.iter().filter_map(|one| one.as_ref().err()).map(refused_one).collect();
+            problem.transactions =
+                outcomes.iter().filter_map(|one| one.as_ref().err()).map(refused_one).collect();
             (problem.accepted, problem.refused) = (Some(accepted), Some(refused));
         }));
     }
     let all_committed = refused == 0 && outcomes.iter().flatten().all(|id| places.contains_key(id));
-    let mut response = HttpResponseBuilder::new(if all_committed { StatusCode::OK } else { StatusCode::ACCEPTED });
+    let mut response =
+        HttpResponseBuilder::new(if all_committed { StatusCode::OK } else { StatusCode::ACCEPTED });
     if refusals().any(Refusal::is_transient) {
         response.insert_header((header::RETRY_AFTER, "1"));
     }

@@ -34,16 +34,23 @@ pub fn acceptor(files: SiteCertificate, metrics: Arc<Metrics>) -> io::Result<Ssl
 /// Runs as long as the acceptor lives, also while nobody connects: the metric must show a renewal.
 async fn renew(files: SiteCertificate, current: watch::Sender<SslAcceptor>, metrics: Arc<Metrics>) {
     let mut trouble = RepeatedErrorLog::new(1);
-    let mut is_due =
-        |reason| trouble.notice(reason, Instant::now()).inspect(|_| trouble.logged(reason, Instant::now())).is_some();
+    let mut is_due = |reason| {
+        trouble
+            .notice(reason, Instant::now())
+            .inspect(|_| trouble.logged(reason, Instant::now()))
+            .is_some()
+    };
     loop {
-        let validity = current.borrow().context().certificate().and_then(|own| Validity::of(own).ok());
+        let validity =
+            current.borrow().context().certificate().and_then(|own| Validity::of(own).ok());
         certificate_gauge(&metrics, "sign_in", validity);
         match validity {
             Some(validity) if validity.is_over() && is_due("expired") => {
                 log::error!("sign_in.certificate has expired, so nobody can sign in; renew it")
             }
-            Some(validity) if (0..WARNING_DAYS).contains(&validity.days_left()) && is_due("expires") => {
+            Some(validity)
+                if (0..WARNING_DAYS).contains(&validity.days_left()) && is_due("expires") =>
+            {
                 log::warn!("sign_in.certificate expires in {}; renew it", validity.time_left())
             }
             _ => {}
@@ -63,6 +70,7 @@ async fn renew(files: SiteCertificate, current: watch::Sender<SslAcceptor>, metr
 }
 
 fn read(files: &SiteCertificate) -> io::Result<SslAcceptorBuilder> {
-    let (chain, key) = files.read().map_err(|(key, problem)| io::Error::other(format!("{key}: {problem}")))?;
+    let (chain, key) =
+        files.read().map_err(|(key, problem)| io::Error::other(format!("{key}: {problem}")))?;
     site_acceptor(&Credentials { chain, key }).map_err(io::Error::other)
 }

@@ -1,5 +1,5 @@
-//! Challenges that are good once. Each carries its own proof, so the node remembers only those that were answered, and
-//! a stranger who asks for millions takes no memory.
+//! Challenges that are good once. Each carries its own proof, so the node remembers only those that
+//! were answered, and a stranger who asks for millions takes no memory.
 
 use std::{
     collections::BTreeMap,
@@ -14,10 +14,11 @@ use sha2::Sha256;
 
 use super::{after, decode, digest, encode, random};
 
-/// Limit: the time to answer a challenge, or to come back from the provider. Then it must be begun again.
+/// Limit: the time to answer a challenge, or to come back from the provider. Then it must be begun
+/// again.
 const CHALLENGE_TIME: Duration = Duration::from_secs(600);
-/// Limit: sign-ins and confirmations within the time of a challenge. One person may have a 64th. Further ones
-/// are refused.
+/// Limit: sign-ins and confirmations within the time of a challenge. One person may have a 64th.
+/// Further ones are refused.
 const ANSWERED_CHALLENGES: usize = 65_536;
 
 const NONCE_BYTES: usize = 16;
@@ -52,7 +53,9 @@ impl Challenges {
 
     /// Whether [`Self::spend`] would take it.
     pub fn is_open(&self, text: &str) -> bool {
-        self.read(text).is_some_and(|one| !self.spent.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&one))
+        self.read(text).is_some_and(|one| {
+            !self.spent.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&one)
+        })
     }
 
     /// Call it only when the answer to the challenge is verified.
@@ -65,9 +68,9 @@ impl Challenges {
         if spent.len() >= ANSWERED_CHALLENGES || own >= ANSWERED_CHALLENGES / 64 {
             return Err("there were too many sign-ins just now; try again in some minutes");
         }
-        let is_new = self
-            .read(text)
-            .is_some_and(|challenge| !spent.contains_key(&challenge) && spent.insert(challenge, who).is_none());
+        let is_new = self.read(text).is_some_and(|challenge| {
+            !spent.contains_key(&challenge) && spent.insert(challenge, who).is_none()
+        });
         is_new.then_some(()).ok_or("this was used before, or took too long; begin again")
     }
 

@@ -7,7 +7,8 @@ use openidconnect::{AdditionalClaims, IdTokenClaims, core::CoreGenderClaim};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Limit: how far the provider's clock may be ahead. A token that begins later than that is refused.
+/// Limit: how far the provider's clock may be ahead. A token that begins later than that is
+/// refused.
 const PROVIDER_CLOCK: Duration = Duration::from_secs(60);
 
 pub type Claims = IdTokenClaims<ExtraClaims, CoreGenderClaim>;
@@ -20,7 +21,8 @@ pub struct ExtraClaims {
     nbf: Option<f64>,
     /// The user principal name of AD FS and Entra ID.
     upn: Value,
-    /// Entra ID sends no `email_verified`. This optional claim says that the owner of the address's domain is verified.
+    /// Entra ID sends no `email_verified`. This optional claim says that the owner of the address's
+    /// domain is verified.
     xms_edov: Value,
 }
 
@@ -31,13 +33,15 @@ pub fn is_ahead(claims: &Claims) -> bool {
     claims.additional_claims().nbf.is_some_and(|begin| begin > latest.as_secs_f64())
 }
 
-/// An ID token with several audiences must name the client as its authorised party (OpenID Connect Core, 3.1.3.7).
+/// An ID token with several audiences must name the client as its authorised party (OpenID Connect
+/// Core, 3.1.3.7).
 pub fn is_issued_to(claims: &Claims, client: &str) -> bool {
     claims.audiences().iter().all(|audience| audience.as_str() == client)
         || claims.authorized_party().is_some_and(|party| party.as_str() == client)
 }
 
-/// The account's name, for whoever confirms an invitation. It grants nothing: only the subject identifies an account.
+/// The account's name, for whoever confirms an invitation. It grants nothing: only the subject
+/// identifies an account.
 pub fn account_name(claims: &Claims) -> String {
     let ExtraClaims { upn, xms_edov, .. } = claims.additional_claims();
     let is_verified = claims.email_verified().or(xms_edov.as_bool()) == Some(true);
@@ -67,7 +71,9 @@ mod tests {
             (r#""upn": "u@x""#, "u@x (user name)"),
             (r#""upn": [], "xms_edov": "no""#, "4711"),
         ] {
-            let claims = format!(r#"{{"iss": "https://x", "aud": "c", "sub": "4711", "iat": 0, "exp": 1, {more}}}"#);
+            let claims = format!(
+                r#"{{"iss": "https://x", "aud": "c", "sub": "4711", "iat": 0, "exp": 1, {more}}}"#
+            );
             assert_eq!(account_name(&serde_json::from_str(&claims).unwrap()), name, "{more}");
         }
     }

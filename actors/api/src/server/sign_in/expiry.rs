@@ -8,21 +8,24 @@ use minidlt_protocol::types::Identity;
 use super::SignIn;
 use crate::State;
 
-/// Whoever was suspended for a stolen cookie must not get it back by being resumed. And a stolen certificate may have made
-/// a link, which must not outlast its CA or its revocation.
+/// Whoever was suspended for a stolen cookie must not get it back by being resumed. And a stolen
+/// certificate may have made a link, which must not outlast its CA or its revocation.
 pub async fn follow(state: web::Data<State>, sign_in: Arc<SignIn>) {
     let (mut heads, mut before) = (state.api.ledger.heads(), state.api.members.registry());
-    while tokio::select! { changed = heads.changed() => changed.is_ok(), () = state.closed() => false } {
+    while tokio::select! { changed = heads.changed() => changed.is_ok(), () = state.closed() => false }
+    {
         let (now, own) = (state.api.members.registry(), &sign_in.organisation);
         if Arc::ptr_eq(&before, &now) {
             continue;
         }
         let inactive = before.users.values().filter(|user| !user.standing.is_active());
-        let resumed =
-            inactive.filter(|user| now.users.get(&user.identity()).is_some_and(|user| user.standing.is_active()));
+        let resumed = inactive.filter(|user| {
+            now.users.get(&user.identity()).is_some_and(|user| user.standing.is_active())
+        });
         resumed.for_each(|user| sign_in.sessions.end_of(&sign_in.name_of(&user.identity()), None));
         let is_revoked = |user: &&Identity| {
-            now.revocations(user).is_some_and(|all| !all.is_empty() && Some(all) != before.revocations(user))
+            now.revocations(user)
+                .is_some_and(|all| !all.is_empty() && Some(all) != before.revocations(user))
         };
         for user in now.users.keys().filter(is_revoked) {
             sign_in.sessions.end_of(&sign_in.name_of(user), None);

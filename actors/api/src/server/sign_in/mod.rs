@@ -6,8 +6,8 @@
 //! bearer → token ───┘                └─ link ─────────────→ user and key ─┘
 //! ```
 //!
-//! Each request goes this whole way. So a suspension, a new key or an enrolment counts at once, and a login that was only
-//! asked for is worth nothing.
+//! Each request goes this whole way. So a suspension, a new key or an enrolment counts at once, and
+//! a login that was only asked for is worth nothing.
 
 pub mod certificate;
 pub mod challenges;
@@ -76,7 +76,10 @@ impl SignIn {
             logins,
             signer,
             sessions: Sessions::default(),
-            provider: settings.provider.clone().map(|provider| Provider::new(provider, &settings.url)),
+            provider: settings
+                .provider
+                .clone()
+                .map(|provider| Provider::new(provider, &settings.url)),
             log: Mutex::default(),
             settings,
             organisation,
@@ -102,13 +105,20 @@ impl SignIn {
     }
 
     pub async fn ticket(&self, request: &HttpRequest) -> Result<Option<Ticket>, Problem> {
-        let said = request.headers().get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
+        let said = request
+            .headers()
+            .get(header::AUTHORIZATION)
+            .and_then(|value| value.to_str().ok()?.split_once(' '));
         // A proxy may add a header of another scheme.
-        let Some((_, token)) = said.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) else {
-            return Ok(self.cookie(request, SESSION_COOKIE).map(|token| Ticket::Cookie(digest(token))));
+        let Some((_, token)) = said.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
+        else {
+            return Ok(self
+                .cookie(request, SESSION_COOKIE)
+                .map(|token| Ticket::Cookie(digest(token))));
         };
         let provider = self.provider.as_ref();
-        let provider = provider.ok_or_else(|| required("this node has no provider, so it takes no tokens"))?;
+        let provider =
+            provider.ok_or_else(|| required("this node has no provider, so it takes no tokens"))?;
         Ok(Some(Ticket::Bearer(provider.bearer(token.trim()).await?.into())))
     }
 
@@ -138,37 +148,63 @@ impl SignIn {
 
         let Some((user, keys)) = self.user_and_keys(holder, registry) else {
             let admin = format!("an administrator of {}", self.organisation);
-            let subject = subject_of(holder).map(|subject| format!(" (subject {subject:?})")).unwrap_or_default();
-            let detail = format!("this node knows no user by this sign-in{subject}; ask {admin} for an invitation");
+            let subject = subject_of(holder)
+                .map(|subject| format!(" (subject {subject:?})"))
+                .unwrap_or_default();
+            let detail = format!(
+                "this node knows no user by this sign-in{subject}; ask {admin} for an invitation"
+            );
             return wire::Session { detail: Some(detail), ..nobody };
         };
         let (identity, on_ledger) = (self.identity(&user), self.key_of(&user, registry));
 
         let logins = self.logins.now();
-        let accepted =
-            logins.invitation(&user, on_ledger).filter(|one| one.public_key.is_some_and(|key| keys.contains(&key)));
+        let accepted = logins
+            .invitation(&user, on_ledger)
+            .filter(|one| one.public_key.is_some_and(|key| keys.contains(&key)));
         let (awaited, fingerprint) = (
             accepted.and_then(|one| one.public_key),
             accepted.and_then(|one| Some(one.join.as_ref()?.request.fingerprint())),
         );
-        let admin = format!("an administrator of {}", accepted.map_or(&identity, |one| &one.invited_by).organisation);
+        let admin = format!(
+            "an administrator of {}",
+            accepted.map_or(&identity, |one| &one.invited_by).organisation
+        );
         let (state, detail) = match roles(&identity, &self.organisation, registry) {
-            _ if awaited.is_some() => (SessionState::Unconfirmed, Some(format!("{admin} has yet to confirm it"))),
-            Err(refusal) => (SessionState::Refused, Some(refusal.to_string())),
-            Ok(_) if !registry.tenants(&self.organisation).contains(&identity.organisation) => {
-                (SessionState::Refused, Some(format!("{} is not hosted here any more", identity.organisation)))
+            _ if awaited.is_some() => {
+                (SessionState::Unconfirmed, Some(format!("{admin} has yet to confirm it")))
             }
-            Ok(_) if on_ledger.is_some_and(|key| keys.contains(&key)) => (SessionState::Active, None),
+            Err(refusal) => (SessionState::Refused, Some(refusal.to_string())),
+            Ok(_) if !registry.tenants(&self.organisation).contains(&identity.organisation) => (
+                SessionState::Refused,
+                Some(format!("{} is not hosted here any more", identity.organisation)),
+            ),
+            Ok(_) if on_ledger.is_some_and(|key| keys.contains(&key)) => {
+                (SessionState::Active, None)
+            }
             Ok(_) => {
-                let detail = format!("{identity} has another signing key now; ask {admin} for a new invitation");
+                let detail = format!(
+                    "{identity} has another signing key now; ask {admin} for a new invitation"
+                );
                 (SessionState::Refused, Some(detail))
             }
         };
-        wire::Session { state, user: Some(identity), public_key: awaited.or(on_ledger), fingerprint, detail, ..nobody }
+        wire::Session {
+            state,
+            user: Some(identity),
+            public_key: awaited.or(on_ledger),
+            fingerprint,
+            detail,
+            ..nobody
+        }
     }
 
     /// A user, and the signing keys of which the ledger must have one.
-    fn user_and_keys(&self, holder: &Holder, registry: &Registry) -> Option<(UserName, Vec<PublicKey>)> {
+    fn user_and_keys(
+        &self,
+        holder: &Holder,
+        registry: &Registry,
+    ) -> Option<(UserName, Vec<PublicKey>)> {
         let credential = match holder {
             Holder::Link { user, keys } => return Some((user.clone(), keys.clone())),
             Holder::Credential(credential) => credential,
@@ -189,14 +225,18 @@ impl SignIn {
 
     /// The user of a ticket, if it may use the API now.
     pub fn user(&self, ticket: &Ticket, registry: &Registry) -> Result<Identity, Problem> {
-        let session = self.session(ticket).ok_or_else(|| required("the session has ended; sign in again"))?;
+        let session =
+            self.session(ticket).ok_or_else(|| required("the session has ended; sign in again"))?;
         let person = self.person(&session.holder, registry);
         if person.state == SessionState::Unknown
             && let Some(subject) = subject_of(&session.holder)
             && let Some(more) = self.log.lock().unwrap_or_else(PoisonError::into_inner).allow()
         {
             let advice = "invite the person, or list it in sign_in.provider.users";
-            log::info!(subject, held_back = more; "sign-in: no user has the subject {subject:?}; {advice}{more}");
+            log::info!(
+                subject, held_back = more;
+                "sign-in: no user has the subject {subject:?}; {advice}{more}"
+            );
         }
         match person {
             wire::Session { state: SessionState::Active, user: Some(user), .. } => Ok(user),
@@ -216,17 +256,24 @@ impl SignIn {
         key: &PublicKey,
     ) -> Result<(), Problem> {
         let missing = || {
-            let detail = format!("signing in only lets {user} read; the signing key must confirm this request");
+            let detail = format!(
+                "signing in only lets {user} read; the signing key must confirm this request"
+            );
             Problem::new(ProblemKind::ConfirmationRequired, detail)
         };
         let is_signed = |(challenge, signature): &(&str, &str)| {
             let text = format!("{user}\n{challenge}\n{} {}", request.method(), request.path());
             let statement = Statement::new(Domain::Request, network, [text.as_bytes()]);
-            let signature = Signature::normalise(key.kind(), &decode(signature).unwrap_or_default());
+            let signature =
+                Signature::normalise(key.kind(), &decode(signature).unwrap_or_default());
             signature.is_ok_and(|signature| key.verify(&statement, &signature).is_ok())
         };
         // Two, where a new key confirms it beside the old one.
-        let said = request.headers().get(CONFIRMATION_HEADER).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let said = request
+            .headers()
+            .get(CONFIRMATION_HEADER)
+            .and_then(|value| value.to_str().ok())
+            .unwrap_or_default();
         let mut said = said.splitn(2, ',').filter_map(|one| one.trim().split_once('.'));
         let (challenge, _) = said.find(is_signed).ok_or_else(missing)?;
         let spent = self.challenges.spend(challenge, &self.name_of(user).to_string());
@@ -235,8 +282,13 @@ impl SignIn {
 
     pub fn cookie<'a>(&self, request: &'a HttpRequest, name: &str) -> Option<&'a str> {
         let (name, lines) = (self.cookie_name(name), request.headers().get_all(header::COOKIE));
-        let pairs = lines.filter_map(|line| std::str::from_utf8(line.as_bytes()).ok()).flat_map(|line| line.split(';'));
-        pairs.filter_map(|pair| pair.trim().split_once('=')).find(|(one, _)| *one == name).map(|(_, value)| value)
+        let pairs = lines
+            .filter_map(|line| std::str::from_utf8(line.as_bytes()).ok())
+            .flat_map(|line| line.split(';'));
+        pairs
+            .filter_map(|pair| pair.trim().split_once('='))
+            .find(|(one, _)| *one == name)
+            .map(|(_, value)| value)
     }
 
     /// The header that sets a cookie until the browser ends, or removes it.
@@ -247,7 +299,8 @@ impl SignIn {
         (header::SET_COOKIE, format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{end}"))
     }
 
-    /// Browsers do not keep the ports of a host apart. With the prefix, no other host of the domain can set it.
+    /// Browsers do not keep the ports of a host apart. With the prefix, no other host of the domain
+    /// can set it.
     fn cookie_name(&self, name: &str) -> String {
         let prefix = if self.is_https() { "__Host-" } else { "" };
         format!("{prefix}minidlt-{name}-{}", self.settings.address.port())
@@ -283,7 +336,9 @@ impl From<LoginError> for Problem {
     fn from(error: LoginError) -> Self {
         match error {
             LoginError::Taken(_) => refused(error.to_string()),
-            LoginError::TooManyLogins | LoginError::TooManyInvitations => Self::too_many_requests(error.to_string()),
+            LoginError::TooManyLogins | LoginError::TooManyInvitations => {
+                Self::too_many_requests(error.to_string())
+            }
             LoginError::Unwritten => Self::internal(error.to_string()),
         }
     }

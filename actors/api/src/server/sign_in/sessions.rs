@@ -24,7 +24,8 @@ pub const SESSION_TIME: Duration = Duration::from_secs(12 * 3_600);
 const LINK_TIME: Duration = Duration::from_secs(3_600);
 /// Limit: sessions of a node. Those of people who are no users end first; then new ones get 429.
 const SIGNED_IN: usize = 16_384;
-/// Limit: sessions of one passkey or account, and sessions by link and open links of one user. Then the oldest ends.
+/// Limit: sessions of one passkey or account, and sessions by link and open links of one user. Then
+/// the oldest ends.
 const SESSIONS_OF_ONE: usize = 16;
 
 /// What somebody has shown to hold.
@@ -50,7 +51,12 @@ pub struct Session {
 
 impl Session {
     pub fn of(credential: Credential) -> Self {
-        Self { holder: Holder::Credential(credential), expires: after(SESSION_TIME), account: None, sign_out_url: None }
+        Self {
+            holder: Holder::Credential(credential),
+            expires: after(SESSION_TIME),
+            account: None,
+            sign_out_url: None,
+        }
     }
 }
 
@@ -84,14 +90,24 @@ impl Sessions {
         sealed_key: Option<String>,
     ) -> Result<(String, Timestamp), Problem> {
         let ends = after(LINK_TIME).min(session.expires);
-        Ok((self.insert(Entry { session, ends, user: Some(user), kind: Kind::Link { sealed_key } })?, ends))
+        Ok((
+            self.insert(Entry {
+                session,
+                ends,
+                user: Some(user),
+                kind: Kind::Link { sealed_key },
+            })?,
+            ends,
+        ))
     }
 
     /// Uses a link up. Returns its session, which is not open yet, and its sealed key.
     pub fn follow(&self, token: &str) -> Option<(Session, Option<String>)> {
         let (mut all, id) = (self.all(), digest(token));
         all.get(&id).filter(|entry| entry.is_link() && clock::now() < entry.ends)?;
-        let Entry { session, kind: Kind::Link { sealed_key }, .. } = all.remove(&id)? else { return None };
+        let Entry { session, kind: Kind::Link { sealed_key }, .. } = all.remove(&id)? else {
+            return None;
+        };
         Some((session, sealed_key))
     }
 
@@ -122,14 +138,17 @@ impl Sessions {
         let (mut all, now) = (self.all(), clock::now());
         let is_full = all.len() >= SIGNED_IN;
         all.retain(|_, entry| now < entry.ends && !(is_full && entry.user.is_none()));
-        let own =
-            all.iter().filter(|(_, one)| one.session.holder == new.session.holder && one.is_link() == new.is_link());
+        let own = all.iter().filter(|(_, one)| {
+            one.session.holder == new.session.holder && one.is_link() == new.is_link()
+        });
         let own: Vec<_> = own.map(|(id, entry)| (entry.ends, *id)).collect();
         if let Some((_, oldest)) = own.iter().min().filter(|_| own.len() >= SESSIONS_OF_ONE) {
             all.remove(oldest);
         }
         if all.len() >= SIGNED_IN {
-            return Err(Problem::too_many_requests(format!("{SIGNED_IN} are signed in, the most this node serves")));
+            return Err(Problem::too_many_requests(format!(
+                "{SIGNED_IN} are signed in, the most this node serves"
+            )));
         }
         let token = token();
         all.insert(digest(&token), new);
@@ -176,7 +195,12 @@ mod tests {
             sessions.all().extend((0..SIGNED_IN).map(|at| at.to_string()).map(|at| {
                 (
                     digest(&at),
-                    Entry { session: of(&at), ends: after(SESSION_TIME), user: user.clone(), kind: Kind::Open },
+                    Entry {
+                        session: of(&at),
+                        ends: after(SESSION_TIME),
+                        user: user.clone(),
+                        kind: Kind::Open,
+                    },
                 )
             }));
             assert_eq!(open(&sessions, "late").is_err(), user.is_some());
@@ -190,6 +214,10 @@ mod tests {
         let last = (0..100).map(|_| open(&sessions, "a").unwrap()).fold(other, |_, last| last);
         assert_eq!(sessions.all().len(), 1 + SESSIONS_OF_ONE);
         sessions.end_of(&"a".parse().unwrap(), Some(&last));
-        assert!(sessions.all().len() == 2 && sessions.get(&other).is_some() && sessions.get(&last).is_some());
+        assert!(
+            sessions.all().len() == 2
+                && sessions.get(&other).is_some()
+                && sessions.get(&last).is_some()
+        );
     }
 }

@@ -5,11 +5,11 @@
 //! | any value | its leaf, which stays; [`leaves`] finds it |
 //! | the proof of one of the [`kept_entries`] | its value, and its siblings from [`paths`] |
 //!
-//! These rows lie in the family `history`, after all others. A family of their own would keep earlier releases from
-//! opening a ledger that is still on their rules.
+//! These rows lie in the family `history`, after all others. A family of their own would keep
+//! earlier releases from opening a ledger that is still on their rules.
 //!
-//! Readers try the pages first. Pages never change, and go in the same write in which these rows come. So a reader that
-//! misses a page finds the rows, and needs no snapshot.
+//! Readers try the pages first. Pages never change, and go in the same write in which these rows
+//! come. So a reader that misses a page finds the rows, and needs no snapshot.
 
 pub mod leaves;
 pub mod paths;
@@ -31,7 +31,8 @@ use super::{
 
 /// Earlier releases do not open a ledger with these rules, so none of them misses a page.
 pub const FROM_RULES: RulesVersion = RulesVersion::THIRD;
-/// The keys of these rows begin with this byte or a higher one. UTF-8 has no such bytes, so no key of the state does.
+/// The keys of these rows begin with this byte or a higher one. UTF-8 has no such bytes, so no key
+/// of the state does.
 pub const FIRST_TAG: u8 = leaves::TAG;
 
 /// How far a ledger is pruned. All its rows follow from this and the blocks.
@@ -44,11 +45,15 @@ pub struct Position {
     pub version: u64,
 }
 
-/// The keys whose proofs against a block's header are offered for ever, if they have a value: those of the block's
-/// signers, for receipts, and that of the validators which the header announces.
+/// The keys whose proofs against a block's header are offered for ever, if they have a value: those
+/// of the block's signers, for receipts, and that of the validators which the header announces.
 pub fn kept_entries(height: Height, signers: BTreeSet<Identity>) -> impl Iterator<Item = Vec<u8>> {
-    let members = signers.into_iter().flat_map(|signer| [EntryKey::Node(signer.clone()), EntryKey::User(signer)]);
-    let validators = EntryKey::ValidatorSet(Height::new(height.get().saturating_add(VALIDATOR_UPDATE_DELAY - 1)));
+    let members = signers
+        .into_iter()
+        .flat_map(|signer| [EntryKey::Node(signer.clone()), EntryKey::User(signer)]);
+    let validators = EntryKey::ValidatorSet(Height::new(
+        height.get().saturating_add(VALIDATOR_UPDATE_DELAY - 1),
+    ));
     members.chain([validators]).map(|key| key.to_bytes())
 }
 
@@ -61,7 +66,8 @@ pub fn version_of(key: &[u8]) -> Option<u64> {
 impl Database {
     pub fn pruned(&self) -> Result<Position, StateError> {
         let wrong = |reason: String| StateError(format!("the entry 'pruned': {reason}"));
-        let found = self.get(Family::Meta, meta::PRUNED).map_err(|error| wrong(error.to_string()))?;
+        let found =
+            self.get(Family::Meta, meta::PRUNED).map_err(|error| wrong(error.to_string()))?;
         found.map_or(Ok(Position::default()), |bytes| unseal(&bytes).map_err(wrong))
     }
 
@@ -86,7 +92,9 @@ impl Database {
             if version >= self.pruned()?.version {
                 return Err(error);
             }
-            let dropped = || StateError(format!("version {version} is pruned, and no proof of {key} is kept"));
+            let dropped = || {
+                StateError(format!("version {version} is pruned, and no proof of {key} is kept"))
+            };
             let path = paths::latest(self, key.as_bytes(), version)?;
             let path = path.filter(|path| path.version == version).ok_or_else(dropped)?;
             let value = state::value(self, version, key.as_bytes())?.ok_or_else(dropped)?;

@@ -1,11 +1,13 @@
 //! The siblings on the way to an entry, in each version in which its proof is kept.
 //!
-//! A written key changes one sibling of every other entry, and most keys change one near the root. So a row has only
-//! the siblings that differ from the entry's row before, and every [`RUN`]th row has all.
+//! A written key changes one sibling of every other entry, and most keys change one near the root.
+//! So a row has only the siblings that differ from the entry's row before, and every [`RUN`]th row
+//! has all.
 //!
-//! The key is [`TAG`], the entry's key, a zero byte, and the version with its bits inverted (8 bytes, big-endian), so
-//! that the latest comes first. The value is the number of earlier rows that it builds on (1 byte), the number of
-//! siblings (1 byte), the depth (1 byte) and the hash of each that it has, and a checksum.
+//! The key is [`TAG`], the entry's key, a zero byte, and the version with its bits inverted (8
+//! bytes, big-endian), so that the latest comes first. The value is the number of earlier rows that
+//! it builds on (1 byte), the number of siblings (1 byte), the depth (1 byte) and the hash of each
+//! that it has, and a checksum.
 
 use std::collections::BTreeMap;
 
@@ -43,8 +45,11 @@ pub fn latest(database: &Database, key: &[u8], version: u64) -> Result<Option<Pa
     let version = !u64::from_be_bytes(*row.last_chunk().ok_or_else(damaged)?);
     let builds_on = *value.first().ok_or_else(damaged)?;
     let mut siblings = Vec::new();
-    for ((row, value), expected) in rows.get(..=builds_on.into()).ok_or_else(damaged)?.iter().rev().zip(0..RUN) {
-        let ([place, length], changed) = verify_checksum(row, value)?.split_first_chunk().ok_or_else(damaged)?;
+    for ((row, value), expected) in
+        rows.get(..=builds_on.into()).ok_or_else(damaged)?.iter().rev().zip(0..RUN)
+    {
+        let ([place, length], changed) =
+            verify_checksum(row, value)?.split_first_chunk().ok_or_else(damaged)?;
         if *place != expected {
             return Err(damaged());
         }
@@ -56,13 +61,14 @@ pub fn latest(database: &Database, key: &[u8], version: u64) -> Result<Option<Pa
     Ok(Some(Path { version, siblings, builds_on }))
 }
 
-/// Makes the rows, version after version. It remembers one path, of about 1 KB, for each member that has signed.
+/// Makes the rows, version after version. It remembers one path, of about 1 KB, for each member
+/// that has signed.
 #[derive(Default)]
 pub struct Paths(BTreeMap<Vec<u8>, Path>);
 
 impl Paths {
-    /// The row of an entry in a version of `state`. `None` if the entry has no value, or the row was made before.
-    /// `database` has the rows that were made before this existed.
+    /// The row of an entry in a version of `state`. `None` if the entry has no value, or the row
+    /// was made before. `database` has the rows that were made before this existed.
     pub fn row(
         &mut self,
         database: &Database,
@@ -84,8 +90,10 @@ impl Paths {
             (known, _) => known,
         };
         let before = before.filter(|before| before.builds_on < RUN - 1);
-        let (builds_on, known) = before.map_or((0, vec![]), |before| (before.builds_on + 1, before.siblings));
-        let length = u8::try_from(siblings.len()).map_err(|_| StateError("two keys have the same hash".into()))?;
+        let (builds_on, known) =
+            before.map_or((0, vec![]), |before| (before.builds_on + 1, before.siblings));
+        let length = u8::try_from(siblings.len())
+            .map_err(|_| StateError("two keys have the same hash".into()))?;
         let mut value = vec![builds_on, length];
         for (sibling, depth) in siblings.iter().zip(0..length) {
             if known.get(usize::from(depth)) != Some(sibling) {

@@ -1,4 +1,5 @@
-//! Who changed what in the past: the transactions that changed a key, and the validators of each height.
+//! Who changed what in the past: the transactions that changed a key, and the validators of each
+//! height.
 
 use std::sync::{Arc, atomic::Ordering};
 
@@ -25,8 +26,9 @@ use super::{
 };
 
 impl Reader {
-    /// The transactions after genesis that changed the value of a key of the state, the oldest first: at most `limit`,
-    /// after `after`. Also for other keys of the history, such as [`events_of`](crate::ledger::events_of).
+    /// The transactions after genesis that changed the value of a key of the state, the oldest
+    /// first: at most `limit`, after `after`. Also for other keys of the history, such as
+    /// [`events_of`](crate::ledger::events_of).
     pub fn history(
         &self,
         key: &[u8],
@@ -37,7 +39,8 @@ impl Reader {
         let from = after.map_or_else(
             || prefix.clone(),
             |ChangePosition { height, position }| {
-                [prefix.as_slice(), &height_key(height), &position.saturating_add(1).to_be_bytes()].concat()
+                [prefix.as_slice(), &height_key(height), &position.saturating_add(1).to_be_bytes()]
+                    .concat()
             },
         );
         let mode = IteratorMode::From(&from, Direction::Forward);
@@ -49,9 +52,14 @@ impl Reader {
                 break;
             }
             let parts = place.split_first_chunk::<8>().and_then(|(height, position)| {
-                Some(ChangePosition { height: decode_height(height)?, position: decode_height(position)?.get() })
+                Some(ChangePosition {
+                    height: decode_height(height)?,
+                    position: decode_height(position)?.get(),
+                })
             });
-            let broken = || ReadError(format!("history of {}: an entry without its place", key.escape_ascii()));
+            let broken = || {
+                ReadError(format!("history of {}: an entry without its place", key.escape_ascii()))
+            };
             changes.push(parts.ok_or_else(broken)?);
         }
         Ok(changes)
@@ -70,8 +78,9 @@ impl Reader {
         let key = EntryKey::ValidatorSet(from);
         let value = state::value(&*self.database, version, &key.to_bytes())?;
         let missing = || ReadError(format!("{key} is missing in version {version} of the state"));
-        let entries: Vec<ValidatorEntry> = codec::decode_canonical(&value.ok_or_else(missing)?, MAX_VOTERS_BYTES)
-            .map_err(|error| ReadError(format!("{key}: {error}")))?;
+        let entries: Vec<ValidatorEntry> =
+            codec::decode_canonical(&value.ok_or_else(missing)?, MAX_VOTERS_BYTES)
+                .map_err(|error| ReadError(format!("{key}: {error}")))?;
         Ok(ValidatorEpoch::of_entries(registry.mode, from, entries).validators)
     }
 
@@ -82,8 +91,8 @@ impl Reader {
         Ok(changes)
     }
 
-    /// Every new receipt and state proof holds all changes of validators, so one day nobody could read new ones any more.
-    /// Warns long before, once after each change.
+    /// Every new receipt and state proof holds all changes of validators, so one day nobody could
+    /// read new ones any more. Warns long before, once after each change.
     fn warn_of_large_proofs(&self, changes: &[ValidatorSetChange]) {
         let count = changes.len();
         if self.seen_changes.fetch_max(count, Ordering::Relaxed) >= count {
@@ -93,9 +102,10 @@ impl Reader {
         let bytes = count * last.map_or(0, |last| last.len());
         if bytes > LARGE_CHANGES_BYTES {
             log::warn!(
-                "the validators have changed {count} times, and each new receipt and state proof holds about {} MiB because of \
-                 this. Programs refuse more than {} MiB, those before version 0.2.0 more than 4 MiB. Update them; after a \
-                 recovery genesis, proofs are short again",
+                "the validators have changed {count} times, and each new receipt and state proof \
+                 holds about {} MiB because of this. Programs refuse more than {} MiB, those \
+                 before version 0.2.0 more than 4 MiB. Update them; after a recovery genesis, \
+                 proofs are short again",
                 bytes >> 20,
                 MAX_RECEIPT_BYTES >> 20,
             );
@@ -103,23 +113,34 @@ impl Reader {
     }
 
     /// The changes of validators after `from`, up to `height`, with their proofs.
-    pub fn voter_changes_between(&self, from: Height, height: Height) -> Result<Vec<ValidatorSetChange>, ReadError> {
+    pub fn voter_changes_between(
+        &self,
+        from: Height,
+        height: Height,
+    ) -> Result<Vec<ValidatorSetChange>, ReadError> {
         let later = self.voter_changes_up_to(height)?.into_iter().filter(|change| *change > from);
         later.map(|change| self.validator_change(change)).collect()
     }
 
-    /// The first heights of all validator sets after that of this height's genesis, up to this height.
+    /// The first heights of all validator sets after that of this height's genesis, up to this
+    /// height.
     fn voter_changes_up_to(&self, height: Height) -> Result<Vec<Height>, ReadError> {
         let mut heights = Vec::new();
         let mode = IteratorMode::From(VOTERS, Direction::Forward);
         for row in self.database.db.iterator_cf(handle(&self.database.db, Family::History), mode) {
             let (row, _) = row?;
-            let key = row.strip_prefix(VOTERS).and_then(|rest| rest.split(|byte| *byte == 0).next());
-            let Some(from) = key.and_then(|from| std::str::from_utf8(from).ok()?.parse().ok()) else { break };
+            let key =
+                row.strip_prefix(VOTERS).and_then(|rest| rest.split(|byte| *byte == 0).next());
+            let Some(from) = key.and_then(|from| std::str::from_utf8(from).ok()?.parse().ok())
+            else {
+                break;
+            };
             if from > height.get() {
                 break;
             }
-            heights.extend(Some(Height::new(from)).filter(|from| leads_to(*from, height, self.lineage())));
+            heights.extend(
+                Some(Height::new(from)).filter(|from| leads_to(*from, height, self.lineage())),
+            );
         }
         Ok(heights)
     }

@@ -28,17 +28,20 @@ impl Reader {
         if let Some(block) = self.recent(height) {
             for one in &block.transactions {
                 let changes = |is_ok| InventoryChange::of_transaction(one, is_ok);
-                self.inventory_update(one.id, changes, one.documents())?.map_or(Ok(()), &mut visit)?;
+                self.inventory_update(one.id, changes, one.documents())?
+                    .map_or(Ok(()), &mut visit)?;
             }
             return Ok(());
         }
-        let block = self.block(height)?.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
+        let block =
+            self.block(height)?.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
         for bytes in &block.transactions {
-            let (signed, body) =
-                open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
+            let (signed, body) = open(bytes.as_slice())
+                .map_err(|error| ReadError(format!("block {height}: {error}")))?;
             let id = id_of(&body.network, &signed.body);
             let changes = |is_ok| InventoryChange::of_body(id, &body, is_ok);
-            self.inventory_update(id, changes, body.documents(|| id))?.map_or(Ok(()), &mut visit)?;
+            self.inventory_update(id, changes, body.documents(|| id))?
+                .map_or(Ok(()), &mut visit)?;
         }
         Ok(())
     }

@@ -10,10 +10,12 @@ use minidlt_protocol::{
 
 use super::{ReadError, Reader};
 
-/// Limit: most bytes of members and their proofs in a membership proof for a peer. Validators come first. This is
-/// enough for the peer to connect and fetch the rest. A slow line transfers it in a second.
+/// Limit: most bytes of members and their proofs in a membership proof for a peer. Validators come
+/// first. This is enough for the peer to connect and fetch the rest. A slow line transfers it in a
+/// second.
 const ANSWER_MEMBERS_BYTES: usize = 128 << 10;
-/// Limit: the same limit for a file. As text the entries become longer, and the changes of validators need space, too.
+/// Limit: the same limit for a file. As text the entries become longer, and the changes of
+/// validators need space, too.
 const MAX_MEMBERS_BYTES: usize = MAX_MEMBERSHIP_PROOF_BYTES / 4;
 
 /// The last proof that was made for a file. Many callers may ask for the same one.
@@ -21,28 +23,38 @@ const MAX_MEMBERS_BYTES: usize = MAX_MEMBERSHIP_PROOF_BYTES / 4;
 pub struct ProofCache(Mutex<Option<(Height, Arc<MembershipProof>)>>);
 
 impl ProofCache {
-    /// The lock is held only to look up and to store the proof. If two callers find none at the same time, both make
-    /// it.
-    pub fn get(&self, reader: &Reader, me: &Identity) -> Result<Option<Arc<MembershipProof>>, ReadError> {
+    /// The lock is held only to look up and to store the proof. If two callers find none at the
+    /// same time, both make it.
+    pub fn get(
+        &self,
+        reader: &Reader,
+        me: &Identity,
+    ) -> Result<Option<Arc<MembershipProof>>, ReadError> {
         let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let head = reader.head().height;
         if let Some((_, made)) = lock().as_ref().filter(|(of, _)| *of == head) {
             return Ok(Some(made.clone()));
         }
-        let made = reader.make_membership_proof(me, Height::GENESIS, MAX_MEMBERS_BYTES)?.map(Arc::new);
+        let made =
+            reader.make_membership_proof(me, Height::GENESIS, MAX_MEMBERS_BYTES)?.map(Arc::new);
         *lock() = made.clone().map(|made| (head, made));
         Ok(made)
     }
 }
 
 impl Reader {
-    /// The membership proof for a peer that knows the validator sets up to the one in force from height `from` on.
-    /// `None` before the network's first block.
-    pub fn membership_proof_since(&self, me: &Identity, from: Height) -> Result<Option<MembershipProof>, ReadError> {
+    /// The membership proof for a peer that knows the validator sets up to the one in force from
+    /// height `from` on. `None` before the network's first block.
+    pub fn membership_proof_since(
+        &self,
+        me: &Identity,
+        from: Height,
+    ) -> Result<Option<MembershipProof>, ReadError> {
         self.make_membership_proof(me, from, ANSWER_MEMBERS_BYTES)
     }
 
-    /// Proves `me` and its organisation first, then the validators, then the others, as far as there is space.
+    /// Proves `me` and its organisation first, then the validators, then the others, as far as
+    /// there is space.
     fn make_membership_proof(
         &self,
         me: &Identity,
@@ -50,7 +62,9 @@ impl Reader {
         most_bytes: usize,
     ) -> Result<Option<MembershipProof>, ReadError> {
         let (head, registry) = (self.head(), self.registry());
-        let header = self.certified_header(head.height)?.filter(|_| head.height > self.lineage().recovered_at());
+        let header = self
+            .certified_header(head.height)?
+            .filter(|_| head.height > self.lineage().recovered_at());
         let Some(header) = header else { return Ok(None) };
         let (mut members, mut bytes) = (Vec::new(), 0usize);
         for key in whom(&registry, me) {
@@ -73,10 +87,11 @@ impl Reader {
     }
 }
 
-/// All nodes, each after the organisation whose CA issues its certificate. Inactive nodes come last, so that peers that
-/// still trust them learn of it.
+/// All nodes, each after the organisation whose CA issues its certificate. Inactive nodes come
+/// last, so that peers that still trust them learn of it.
 fn whom(registry: &Registry, me: &Identity) -> Vec<EntryKey> {
-    let (active, others): (Vec<_>, Vec<_>) = registry.nodes.values().partition(|node| node.standing.is_active());
+    let (active, others): (Vec<_>, Vec<_>) =
+        registry.nodes.values().partition(|node| node.standing.is_active());
     let (validators, peers): (Vec<_>, Vec<_>) = active.into_iter().partition(|node| node.votes());
     let nodes = validators.into_iter().chain(peers).chain(others).map(|node| node.identity());
     let mut organisations: Vec<Name> = Vec::new();

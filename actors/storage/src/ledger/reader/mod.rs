@@ -1,7 +1,8 @@
-//! Reads the ledger. There can be any number of readers, on any thread, and they never wait for the writer.
+//! Reads the ledger. There can be any number of readers, on any thread, and they never wait for the
+//! writer.
 //!
-//! Each block is one write, and only [pages of old versions](super::pruned) are ever removed. So what one read has
-//! found, a later one finds, too. No snapshot is needed to read whole blocks.
+//! Each block is one write, and only [pages of old versions](super::pruned) are ever removed. So
+//! what one read has found, a later one finds, too. No snapshot is needed to read whole blocks.
 
 mod changes;
 mod inventory;
@@ -60,7 +61,8 @@ const OUTCOMES_AT_ONCE: usize = 256;
 
 fn located(id: &Hash, bytes: &[u8]) -> Result<Inclusion, ReadError> {
     let broken = |reason: String| ReadError(format!("index entry of transaction {id}: {reason}"));
-    let (height, position, outcome) = decode_place(bytes).map_err(|error| broken(error.to_string()))?;
+    let (height, position, outcome) =
+        decode_place(bytes).map_err(|error| broken(error.to_string()))?;
     let position = usize::try_from(position).map_err(|error| broken(error.to_string()))?;
     Ok(Inclusion { height, position, outcome })
 }
@@ -75,7 +77,8 @@ pub struct Reader {
     registries: watch::Receiver<Arc<Registry>>,
     receipts: Arc<Receipts>,
     introductions: Arc<ProofCache>,
-    /// The most changes of validators that a proof had. The log warns of too many once after each change.
+    /// The most changes of validators that a proof had. The log warns of too many once after each
+    /// change.
     seen_changes: Arc<AtomicUsize>,
     batches: Arc<BatchCache>,
 }
@@ -89,7 +92,17 @@ impl Reader {
         registries: watch::Receiver<Arc<Registry>>,
     ) -> Self {
         let (receipts, introductions, seen_changes, batches) = Default::default();
-        Self { database, engine, compiler, heads, registries, receipts, introductions, seen_changes, batches }
+        Self {
+            database,
+            engine,
+            compiler,
+            heads,
+            registries,
+            receipts,
+            introductions,
+            seen_changes,
+            batches,
+        }
     }
 
     /// Today's id of the network. Old blocks may have [another](Lineage::network_at).
@@ -153,15 +166,19 @@ impl Reader {
         found.map(|bytes| located(id, &bytes)).transpose()
     }
 
-    /// Finds a transaction by the first 30 bytes of its id, which the ids of its private records share. Returns its id, too.
+    /// Finds a transaction by the first 30 bytes of its id, which the ids of its private records
+    /// share. Returns its id, too.
     pub fn locate_prefix(&self, id: &Hash) -> Result<Option<(Hash, Inclusion)>, ReadError> {
-        let Some(id) = self.database.id_with_prefix(&id.as_bytes()[..ID_PREFIX_BYTES])? else { return Ok(None) };
+        let Some(id) = self.database.id_with_prefix(&id.as_bytes()[..ID_PREFIX_BYTES])? else {
+            return Ok(None);
+        };
         Ok(self.locate(&id)?.map(|inclusion| (id, inclusion)))
     }
 
     /// The execution results of committed transactions, in the order of `ids`.
     pub fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError> {
-        // Read in groups: each result keeps a block of RocksDB's cache in memory until it is decoded.
+        // Read in groups: each result keeps a block of RocksDB's cache in memory until it is
+        // decoded.
         let some = ids.chunks(OUTCOMES_AT_ONCE).map(|ids| self.some_outcomes(ids));
         Ok(some.collect::<Result<Vec<_>, _>>()?.concat())
     }
@@ -178,11 +195,15 @@ impl Reader {
         ids.iter().zip(found).map(outcome).collect()
     }
 
-    pub fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
+    pub fn transaction(
+        &self,
+        id: &Hash,
+    ) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
         let Some(located) = self.locate(id)? else { return Ok(None) };
         let (height, position) = (located.height, located.position as u64);
         let bytes = self.transaction_at(ChangePosition { height, position })?;
-        let bytes = bytes.ok_or_else(|| ReadError(format!("block {height} has no transaction {position}")))?;
+        let bytes = bytes
+            .ok_or_else(|| ReadError(format!("block {height} has no transaction {position}")))?;
         Ok(Some((located, bytes)))
     }
 
@@ -212,9 +233,11 @@ impl Reader {
     }
 
     pub fn certificate(&self, height: Height) -> Result<Option<Certificate>, ReadError> {
-        let Some(bytes) = self.database.get(Family::Certificates, &height_key(height))? else { return Ok(None) };
-        let certificate =
-            decode_certificate(&bytes).map_err(|error| ReadError(format!("certificate of block {height}: {error}")))?;
+        let Some(bytes) = self.database.get(Family::Certificates, &height_key(height))? else {
+            return Ok(None);
+        };
+        let certificate = decode_certificate(&bytes)
+            .map_err(|error| ReadError(format!("certificate of block {height}: {error}")))?;
         Ok(Some(certificate))
     }
 
@@ -226,7 +249,8 @@ impl Reader {
 
     /// The certificate of a block that exists.
     fn certificate_of(&self, height: Height) -> Result<Certificate, ReadError> {
-        self.certificate(height)?.ok_or_else(|| ReadError(format!("certificate of block {height} is missing")))
+        self.certificate(height)?
+            .ok_or_else(|| ReadError(format!("certificate of block {height} is missing")))
     }
 
     /// The header of a block, with exactly as many signatures as decide it. `None` for genesis.
@@ -236,19 +260,34 @@ impl Reader {
     }
 
     /// A header with exactly as many signatures of its validators as decide it.
-    fn certify(&self, header: Header, certificate: Certificate) -> Result<CertifiedHeader, ReadError> {
+    fn certify(
+        &self,
+        header: Header,
+        certificate: Certificate,
+    ) -> Result<CertifiedHeader, ReadError> {
         let validators = self.validators_at(header.height)?;
-        Ok(CertifiedHeader::new(&self.lineage().network_at(header.height), header, certificate, &validators))
+        Ok(CertifiedHeader::new(
+            &self.lineage().network_at(header.height),
+            header,
+            certificate,
+            &validators,
+        ))
     }
 
-    /// The blocks from `from` on: at most `max`, and at most about `limit_bytes` of transactions and signatures. The
-    /// first block is always included. Whatever its size, it fits into a frame.
-    pub fn blocks(&self, from: Height, limit_bytes: usize, max: usize) -> Result<Vec<CertifiedBlock>, ReadError> {
+    /// The blocks from `from` on: at most `max`, and at most about `limit_bytes` of transactions
+    /// and signatures. The first block is always included. Whatever its size, it fits into a frame.
+    pub fn blocks(
+        &self,
+        from: Height,
+        limit_bytes: usize,
+        max: usize,
+    ) -> Result<Vec<CertifiedBlock>, ReadError> {
         let (mut blocks, mut bytes, mut height) = (Vec::new(), 0usize, from.max(Height::new(1)));
         let head = self.head().height;
         while height <= head && blocks.len() < max {
             let certified = self.certified_block(height)?;
-            let certified = certified.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
+            let certified =
+                certified.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
             bytes = bytes.saturating_add(certified.about_bytes());
             if bytes > limit_bytes && !blocks.is_empty() {
                 break;
@@ -260,19 +299,28 @@ impl Reader {
     }
 
     pub fn height_of(&self, hash: &Hash) -> Result<Option<Height>, ReadError> {
-        let Some(bytes) = self.database.get(Family::Hashes, hash.as_bytes())? else { return Ok(None) };
+        let Some(bytes) = self.database.get(Family::Hashes, hash.as_bytes())? else {
+            return Ok(None);
+        };
         let height = decode_height(&bytes);
-        Ok(Some(height.ok_or_else(|| ReadError(format!("index entry of block {hash}: not a height")))?))
+        Ok(Some(
+            height
+                .ok_or_else(|| ReadError(format!("index entry of block {hash}: not a height")))?,
+        ))
     }
 
-    /// The receipt of a transaction. `None` if the transaction is unknown, or if the next block, which certifies its
-    /// result, does not exist yet.
+    /// The receipt of a transaction. `None` if the transaction is unknown, or if the next block,
+    /// which certifies its result, does not exist yet.
     pub fn receipt(&self, id: &Hash) -> Result<Option<Receipt>, ReadError> {
         self.receipts.make(self, id)
     }
 
-    /// The membership proof for anybody who has the genesis, with `me` first. `None` before the first block.
-    pub fn membership_proof(&self, me: &Identity) -> Result<Option<Arc<MembershipProof>>, ReadError> {
+    /// The membership proof for anybody who has the genesis, with `me` first. `None` before the
+    /// first block.
+    pub fn membership_proof(
+        &self,
+        me: &Identity,
+    ) -> Result<Option<Arc<MembershipProof>>, ReadError> {
         self.introductions.get(self, me)
     }
 
@@ -281,21 +329,30 @@ impl Reader {
         Ok(state::recorded(&*self.database, self.head().state_version, voter)?)
     }
 
-    /// An entry of the state that the head's header certifies. This is the state after the block before the head, whose
-    /// height is returned, too.
+    /// An entry of the state that the head's header certifies. This is the state after the block
+    /// before the head, whose height is returned, too.
     pub fn entry(&self, key: &str) -> Result<(Height, Option<Vec<u8>>), ReadError> {
         let head = self.head();
         let value = state::value(&*self.database, head.certified_version, key.as_bytes())?;
         Ok((head.height.previous().unwrap_or(Height::GENESIS), value))
     }
 
-    /// The proof of what [`Self::entry`] returns. `None` before the first block, because genesis has no header.
+    /// The proof of what [`Self::entry`] returns. `None` before the first block, because genesis
+    /// has no header.
     pub fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError> {
-        let Some(CertifiedHead { network, voter_changes, header, version }) = self.certified_head()? else {
+        let Some(CertifiedHead { network, voter_changes, header, version }) =
+            self.certified_head()?
+        else {
             return Ok(None);
         };
         let proven = self.proven(key, version)?;
-        Ok(Some(StateProof { minidlt_state_proof: STATE_PROOF_VERSION, network, voter_changes, proven, header }))
+        Ok(Some(StateProof {
+            minidlt_state_proof: STATE_PROOF_VERSION,
+            network,
+            voter_changes,
+            proven,
+            header,
+        }))
     }
 
     /// The head's header, and what leads to it from the genesis. `None` before the first block.
@@ -305,9 +362,14 @@ impl Reader {
     }
 
     /// The same for an earlier header, which certifies this version of the state.
-    pub fn certified_at(&self, height: Height, version: u64) -> Result<Option<CertifiedHead>, ReadError> {
+    pub fn certified_at(
+        &self,
+        height: Height,
+        version: u64,
+    ) -> Result<Option<CertifiedHead>, ReadError> {
         let Some(header) = self.certified_header(height)? else { return Ok(None) };
-        let (network, voter_changes) = (self.lineage().network_at(height), self.voter_changes(height)?);
+        let (network, voter_changes) =
+            (self.lineage().network_at(height), self.voter_changes(height)?);
         Ok(Some(CertifiedHead { network, voter_changes, header, version }))
     }
 
@@ -318,8 +380,8 @@ impl Reader {
         Ok(Some(ChainEnd { voter_changes: self.voter_changes(head.height)?, head, registry, last }))
     }
 
-    /// Copies the current ledger into `directory`, which must not exist yet. A node can start on the copy, and `verify`
-    /// can check it.
+    /// Copies the current ledger into `directory`, which must not exist yet. A node can start on
+    /// the copy, and `verify` can check it.
     pub fn backup(&self, directory: &Path) -> Result<(), ReadError> {
         Ok(Checkpoint::new(&self.database.db)?.create_checkpoint(directory)?)
     }

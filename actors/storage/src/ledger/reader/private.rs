@@ -14,7 +14,8 @@ use minidlt_protocol::{
 
 use super::{Inclusion, ReadError, Reader};
 
-/// Limit: batches that stay decoded, because their private records are often read one after another.
+/// Limit: batches that stay decoded, because their private records are often read one after
+/// another.
 const CACHED_BATCHES: usize = 16;
 
 pub(super) type BatchCache = Mutex<VecDeque<BTreeMap<Hash, CommittedPrivate>>>;
@@ -37,19 +38,25 @@ impl CommittedPrivate {
         transaction: Hash,
         (inclusion, bytes): (Inclusion, TransactionBytes),
     ) -> Result<BTreeMap<Hash, Self>, ReadError> {
-        let (_, body) =
-            open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
+        let (_, body) = open(bytes.as_slice())
+            .map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
         let is_ok = inclusion.outcome.is_ok();
         let changes = InventoryChange::of_body(transaction, &body, is_ok);
         Ok(Self::among(changes, transaction, &body.author.organisation, is_ok))
     }
 
-    fn among(changes: Vec<InventoryChange<'_>>, transaction: Hash, by: &Name, is_ok: bool) -> BTreeMap<Hash, Self> {
+    fn among(
+        changes: Vec<InventoryChange<'_>>,
+        transaction: Hash,
+        by: &Name,
+        is_ok: bool,
+    ) -> BTreeMap<Hash, Self> {
         let committed = |change| match change {
             InventoryChange::Store(Commitment { id, kind, record })
-            | InventoryChange::Discard(Commitment { id, kind, record }) => {
-                Some((id, Self { transaction, by: by.clone(), is_ok, kind, record: record.into_owned() }))
-            }
+            | InventoryChange::Discard(Commitment { id, kind, record }) => Some((
+                id,
+                Self { transaction, by: by.clone(), is_ok, kind, record: record.into_owned() },
+            )),
             InventoryChange::Share(_) | InventoryChange::Purge(_) => None,
         };
         changes.into_iter().filter_map(committed).collect()
@@ -73,14 +80,24 @@ impl Reader {
         Ok(found)
     }
 
-    fn private_records(&self, id: Hash, inclusion: &Inclusion) -> Result<BTreeMap<Hash, CommittedPrivate>, ReadError> {
+    fn private_records(
+        &self,
+        id: Hash,
+        inclusion: &Inclusion,
+    ) -> Result<BTreeMap<Hash, CommittedPrivate>, ReadError> {
         if let Some(block) = self.recent(inclusion.height)
             && let Some(transaction) = block.transactions.get(inclusion.position)
         {
             let is_ok = inclusion.outcome.is_ok();
             let changes = InventoryChange::of_transaction(transaction, is_ok);
-            return Ok(CommittedPrivate::among(changes, id, &transaction.author.organisation, is_ok));
+            return Ok(CommittedPrivate::among(
+                changes,
+                id,
+                &transaction.author.organisation,
+                is_ok,
+            ));
         }
-        self.transaction(&id)?.map_or_else(|| Ok(BTreeMap::new()), |stored| CommittedPrivate::all(id, stored))
+        self.transaction(&id)?
+            .map_or_else(|| Ok(BTreeMap::new()), |stored| CommittedPrivate::all(id, stored))
     }
 }

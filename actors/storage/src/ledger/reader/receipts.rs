@@ -1,5 +1,5 @@
-//! Makes receipts. Callers usually ask for the receipts of one block one after another. So the parts that these share
-//! are kept for a few blocks.
+//! Makes receipts. Callers usually ask for the receipts of one block one after another. So the
+//! parts that these share are kept for a few blocks.
 
 use std::{
     collections::VecDeque,
@@ -18,8 +18,8 @@ use minidlt_protocol::{
 
 use super::{Inclusion, ReadError, Reader};
 
-/// Limit: the number of blocks whose shared parts of receipts are kept. Each needs at most the size of a block, its
-/// hashes, and the proofs of all changes of validators. Others are prepared again.
+/// Limit: the number of blocks whose shared parts of receipts are kept. Each needs at most the size
+/// of a block, its hashes, and the proofs of all changes of validators. Others are prepared again.
 const KEPT_BLOCKS: usize = 4;
 
 #[derive(Default)]
@@ -27,15 +27,24 @@ pub struct Receipts(Mutex<VecDeque<Arc<ReceiptParts>>>);
 
 impl Receipts {
     pub fn make(&self, reader: &Reader, id: &Hash) -> Result<Option<Receipt>, ReadError> {
-        let Some(Inclusion { height, position, outcome }) = reader.locate(id)? else { return Ok(None) };
+        let Some(Inclusion { height, position, outcome }) = reader.locate(id)? else {
+            return Ok(None);
+        };
         let Some(prepared) = self.prepared(reader, height)? else { return Ok(None) };
         let misplaced = || ReadError(format!("block {height} has no transaction {position}"));
-        prepared.receipt(reader, &reader.registry(), position, outcome)?.ok_or_else(misplaced).map(Some)
+        prepared
+            .receipt(reader, &reader.registry(), position, outcome)?
+            .ok_or_else(misplaced)
+            .map(Some)
     }
 
-    /// The lock is held only to look up and to store the parts. If two callers find none at the same time, both prepare
-    /// them.
-    fn prepared(&self, reader: &Reader, height: Height) -> Result<Option<Arc<ReceiptParts>>, ReadError> {
+    /// The lock is held only to look up and to store the parts. If two callers find none at the
+    /// same time, both prepare them.
+    fn prepared(
+        &self,
+        reader: &Reader,
+        height: Height,
+    ) -> Result<Option<Arc<ReceiptParts>>, ReadError> {
         let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(found) = lock().iter().find(|prepared| prepared.height == height) {
             return Ok(Some(found.clone()));
@@ -54,9 +63,13 @@ fn prepare(reader: &Reader, height: Height) -> Result<Option<ReceiptParts>, Read
     }
     let block = reader.block(height)?.ok_or_else(|| missing(height))?;
     let network = reader.lineage().network_at(height);
-    let parsed = block.parse(&network).map_err(|error| ReadError(format!("block {height}: {error}")))?;
+    let parsed =
+        block.parse(&network).map_err(|error| ReadError(format!("block {height}: {error}")))?;
     let result_of = |id: &Hash| -> Result<_, ReadError> {
-        Ok(reader.locate(id)?.ok_or_else(|| ReadError(format!("transaction {id} is not indexed")))?.outcome)
+        Ok(reader
+            .locate(id)?
+            .ok_or_else(|| ReadError(format!("transaction {id} is not indexed")))?
+            .outcome)
     };
     ReceiptParts::new(reader, height, parsed, result_of).map(Some)
 }

@@ -1,7 +1,9 @@
-//! The checks of blocks that need only a registry: certificates, signatures and rules. They take most of the time.
+//! The checks of blocks that need only a registry: certificates, signatures and rules. They take
+//! most of the time.
 //!
-//! A batch is checked before the blocks ahead of it are executed, so its registry may be outdated. As on a node, the
-//! rules of blocks then tell whether the signatures still count: they compare the keys.
+//! A batch is checked before the blocks ahead of it are executed, so its registry may be outdated.
+//! As on a node, the rules of blocks then tell whether the signatures still count: they compare the
+//! keys.
 
 use std::sync::Arc;
 
@@ -15,10 +17,11 @@ use minidlt_protocol::{
     vote::{Certificate, CertificateError},
 };
 
-/// Limit: a batch of blocks that one thread of `verify` checks ends with the block with which it has so many
-/// signatures. With Ed25519, a signature costs less the more are checked together.
+/// Limit: a batch of blocks that one thread of `verify` checks ends with the block with which it
+/// has so many signatures. With Ed25519, a signature costs less the more are checked together.
 const BATCH_SIGNATURES: usize = 2_048;
-/// Limit: such a batch also ends with the block with which it has so many bytes. Each thread has at most two.
+/// Limit: such a batch also ends with the block with which it has so many bytes. Each thread has at
+/// most two.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// A block as its source has it.
@@ -55,7 +58,8 @@ impl Batch {
 
     pub fn add(&mut self, entry: Entry) {
         let Entry { certified, results, .. } = &entry;
-        self.signatures += certified.block.transactions.len() + certified.certificate.signatures.len();
+        self.signatures +=
+            certified.block.transactions.len() + certified.certificate.signatures.len();
         self.bytes += certified.about_bytes() + codec::encode(results).len();
         self.entries.push(entry);
     }
@@ -73,7 +77,9 @@ impl Verdict {
     pub fn by(&mut self, registry: &Arc<Registry>) -> Result<&DecidedBlock, &String> {
         let still_holds = |DecidedBlock { header, transactions, .. }: &DecidedBlock| {
             self.registry.validators_at(header.height) == registry.validators_at(header.height)
-                && header.check_transactions(transactions.iter().map(|one| &***one), registry).is_ok()
+                && header
+                    .check_transactions(transactions.iter().map(|one| &***one), registry)
+                    .is_ok()
         };
         if !Arc::ptr_eq(&self.registry, registry) && !self.block.as_ref().is_ok_and(still_holds) {
             self.block = check(std::slice::from_ref(&self.entry), registry).remove(0);
@@ -84,7 +90,9 @@ impl Verdict {
 
 /// One result for each entry.
 fn check(entries: &[Entry], registry: &Registry) -> Vec<Result<DecidedBlock, String>> {
-    let mut all = Vec::with_capacity(entries.iter().map(|entry| entry.certified.block.transactions.len()).sum());
+    let mut all = Vec::with_capacity(
+        entries.iter().map(|entry| entry.certified.block.transactions.len()).sum(),
+    );
     let certificates = entries.iter().map(|Entry { network, certified, .. }| {
         (&certified.certificate, network, &**registry.validators_at(certified.block.header.height))
     });
@@ -103,7 +111,9 @@ fn check(entries: &[Entry], registry: &Registry) -> Vec<Result<DecidedBlock, Str
         for (position, one) in verified.by_ref().take(block.transactions.len()).enumerate() {
             match one {
                 Ok(transaction) => transactions.push(transaction.into()),
-                Err(reason) => refused = refused.or(Some(BlockError::Transaction { position, reason })),
+                Err(reason) => {
+                    refused = refused.or(Some(BlockError::Transaction { position, reason }))
+                }
             }
         }
         if let Some(refused) = refused {
@@ -112,7 +122,10 @@ fn check(entries: &[Entry], registry: &Registry) -> Vec<Result<DecidedBlock, Str
             block.header.check_transactions(parsed.iter(), registry).map_err(wrong)?;
             return Err(refused.to_string());
         }
-        block.header.check_transactions(transactions.iter().map(|one| &***one), registry).map_err(wrong)?;
+        block
+            .header
+            .check_transactions(transactions.iter().map(|one| &***one), registry)
+            .map_err(wrong)?;
         Ok(DecidedBlock::decided(block.header.clone(), hash, certificate.clone(), transactions))
     };
     entries.iter().zip(hashes).map(decide).collect()
@@ -123,7 +136,10 @@ fn certified_hash(entry: &Entry) -> Result<Hash, String> {
     let CertifiedBlock { block, certificate } = &entry.certified;
     let (hash, height) = (block.header.hash(&entry.network), block.header.height);
     if certificate.block != hash {
-        return Err(format!("the block's hash is {hash}, its certificate is for {}", certificate.block));
+        return Err(format!(
+            "the block's hash is {hash}, its certificate is for {}",
+            certificate.block
+        ));
     }
     if certificate.height != height {
         return Err(format!("its certificate is for height {}", certificate.height));

@@ -1,4 +1,5 @@
-//! Executes the blocks of a ledger in scratch space, and compares what each leads to with what is stored.
+//! Executes the blocks of a ledger in scratch space, and compares what each leads to with what is
+//! stored.
 
 use std::sync::Arc;
 
@@ -69,11 +70,13 @@ impl<'a> Chain<'a> {
         options: &'a Options<'a>,
         stage: Stage,
     ) -> Result<Self, VerifyError> {
-        let (lineage, mut state) = (database.lineage.clone(), Scratch::open(database.clone(), options)?);
+        let (lineage, mut state) =
+            (database.lineage.clone(), Scratch::open(database.clone(), options)?);
         let (at, registry, stored, pruned) = match checkpoint(&state, database, meta)? {
             Some(at) => {
                 options.tell(Progress::Resumed(at.head.height))?;
-                let registry = state::registry(&state, at.head.state_version, lineage.genesis().consensus);
+                let registry =
+                    state::registry(&state, at.head.state_version, lineage.genesis().consensus);
                 let registry = registry.map_err(|error| failed(&state, at.head.height, error))?;
                 let stored = StoredState::new(rows, Some(&at.head));
                 let tally = at.open.clone().unwrap_or_else(|| Tally::new(meta, Some(&at.head)));
@@ -81,10 +84,12 @@ impl<'a> Chain<'a> {
                 (at, registry, stored, pruned)
             }
             None => {
-                let (head, update) = genesis_head(lineage.founding()).map_err(|error| bad(Height::GENESIS, error))?;
+                let (head, update) = genesis_head(lineage.founding())
+                    .map_err(|error| bad(Height::GENESIS, error))?;
                 let mut stored = StoredState::new(rows, None);
                 let digests = Digests::new();
-                let mut pruned = PrunedVersions::new(database, Tally::new(meta, None), digests.secret);
+                let mut pruned =
+                    PrunedVersions::new(database, Tally::new(meta, None), digests.secret);
                 stored.compare(head.height, &update, &[], |page| pruned.may_lack(page))?;
                 state.apply(update);
                 let at = Position { network: lineage.network(), head, digests, open: None };
@@ -94,7 +99,20 @@ impl<'a> Chain<'a> {
         let (registry, state, engine) =
             (going_on(&lineage, &at.head, registry.into())?, Arc::new(state), Engine::default());
         let transactions = rows.about(Family::Transactions);
-        Ok(Self { rows, meta, lineage, options, stage, at, registry, state, stored, pruned, engine, transactions })
+        Ok(Self {
+            rows,
+            meta,
+            lineage,
+            options,
+            stage,
+            at,
+            registry,
+            state,
+            stored,
+            pruned,
+            engine,
+            transactions,
+        })
     }
 
     /// Verifies all blocks up to the head of the ledger, which must be the last one.
@@ -105,7 +123,8 @@ impl<'a> Chain<'a> {
         Ok(self.stored.end(self.at.head.height)?)
     }
 
-    /// Whether the indexes have exactly the rows of the blocks so far. Unless these are `all`, later rows do not count.
+    /// Whether the indexes have exactly the rows of the blocks so far. Unless these are `all`,
+    /// later rows do not count.
     pub fn indexes_agree(&self, all: bool) -> Result<bool, VerifyError> {
         self.at.digests.agree(self.rows, self.at.head.height, all, self.options)
     }
@@ -113,38 +132,59 @@ impl<'a> Chain<'a> {
     /// Compares what only the end of the chain tells.
     pub fn finish(mut self) -> Result<Summary, VerifyError> {
         let (head, rules) = (self.head(), self.registry.rules);
-        let current = self.state.current().map(|row| row.map_err(|error| failed(&self.state, head.height, error)));
+        let current = self
+            .state
+            .current()
+            .map(|row| row.map_err(|error| failed(&self.state, head.height, error)));
         compare_current(self.rows, current, head.height, self.options)?;
         if self.stage == Stage::Search {
             let network_at = |height| self.network_at(height);
-            indexes::check_nothing_more(self.rows, &self.at.digests, head.height, network_at, self.options)?;
+            indexes::check_nothing_more(
+                self.rows,
+                &self.at.digests,
+                head.height,
+                network_at,
+                self.options,
+            )?;
         }
         if head != self.meta.head {
             return Err(bad(head.height, "the entry 'head' is not what the blocks lead to").into());
         }
         if rules != self.meta.rules {
-            return Err(bad(head.height, "the entry 'schema' does not go with the rules of the last block").into());
+            return Err(bad(
+                head.height,
+                "the entry 'schema' does not go with the rules of the last block",
+            )
+            .into());
         }
         self.pruned.compare(self.rows, self.meta, self.options)?;
         let unreadable = |error| failed(&self.state, head.height, error);
-        let balances = balances::check(&self.state, &self.registry, head.height, self.options, unreadable)?;
+        let balances =
+            balances::check(&self.state, &self.registry, head.height, self.options, unreadable)?;
         self.at.open = None;
         if self.has_checkpoint() {
             self.write_position()?;
         }
-        Ok(Summary { head, transactions: self.at.digests.rows(Family::Transactions), rules, balances })
+        Ok(Summary {
+            head,
+            transactions: self.at.digests.rows(Family::Transactions),
+            rules,
+            balances,
+        })
     }
 
     fn state_mut(&mut self) -> Result<&mut Scratch, VerifyError> {
         let height = self.at.head.height;
-        Ok(Arc::get_mut(&mut self.state).ok_or_else(|| bad(height, "a contract holds on to the state"))?)
+        Ok(Arc::get_mut(&mut self.state)
+            .ok_or_else(|| bad(height, "a contract holds on to the state"))?)
     }
 
     fn has_checkpoint(&self) -> bool {
         matches!(self.options.scratch, ScratchSpace::Checkpoint(_))
     }
 
-    /// A later run does not look back. So nothing up to the head may be left unjudged, unless the position has it.
+    /// A later run does not look back. So nothing up to the head may be left unjudged, unless the
+    /// position has it.
     fn spill(&mut self) -> Result<(), VerifyError> {
         self.stored.end_up_to(&self.at.head)?;
         self.at.open = Some(self.pruned.tally.clone());
@@ -172,8 +212,11 @@ impl Replica for Chain<'_> {
 
     fn progress(&self) -> Progress {
         let (done, total) = (self.at.head.height.get(), self.meta.head.height.get());
-        let work = |blocks: u64, transactions: u64| blocks as f64 * BLOCK_WEIGHT as f64 + transactions as f64;
-        let share = work(done, self.at.digests.rows(Family::Transactions)) / work(total, self.transactions);
+        let work = |blocks: u64, transactions: u64| {
+            blocks as f64 * BLOCK_WEIGHT as f64 + transactions as f64
+        };
+        let share =
+            work(done, self.at.digests.rows(Family::Transactions)) / work(total, self.transactions);
         Progress::At { stage: self.stage, done, total, share: share.min(1.0) }
     }
 
@@ -188,14 +231,18 @@ impl Replica for Chain<'_> {
         }
         let (before, header, height) = (&self.at.head, &block.header, block.header.height);
         let failed = |error| failed(&self.state, height, error);
-        let allowed = check_against_state(&block.transactions, &self.state, &self.registry).map_err(failed)?;
+        let allowed = check_against_state(&block.transactions, &self.state, &self.registry)
+            .map_err(failed)?;
         allowed.map_err(|error| bad(height, error))?;
         let transactions = block.transactions.iter().map(|transaction| &***transaction);
-        let execution = state::execute(&self.state, &self.registry, before, header, transactions, &self.engine);
+        let execution =
+            state::execute(&self.state, &self.registry, before, header, transactions, &self.engine);
         let execution = execution.map_err(failed)?;
         let version = (!execution.writes.is_empty()).then_some(before.state_version + 1);
         let update = match version {
-            Some(version) => state::update(&self.state, version, &execution.writes).map_err(failed)?,
+            Some(version) => {
+                state::update(&self.state, version, &execution.writes).map_err(failed)?
+            }
             None => StateUpdate { root: before.state_root, entries: vec![] },
         };
         let head = Head {
@@ -210,7 +257,9 @@ impl Replica for Chain<'_> {
         };
 
         let (history, versions): (Vec<WrittenRow>, Vec<WrittenRow>) =
-            history::entries(height, &execution, version).into_iter().partition(|row| row.0 == Family::History);
+            history::entries(height, &execution, version)
+                .into_iter()
+                .partition(|row| row.0 == Family::History);
         self.stored.compare(height, &update, &versions, |page| self.pruned.may_lack(page))?;
         self.pruned.add(&self.state, [before, &head], block, &update).map_err(failed)?;
         for row in indexes::rows_of(block, &execution.outcomes, history) {
@@ -227,15 +276,25 @@ impl Replica for Chain<'_> {
 }
 
 /// The registry for the block after `head`, also if the network was recovered there.
-fn going_on(lineage: &Lineage, head: &Head, registry: Arc<Registry>) -> Result<Arc<Registry>, FirstBad> {
-    carry_on(lineage.genesis(), head, registry)
-        .map_err(|reason| bad(head.height, format_args!("the genesis file does not fit the chain: {reason}")))
+fn going_on(
+    lineage: &Lineage,
+    head: &Head,
+    registry: Arc<Registry>,
+) -> Result<Arc<Registry>, FirstBad> {
+    carry_on(lineage.genesis(), head, registry).map_err(|reason| {
+        bad(head.height, format_args!("the genesis file does not fit the chain: {reason}"))
+    })
 }
 
 /// Where an earlier run ended, if that was after a block of this chain.
-fn checkpoint(state: &Scratch, database: &Database, meta: &Meta) -> Result<Option<Position>, VerifyError> {
+fn checkpoint(
+    state: &Scratch,
+    database: &Database,
+    meta: &Meta,
+) -> Result<Option<Position>, VerifyError> {
     let Some((path, position)) = state.position()? else { return Ok(None) };
-    let at: Position = unseal(&position).map_err(|_| VerifyError::checkpoint(path, "it is of another release"))?;
+    let at: Position =
+        unseal(&position).map_err(|_| VerifyError::checkpoint(path, "it is of another release"))?;
     if at.network != database.lineage.network() {
         return Err(VerifyError::checkpoint(path, format_args!("it is of network {}", at.network)));
     }
@@ -245,9 +304,17 @@ fn checkpoint(state: &Scratch, database: &Database, meta: &Meta) -> Result<Optio
     }
     let outline = blocks::outline(&database.db, height).map_err(|error| bad(height, error))?;
     let network = database.lineage.network_at(height);
-    match outline.filter(|_| height <= meta.head.height).map(|outline| outline.header.hash(&network)) {
+    match outline
+        .filter(|_| height <= meta.head.height)
+        .map(|outline| outline.header.hash(&network))
+    {
         Some(hash) if hash == at.head.hash => {
-            let unfinished = || VerifyError::checkpoint(path, "its run did not end, and the ledger was pruned since");
+            let unfinished = || {
+                VerifyError::checkpoint(
+                    path,
+                    "its run did not end, and the ledger was pruned since",
+                )
+            };
             let tally = Tally::resume(at.open.clone(), meta, &at.head).ok_or_else(unfinished)?;
             Ok(Some(Position { open: Some(tally), ..at }))
         }

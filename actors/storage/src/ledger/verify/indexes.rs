@@ -1,8 +1,9 @@
 //! Checks the tables that are not in the order of the chain: transactions, hashes and history.
 //!
-//! To look up each row would take longer than to check its signature. So a keyed hash of each row that the blocks lead
-//! to is added to a sum, and one scan of the table must give the same sum (MSet-Add-Hash; Clarke et al., 2003). The key
-//! is random, so whoever wrote the ledger cannot choose rows that cancel out. Only if the sums differ are rows looked up.
+//! To look up each row would take longer than to check its signature. So a keyed hash of each row
+//! that the blocks lead to is added to a sum, and one scan of the table must give the same sum
+//! (MSet-Add-Hash; Clarke et al., 2003). The key is random, so whoever wrote the ledger cannot
+//! choose rows that cancel out. Only if the sums differ are rows looked up.
 
 use minidlt_protocol::{
     block::DecidedBlock,
@@ -36,9 +37,15 @@ pub fn rows_of(
     history.sort_unstable();
     history.dedup();
     let height = block.header.height;
-    let places = block.transactions.iter().zip(outcomes).zip(0_u32..).map(move |((transaction, outcome), position)| {
-        (Family::Transactions, transaction.id.as_bytes().to_vec(), codec::encode(&(height, position, outcome)))
-    });
+    let places = block.transactions.iter().zip(outcomes).zip(0_u32..).map(
+        move |((transaction, outcome), position)| {
+            (
+                Family::Transactions,
+                transaction.id.as_bytes().to_vec(),
+                codec::encode(&(height, position, outcome)),
+            )
+        },
+    );
     let hash = (Family::Hashes, block.hash.as_bytes().to_vec(), height_key(height).to_vec());
     [hash].into_iter().chain(places).chain(history)
 }
@@ -67,7 +74,9 @@ impl Digest {
 
     pub fn add(&mut self, secret: &Hash, key: &[u8], value: &[u8]) {
         let mut hasher = Sha256::new();
-        [secret.as_bytes(), &key.len().to_be_bytes()[..], key, value].into_iter().for_each(|part| hasher.update(part));
+        [secret.as_bytes(), &key.len().to_be_bytes()[..], key, value]
+            .into_iter()
+            .for_each(|part| hasher.update(part));
         for (sum, part) in self.sums.iter_mut().zip(hasher.finish().as_chunks().0) {
             *sum = sum.wrapping_add(u64::from_be_bytes(*part));
         }
@@ -96,11 +105,22 @@ impl Digests {
     }
 
     pub fn rows(&self, family: Family) -> u64 {
-        FAMILIES.iter().zip(&self.tables).find(|(its, _)| **its == family).map_or(0, |(_, digest)| digest.rows)
+        FAMILIES
+            .iter()
+            .zip(&self.tables)
+            .find(|(its, _)| **its == family)
+            .map_or(0, |(_, digest)| digest.rows)
     }
 
-    /// Whether the tables have exactly these rows: in `all`, or among those of the blocks up to `head`.
-    pub fn agree(&self, rows: &Rows<'_>, head: Height, all: bool, options: &Options<'_>) -> Result<bool, VerifyError> {
+    /// Whether the tables have exactly these rows: in `all`, or among those of the blocks up to
+    /// `head`.
+    pub fn agree(
+        &self,
+        rows: &Rows<'_>,
+        head: Height,
+        all: bool,
+        options: &Options<'_>,
+    ) -> Result<bool, VerifyError> {
         for (family, right) in FAMILIES.into_iter().zip(self.tables) {
             let mut found = Digest::default();
             let scanned = rows.scan(family, head, options, |key, value| {
@@ -119,7 +139,11 @@ impl Digests {
     }
 }
 
-pub fn look_up(rows: &Rows<'_>, height: Height, (family, key, right): &WrittenRow) -> Result<(), FirstBad> {
+pub fn look_up(
+    rows: &Rows<'_>,
+    height: Height,
+    (family, key, right): &WrittenRow,
+) -> Result<(), FirstBad> {
     match rows.get(*family, key, height)? {
         Some(found) if found == *right => Ok(()),
         Some(_) => Err(wrong(*family, height, key, NOT_RIGHT)),
@@ -147,7 +171,8 @@ pub fn check_nothing_more(
         }
     };
     for family in FAMILIES {
-        let (found, right) = (rows.scan(family, head, options, |_, _| Ok(()))?, digests.rows(family));
+        let (found, right) =
+            (rows.scan(family, head, options, |_, _| Ok(()))?, digests.rows(family));
         if found == right {
             continue;
         }
@@ -157,7 +182,11 @@ pub fn check_nothing_more(
                 _ => Err(wrong(family, head, key, TOO_MANY).into()),
             })?;
         }
-        return Err(bad(head, format_args!("{}: {found} entries, the blocks lead to {right}", family.name())).into());
+        return Err(bad(
+            head,
+            format_args!("{}: {found} entries, the blocks lead to {right}", family.name()),
+        )
+        .into());
     }
     Ok(())
 }

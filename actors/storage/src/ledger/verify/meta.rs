@@ -37,9 +37,13 @@ pub fn check(rows: &Rows<'_>, lineage: &Lineage) -> Result<Meta, FirstBad> {
     let (network, expected) = (entry::<Hash>(rows, meta::NETWORK)?, lineage.network());
     // A ledger from before a recovery is the beginning of the same chain.
     if !lineage.has_been(&network) {
-        return Err(wrong(meta::NETWORK, format_args!("is {network}; the genesis file's is {expected}")));
+        return Err(wrong(
+            meta::NETWORK,
+            format_args!("is {network}; the genesis file's is {expected}"),
+        ));
     }
-    // Any identity is accepted. The contents of a ledger do not depend on its node, which may not be in the genesis.
+    // Any identity is accepted. The contents of a ledger do not depend on its node, which may not
+    // be in the genesis.
     let node = entry(rows, meta::NODE)?;
     let is_pruned = rows.get(Family::Meta, meta::PRUNED, Height::GENESIS)?.is_some();
     let pruned = if is_pruned { entry(rows, meta::PRUNED)? } else { Position::default() };
@@ -47,7 +51,8 @@ pub fn check(rows: &Rows<'_>, lineage: &Lineage) -> Result<Meta, FirstBad> {
 }
 
 fn entry<T: DeserializeOwned + Serialize>(rows: &Rows<'_>, key: &[u8]) -> Result<T, FirstBad> {
-    let bytes = rows.get(Family::Meta, key, Height::GENESIS)?.ok_or_else(|| wrong(key, "is missing"))?;
+    let bytes =
+        rows.get(Family::Meta, key, Height::GENESIS)?.ok_or_else(|| wrong(key, "is missing"))?;
     unseal(&bytes).map_err(|reason| wrong(key, format_args!("cannot be right: {reason}")))
 }
 

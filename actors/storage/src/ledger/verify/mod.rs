@@ -16,8 +16,9 @@
 //! | balances | the sums of the moves of all current records ([`balances`]) |
 //! | pruned versions | the pages that later versions replace, and what the pruner makes of them ([`pruned`]) |
 //!
-//! It reads a snapshot, so a node can commit blocks meanwhile. No file of the ledger is changed. Its memory depends on
-//! the number of threads, and neither on the length of the chain nor on the size of the state.
+//! It reads a snapshot, so a node can commit blocks meanwhile. No file of the ledger is changed.
+//! Its memory depends on the number of threads, and neither on the length of the chain nor on the
+//! size of the state.
 
 mod balances;
 mod batch;
@@ -74,12 +75,16 @@ impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { head, transactions, balances, .. } = self;
         write!(f, "{} blocks, {transactions} transactions, head {}", head.height, head.hash)?;
-        if *balances > 0 { write!(f, "; {balances} balances recomputed from their records") } else { Ok(()) }
+        if *balances > 0 {
+            write!(f, "; {balances} balances recomputed from their records")
+        } else {
+            Ok(())
+        }
     }
 }
 
-/// The first error: the lowest height at which something is wrong. Errors that belong to no block, such as a wrong
-/// identity of the node, have the height of genesis.
+/// The first error: the lowest height at which something is wrong. Errors that belong to no block,
+/// such as a wrong identity of the node, have the height of genesis.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("height {height}: {what}")]
 pub struct FirstBad {
@@ -101,7 +106,10 @@ pub enum VerifyError {
     /// That of [`Blocks::from`], after all blocks before it were found to be right.
     #[error(transparent)]
     Source(SourceError),
-    #[error("{}: no checkpoint to resume from: {reason}. Remove it, or give another directory", path.display())]
+    #[error(
+        "{}: no checkpoint to resume from: {reason}. Remove it, or give another directory",
+        path.display()
+    )]
     Checkpoint { path: PathBuf, reason: String },
     #[error("{}: the check needs space there, and cannot use it: {reason}", path.display())]
     Scratch { path: PathBuf, reason: String },
@@ -115,7 +123,10 @@ impl VerifyError {
     }
 
     fn other_chain(path: &Path, last: Height) -> Self {
-        Self::checkpoint(path, format_args!("it ends with a block {last} that this chain does not have"))
+        Self::checkpoint(
+            path,
+            format_args!("it ends with a block {last} that this chain does not have"),
+        )
     }
 
     fn scratch(path: &Path, reason: impl fmt::Display) -> Self {
@@ -147,8 +158,8 @@ pub fn verify(reader: &Reader) -> Result<Summary, VerifyError> {
     verify_with(reader, &Options::default())
 }
 
-/// Verifies the ledger of the running node up to the current head. This takes long, so it must not run on an actor's
-/// thread.
+/// Verifies the ledger of the running node up to the current head. This takes long, so it must not
+/// run on an actor's thread.
 pub fn verify_with(reader: &Reader, options: &Options<'_>) -> Result<Summary, VerifyError> {
     let rows = Rows::new(&reader.database.db);
     let meta = meta::check(&rows, reader.lineage())?;
@@ -163,8 +174,11 @@ fn verify_rows(
 ) -> Result<Summary, VerifyError> {
     let mut chain = Chain::open(rows, database, meta, options, Stage::Blocks)?;
     let walked = chain.walk();
-    // Also after a bad block: a wrong row of an earlier one is the first error, and may be the cause.
-    if !matches!(walked, Ok(()) | Err(VerifyError::Bad(_))) || chain.indexes_agree(walked.is_ok())? {
+    // Also after a bad block: a wrong row of an earlier one is the first error, and may be the
+    // cause.
+    if !matches!(walked, Ok(()) | Err(VerifyError::Bad(_)))
+        || chain.indexes_agree(walked.is_ok())?
+    {
         walked?;
         return chain.finish();
     }

@@ -1,7 +1,8 @@
 //! What a check may use, and what it tells of its progress.
 
 use std::{
-    env, fs::DirBuilder, num::NonZeroUsize, ops::ControlFlow, os::unix::fs::DirBuilderExt, path::PathBuf, thread,
+    env, fs::DirBuilder, num::NonZeroUsize, ops::ControlFlow, os::unix::fs::DirBuilderExt,
+    path::PathBuf, thread,
 };
 
 use minidlt_protocol::types::Height;
@@ -9,7 +10,8 @@ use tempfile::TempDir;
 
 use super::VerifyError;
 
-/// Limit: memory in which `verify` and `restore` recompute the state. A larger state goes to their scratch space.
+/// Limit: memory in which `verify` and `restore` recompute the state. A larger state goes to their
+/// scratch space.
 const MEMORY_BYTES: usize = 128 << 20;
 const DIRECTORY_MODE: u32 = 0o700;
 
@@ -18,7 +20,8 @@ pub struct Options<'a> {
     pub threads: NonZeroUsize,
     pub scratch: ScratchSpace,
     pub memory_bytes: usize,
-    /// Called often, on the caller's thread. `Break` ends the check with [`VerifyError::Interrupted`].
+    /// Called often, on the caller's thread. `Break` ends the check with
+    /// [`VerifyError::Interrupted`].
     pub progress: &'a dyn Fn(Progress) -> ControlFlow<()>,
 }
 
@@ -45,19 +48,25 @@ impl Options<'_> {
 pub enum ScratchSpace {
     /// Nothing stays in it.
     Temporary(PathBuf),
-    /// The check goes on from where an earlier one with this directory ended, and trusts what that one checked.
+    /// The check goes on from where an earlier one with this directory ended, and trusts what that
+    /// one checked.
     Checkpoint(PathBuf),
 }
 
 impl ScratchSpace {
-    /// Makes a directory inside, which only its owner may read. A temporary one goes with its guard.
+    /// Makes a directory inside, which only its owner may read. A temporary one goes with its
+    /// guard.
     pub(super) fn directory(&self, name: &str) -> Result<(PathBuf, Option<TempDir>), VerifyError> {
         let (Self::Temporary(within) | Self::Checkpoint(within)) = self;
         let failed = |error| VerifyError::scratch(within, error);
-        let create = |path: &PathBuf| DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(path);
+        let create =
+            |path: &PathBuf| DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(path);
         create(within).map_err(failed)?;
         let is_temporary = matches!(self, Self::Temporary(_));
-        let guard = is_temporary.then(|| TempDir::with_prefix_in("minidlt-", within)).transpose().map_err(failed)?;
+        let guard = is_temporary
+            .then(|| TempDir::with_prefix_in("minidlt-", within))
+            .transpose()
+            .map_err(failed)?;
         let path = guard.as_ref().map_or(&**within, TempDir::path).join(name);
         create(&path).map_err(failed)?;
         Ok((path, guard))
@@ -68,8 +77,8 @@ impl ScratchSpace {
 pub enum Progress {
     /// An earlier run has checked the blocks up to this one.
     Resumed(Height),
-    /// `share` is the part of the stage's work that is done, from 0 to 1. Blocks differ in size, so it tells the time
-    /// that is left better than `done` and `total` do.
+    /// `share` is the part of the stage's work that is done, from 0 to 1. Blocks differ in size, so
+    /// it tells the time that is left better than `done` and `total` do.
     At { stage: Stage, done: u64, total: u64, share: f64 },
 }
 

@@ -1,7 +1,9 @@
-//! Checks that pruning has dropped exactly the stale pages, and left exactly what takes their place.
+//! Checks that pruning has dropped exactly the stale pages, and left exactly what takes their
+//! place.
 //!
-//! A later block decides whether a page may be missing. So both sets of pages are [digested](super::indexes), and
-//! compared at the end. A run that goes on from a complete one looks only at the versions after it.
+//! A later block decides whether a page may be missing. So both sets of pages are
+//! [digested](super::indexes), and compared at the end. A run that goes on from a complete one
+//! looks only at the versions after it.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -38,21 +40,25 @@ pub struct Tally {
     position: Position,
     /// The version at which the last complete run ended.
     after: Option<u64>,
-    /// The rows that pruning must have written, the pages that it must have dropped, and those that are missing.
+    /// The rows that pruning must have written, the pages that it must have dropped, and those that
+    /// are missing.
     rows: Digest,
     stale: Digest,
     missing: Digest,
-    /// Short digests of the paths of the latest version that are among `rows`. Several blocks may need the same one.
+    /// Short digests of the paths of the latest version that are among `rows`. Several blocks may
+    /// need the same one.
     counted: BTreeSet<u64>,
 }
 
 impl Tally {
     pub fn new(meta: &Meta, after: Option<&Head>) -> Self {
-        let (after, [rows, stale, missing]) = (after.map(|head| head.state_version), Default::default());
+        let (after, [rows, stale, missing]) =
+            (after.map(|head| head.state_version), Default::default());
         Self { position: meta.pruned, after, rows, stale, missing, counted: BTreeSet::new() }
     }
 
-    /// The tally with which to go on after `head`. `None` if an `open` one is of a ledger that was pruned otherwise.
+    /// The tally with which to go on after `head`. `None` if an `open` one is of a ledger that was
+    /// pruned otherwise.
     pub fn resume(open: Option<Self>, meta: &Meta, head: &Head) -> Option<Self> {
         match open {
             Some(open) if open.position == meta.pruned => Some(open),
@@ -81,10 +87,13 @@ impl<'a> PrunedVersions<'a> {
         block: &DecidedBlock,
         update: &StateUpdate,
     ) -> Result<(), StateError> {
-        if head.height <= self.tally.position.height && Some(before.state_version) > self.tally.after {
+        if head.height <= self.tally.position.height
+            && Some(before.state_version) > self.tally.after
+        {
             let signers = block.transactions.iter().flat_map(|transaction| transaction.signed_by());
             for entry in kept_entries(head.height, signers.cloned().collect()) {
-                if let Some((key, value)) = self.paths.row(self.ledger, state, before.state_version, entry)?
+                if let Some((key, value)) =
+                    self.paths.row(self.ledger, state, before.state_version, entry)?
                     && self.tally.counted.insert(Digest::short(&self.secret, &key))
                 {
                     self.tally.rows.add(&self.secret, &key, &value);
@@ -94,14 +103,21 @@ impl<'a> PrunedVersions<'a> {
         if before.state_version < head.state_version {
             self.tally.counted.clear();
         }
-        if before.state_version < head.state_version && head.state_version <= self.tally.position.version {
+        if before.state_version < head.state_version
+            && head.state_version <= self.tally.position.version
+        {
             let pages = update.entries.iter().filter(|(table, ..)| *table == Table::Pages);
-            let both = BothVersions { old: state, new: pages.map(|(_, key, page)| (&**key, page)).collect() };
+            let both = BothVersions {
+                old: state,
+                new: pages.map(|(_, key, page)| (&**key, page)).collect(),
+            };
             let stale = state::stale(&both, head.state_version)?;
             for page in stale.pages.iter().filter(|page| version_of(page) > self.tally.after) {
                 self.tally.stale.add(&self.secret, page, &[]);
             }
-            for (key, value) in stale.leaves.iter().map(|leaf| leaves::row(head.state_version, leaf)) {
+            for (key, value) in
+                stale.leaves.iter().map(|leaf| leaves::row(head.state_version, leaf))
+            {
                 self.tally.rows.add(&self.secret, &key, &value);
             }
         }
@@ -109,16 +125,31 @@ impl<'a> PrunedVersions<'a> {
     }
 
     /// After all blocks.
-    pub fn compare(&self, rows: &Rows<'_>, meta: &Meta, options: &Options<'_>) -> Result<(), VerifyError> {
+    pub fn compare(
+        &self,
+        rows: &Rows<'_>,
+        meta: &Meta,
+        options: &Options<'_>,
+    ) -> Result<(), VerifyError> {
         let Position { height, version } = self.tally.position;
         let certified = self.ledger.version_at(height.previous().unwrap_or_default());
         let is_too_early = meta.rules < FROM_RULES && height != Height::GENESIS;
-        if is_too_early || height > meta.head.height || certified.map_err(|error| bad(height, error))? != version {
-            return Err(bad(Height::GENESIS, "the entry 'pruned' does not go with the blocks").into());
+        if is_too_early
+            || height > meta.head.height
+            || certified.map_err(|error| bad(height, error))? != version
+        {
+            return Err(
+                bad(Height::GENESIS, "the entry 'pruned' does not go with the blocks").into()
+            );
         }
-        let wrong = |family: Family, what| bad(height, format_args!("{}: up to here, {what}", family.name())).into();
+        let wrong = |family: Family, what| {
+            bad(height, format_args!("{}: up to here, {what}", family.name())).into()
+        };
         if self.tally.missing != self.tally.stale {
-            return Err(wrong(Family::State(Table::Pages), "other pages are missing than those that pruning drops"));
+            return Err(wrong(
+                Family::State(Table::Pages),
+                "other pages are missing than those that pruning drops",
+            ));
         }
         let (family, mut found) = (Family::History, Digest::default());
         for (row, count) in rows.of_pruned_versions().zip(1..) {
@@ -127,11 +158,18 @@ impl<'a> PrunedVersions<'a> {
                 found.add(&self.secret, &key, &value);
             }
             if count % TELL_EVERY == 0 {
-                options.tell(Progress::of(Stage::Table(family.name()), count, rows.about(family)))?;
+                options.tell(Progress::of(
+                    Stage::Table(family.name()),
+                    count,
+                    rows.about(family),
+                ))?;
             }
         }
         if found != self.tally.rows {
-            return Err(wrong(family, "what is kept of pruned versions is not what the blocks lead to"));
+            return Err(wrong(
+                family,
+                "what is kept of pruned versions is not what the blocks lead to",
+            ));
         }
         Ok(())
     }
@@ -156,7 +194,13 @@ impl<R: StateReader> StateReader for BothVersions<'_, R> {
         }
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         self.old.range(table, from, to, limit)
     }
 }

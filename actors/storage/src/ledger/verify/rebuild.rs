@@ -1,7 +1,8 @@
-//! Verifies blocks that are in no ledger, by making one of them: execution reads earlier transactions, so it needs one.
+//! Verifies blocks that are in no ledger, by making one of them: execution reads earlier
+//! transactions, so it needs one.
 //!
-//! The node's own [`Writer`] writes it, but without a log. All tables are flushed together, so after a crash the ledger
-//! ends with a whole block, and is its own checkpoint.
+//! The node's own [`Writer`] writes it, but without a log. All tables are flushed together, so
+//! after a crash the ledger ends with a whole block, and is its own checkpoint.
 
 use std::{error::Error, path::Path, sync::Arc};
 
@@ -29,7 +30,8 @@ use super::{
 /// The ledger in the scratch space, and whom it belongs to. No node starts on it.
 const DIRECTORY: &str = "verified-ledger";
 const NOBODY: &str = "verify@minidlt";
-/// It is pruned after so many blocks, so that it needs no more disk than the ledger that it replaces.
+/// It is pruned after so many blocks, so that it needs no more disk than the ledger that it
+/// replaces.
 const PRUNE_EVERY: u64 = 32;
 
 /// Why [`Blocks`] cannot be read. It should name the file.
@@ -40,20 +42,27 @@ pub trait Blocks {
     /// The height of the last block. It serves only to show progress.
     fn last(&self) -> Height;
 
-    /// All blocks from this height on, in order; none if the chain is shorter. Nothing is read after an error.
-    fn from(&self, height: Height)
-    -> impl Iterator<Item = Result<(CertifiedBlock, Vec<ExecutionResult>), SourceError>>;
+    /// All blocks from this height on, in order; none if the chain is shorter. Nothing is read
+    /// after an error.
+    fn from(
+        &self,
+        height: Height,
+    ) -> impl Iterator<Item = Result<(CertifiedBlock, Vec<ExecutionResult>), SourceError>>;
 }
 
-/// Verifies a chain from the genesis on, and that its results are the computed ones. It needs as much scratch space as
-/// its ledger takes.
-pub fn verify_blocks(blocks: &impl Blocks, genesis: &Genesis, options: &Options<'_>) -> Result<Summary, VerifyError> {
+/// Verifies a chain from the genesis on, and that its results are the computed ones. It needs as
+/// much scratch space as its ledger takes.
+pub fn verify_blocks(
+    blocks: &impl Blocks,
+    genesis: &Genesis,
+    options: &Options<'_>,
+) -> Result<Summary, VerifyError> {
     let (directory, _until_checked) = options.scratch.directory(DIRECTORY)?;
     rebuild(&directory, &NOBODY.parse().expect("it is an identity"), blocks, genesis, options)
 }
 
-/// Verifies the chain, and makes `directory` the ledger of `node` with it. That must be empty, or written by nothing but
-/// this function. After success, all of it is on disk.
+/// Verifies the chain, and makes `directory` the ledger of `node` with it. That must be empty, or
+/// written by nothing but this function. After success, all of it is on disk.
 pub fn rebuild(
     directory: &Path,
     node: &Identity,
@@ -63,13 +72,22 @@ pub fn rebuild(
 ) -> Result<Summary, VerifyError> {
     let mut ledger = NewLedger::open(directory, node, genesis, blocks.last())?;
     let head = ledger.head();
-    let mut blocks = blocks.from(head.height.max(Height::new(1))).map(|block| block.map_err(VerifyError::Source));
+    let mut blocks = blocks
+        .from(head.height.max(Height::new(1)))
+        .map(|block| block.map_err(VerifyError::Source));
     if head.height != Height::GENESIS {
         let network = ledger.network_at(head.height);
-        let same = blocks.next().transpose()?.filter(|(it, _)| it.block.header.hash(&network) == head.hash);
-        let (certified, results) = same.ok_or_else(|| VerifyError::other_chain(directory, head.height))?;
+        let same = blocks
+            .next()
+            .transpose()?
+            .filter(|(it, _)| it.block.header.hash(&network) == head.hash);
+        let (certified, results) =
+            same.ok_or_else(|| VerifyError::other_chain(directory, head.height))?;
         // The earlier run has committed this block before it looked at its results.
-        let transactions = certified.block.parse(&network).map_err(|error| bad(head.height, batch::wrong(error)))?;
+        let transactions = certified
+            .block
+            .parse(&network)
+            .map_err(|error| bad(head.height, batch::wrong(error)))?;
         check_results(transactions.iter().map(|one| one.id), results, &head)?;
         options.tell(Progress::Resumed(head.height))?;
         ledger.transactions = ledger.count(options)?;
@@ -79,7 +97,8 @@ pub fn rebuild(
     replayed.and(ledger.save())?;
     let (head, registry) = (ledger.head(), ledger.registry());
     let unreadable = |error| VerifyError::scratch(directory, error);
-    let balances = balances::check(&*ledger.reader.state(), &registry, head.height, options, unreadable)?;
+    let balances =
+        balances::check(&*ledger.reader.state(), &registry, head.height, options, unreadable)?;
     Ok(Summary { head, transactions: ledger.transactions, rules: registry.rules, balances })
 }
 
@@ -94,13 +113,20 @@ struct NewLedger<'a> {
 }
 
 impl<'a> NewLedger<'a> {
-    fn open(directory: &'a Path, node: &Identity, genesis: &Genesis, last: Height) -> Result<Self, VerifyError> {
+    fn open(
+        directory: &'a Path,
+        node: &Identity,
+        genesis: &Genesis,
+        last: Height,
+    ) -> Result<Self, VerifyError> {
         let (mut options, mut unlogged) = (database_options(), WriteOptions::default());
         options.set_atomic_flush(true);
         unlogged.disable_wal(true);
         let settings = Settings::new(directory.to_owned(), genesis.clone().into(), node.clone());
         let (writer, reader) = open_with(settings, &options).map_err(|error| match error {
-            OpenError::Contracts(_) | OpenError::Genesis(_) | OpenError::Recovery { .. } => error.into(),
+            OpenError::Contracts(_) | OpenError::Genesis(_) | OpenError::Recovery { .. } => {
+                error.into()
+            }
             OpenError::Locked(_) => VerifyError::scratch(directory, "another process is using it"),
             OpenError::CannotMake { reason, .. } | OpenError::Unreadable { reason, .. } => {
                 VerifyError::scratch(directory, reason)
@@ -108,16 +134,26 @@ impl<'a> NewLedger<'a> {
             OpenError::Damaged { reason, .. } => VerifyError::checkpoint(directory, reason),
             _ => VerifyError::checkpoint(directory, "it is of another network, node or release"),
         })?;
-        Ok(Self { directory, writer, pruner: Pruner::new(reader.clone()), reader, unlogged, transactions: 0, last })
+        Ok(Self {
+            directory,
+            writer,
+            pruner: Pruner::new(reader.clone()),
+            reader,
+            unlogged,
+            transactions: 0,
+            last,
+        })
     }
 
     /// The transactions that an earlier run has written.
     fn count(&self, options: &Options<'_>) -> Result<u64, VerifyError> {
         let rows = Rows::new(&self.reader.database.db);
-        rows.scan(Family::Transactions, self.head().height, options, |_, _| Ok(())).map_err(|error| match error {
-            VerifyError::Bad(bad) => VerifyError::checkpoint(self.directory, bad.what),
-            error => error,
-        })
+        rows.scan(Family::Transactions, self.head().height, options, |_, _| Ok(())).map_err(
+            |error| match error {
+                VerifyError::Bad(bad) => VerifyError::checkpoint(self.directory, bad.what),
+                error => error,
+            },
+        )
     }
 }
 
@@ -144,7 +180,9 @@ impl Replica for NewLedger<'_> {
 
     fn commit(&mut self, block: &DecidedBlock) -> Result<(), VerifyError> {
         self.writer.commit_with(block, &self.unlogged).map_err(|error| match error {
-            CommitError::State(_) | CommitError::Write(_) => VerifyError::scratch(self.directory, error),
+            CommitError::State(_) | CommitError::Write(_) => {
+                VerifyError::scratch(self.directory, error)
+            }
             error => bad(block.header.height, format_args!("block: {error}")).into(),
         })?;
         self.transactions += block.transactions.len() as u64;

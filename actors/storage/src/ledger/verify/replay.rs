@@ -37,11 +37,13 @@ pub trait Replica {
     fn commit(&mut self, block: &DecidedBlock) -> Result<(), VerifyError>;
 }
 
-/// `blocks` are those after the head, each with its results if these are to be checked. An error among them is returned
-/// after the blocks before it were committed.
+/// `blocks` are those after the head, each with its results if these are to be checked. An error
+/// among them is returned after the blocks before it were committed.
 pub fn replay(
     replica: &mut impl Replica,
-    mut blocks: impl Iterator<Item = Result<(CertifiedBlock, Option<Vec<ExecutionResult>>), VerifyError>>,
+    mut blocks: impl Iterator<
+        Item = Result<(CertifiedBlock, Option<Vec<ExecutionResult>>), VerifyError>,
+    >,
     options: &Options<'_>,
 ) -> Result<(), VerifyError> {
     thread::scope(|scope| {
@@ -63,7 +65,8 @@ pub fn replay(
             }
             let Some(verdicts) = workers.receive() else { return end.unwrap_or(Ok(())) };
             for mut verdict in verdicts {
-                let (head, registry, results) = (replica.head(), replica.registry(), verdict.entry.results.take());
+                let (head, registry, results) =
+                    (replica.head(), replica.registry(), verdict.entry.results.take());
                 let height = head.height.next();
                 let block = verdict.by(&registry).map_err(|what| bad(height, what))?;
                 let follows = block.header.check_follows(&head, registry.validators_at(height));
@@ -76,21 +79,28 @@ pub fn replay(
                 told?;
                 replica.commit(block)?;
                 if let Some(results) = results {
-                    check_results(block.transactions.iter().map(|one| one.id), results, &replica.head())?;
+                    check_results(
+                        block.transactions.iter().map(|one| one.id),
+                        results,
+                        &replica.head(),
+                    )?;
                 }
             }
         }
     })
 }
 
-/// Checks that these are the results which the transactions of the head had. No header covers those of the last block.
+/// Checks that these are the results which the transactions of the head had. No header covers those
+/// of the last block.
 pub fn check_results(
     ids: impl ExactSizeIterator<Item = Hash>,
     results: Vec<ExecutionResult>,
     head: &Head,
 ) -> Result<(), FirstBad> {
     let (count, are_as_many) = (ids.len() as u64, ids.len() == results.len());
-    let leaf = |((transaction, outcome), position)| ResultLeaf { transaction, position, count, outcome }.hash();
+    let leaf = |((transaction, outcome), position)| {
+        ResultLeaf { transaction, position, count, outcome }.hash()
+    };
     let leaves: Vec<Hash> = ids.zip(results).zip(0..).map(leaf).collect();
     if are_as_many && merkle::root(&leaves) == head.results_root {
         return Ok(());

@@ -8,7 +8,9 @@ use minidlt_protocol::{
     transaction::TransactionBytes,
     types::Height,
 };
-use rocksdb::{DB, DBIterator, Direction, IteratorMode, ReadOptions, SnapshotWithThreadMode, properties};
+use rocksdb::{
+    DB, DBIterator, Direction, IteratorMode, ReadOptions, SnapshotWithThreadMode, properties,
+};
 
 use super::{
     super::{
@@ -36,8 +38,15 @@ impl<'a> Rows<'a> {
     }
 
     /// The value of a key. `height` is for the error if it cannot be read.
-    pub fn get(&self, family: Family, key: &[u8], height: Height) -> Result<Option<Vec<u8>>, FirstBad> {
-        self.snapshot.get_cf(handle(self.db, family), key).map_err(|error| unreadable(height, family, &error))
+    pub fn get(
+        &self,
+        family: Family,
+        key: &[u8],
+        height: Height,
+    ) -> Result<Option<Vec<u8>>, FirstBad> {
+        self.snapshot
+            .get_cf(handle(self.db, family), key)
+            .map_err(|error| unreadable(height, family, &error))
     }
 
     pub fn all(&self, family: Family) -> DBIterator<'_> {
@@ -70,11 +79,13 @@ impl<'a> Rows<'a> {
 
     /// RocksDB's estimate of the number of rows.
     pub fn about(&self, family: Family) -> u64 {
-        let estimate = self.db.property_int_value_cf(handle(self.db, family), properties::ESTIMATE_NUM_KEYS);
+        let estimate =
+            self.db.property_int_value_cf(handle(self.db, family), properties::ESTIMATE_NUM_KEYS);
         estimate.ok().flatten().unwrap_or_default()
     }
 
-    /// Calls `take` with each row, and returns their number. `height` is for the error if they cannot be read.
+    /// Calls `take` with each row, and returns their number. `height` is for the error if they
+    /// cannot be read.
     pub fn scan(
         &self,
         family: Family,
@@ -95,10 +106,15 @@ impl<'a> Rows<'a> {
     }
 
     /// The blocks after one, up to the last. If something follows that, they end with an error.
-    pub fn blocks(&self, after: Height, last: Height) -> impl Iterator<Item = Result<CertifiedBlock, FirstBad>> {
+    pub fn blocks(
+        &self,
+        after: Height,
+        last: Height,
+    ) -> impl Iterator<Item = Result<CertifiedBlock, FirstBad>> {
         let number = (after != Height::GENESIS).then_some(after.get());
-        let [mut outlines, mut pieces, mut certificates] = [Family::Blocks, Family::Bodies, Family::Certificates]
-            .map(|family| Column { family, rows: self.after(family, number).peekable() });
+        let [mut outlines, mut pieces, mut certificates] =
+            [Family::Blocks, Family::Bodies, Family::Certificates]
+                .map(|family| Column { family, rows: self.after(family, number).peekable() });
         let mut height = after;
         iter::from_fn(move || {
             if height >= last {
@@ -108,7 +124,8 @@ impl<'a> Rows<'a> {
             height = height.next();
             Some(block(&mut outlines, &mut pieces, height).and_then(|block| {
                 let certificate = decode_certificate(&certificates.at(height)?);
-                let certificate = certificate.map_err(|error| bad(height, format_args!("certificate: {error}")))?;
+                let certificate = certificate
+                    .map_err(|error| bad(height, format_args!("certificate: {error}")))?;
                 Ok(CertifiedBlock { block, certificate })
             }))
         })
@@ -129,12 +146,22 @@ impl Column<'_> {
     /// The next value. Its key must be `height`.
     fn at(&mut self, height: Height) -> Result<Box<[u8]>, FirstBad> {
         let name = self.family.name();
-        let row = self.rows.next().transpose().map_err(|error| unreadable(height, self.family, &error))?;
-        let (key, value) = row.ok_or_else(|| bad(height, format_args!("{name}: its entry is missing")))?;
+        let row = self
+            .rows
+            .next()
+            .transpose()
+            .map_err(|error| unreadable(height, self.family, &error))?;
+        let (key, value) =
+            row.ok_or_else(|| bad(height, format_args!("{name}: its entry is missing")))?;
         match decode_height(&key) {
             Some(found) if found == height => Ok(value),
-            Some(found) if found > height => Err(bad(height, format_args!("{name}: its entry is missing"))),
-            _ => Err(bad(height, format_args!("{name}: an entry too many, under {}", hex::encode(key)))),
+            Some(found) if found > height => {
+                Err(bad(height, format_args!("{name}: its entry is missing")))
+            }
+            _ => Err(bad(
+                height,
+                format_args!("{name}: an entry too many, under {}", hex::encode(key)),
+            )),
         }
     }
 
@@ -151,25 +178,36 @@ impl Column<'_> {
     }
 }
 
-/// The next block. Its height must be `height`, and its pieces must be divided as the writer divides them.
-fn block(outlines: &mut Column<'_>, pieces: &mut Column<'_>, height: Height) -> Result<Block, FirstBad> {
+/// The next block. Its height must be `height`, and its pieces must be divided as the writer
+/// divides them.
+fn block(
+    outlines: &mut Column<'_>,
+    pieces: &mut Column<'_>,
+    height: Height,
+) -> Result<Block, FirstBad> {
     let outline = Outline::decode(&outlines.at(height)?);
     let Outline { header, transactions: count } =
         outline.map_err(|error| bad(height, format_args!("block: {error}")))?;
     let name = Family::Bodies.name();
     let (mut transactions, mut keys) = (Vec::<TransactionBytes>::new(), Vec::new());
     let prefix = height_key(height);
-    while let Some(row) = pieces.rows.next_if(|row| !matches!(row, Ok((key, _)) if !key.starts_with(&prefix))) {
+    while let Some(row) =
+        pieces.rows.next_if(|row| !matches!(row, Ok((key, _)) if !key.starts_with(&prefix)))
+    {
         let (key, value) = row.map_err(|error| unreadable(height, Family::Bodies, &error))?;
-        let more: Vec<TransactionBytes> = codec::decode(&value, value.len())
-            .map_err(|error| bad(height, format_args!("{name}: the entry under {}: {error}", hex::encode(&key))))?;
+        let more: Vec<TransactionBytes> = codec::decode(&value, value.len()).map_err(|error| {
+            bad(height, format_args!("{name}: the entry under {}: {error}", hex::encode(&key)))
+        })?;
         transactions.extend(more);
         keys.push(key);
     }
     let pieces = cut(&transactions);
     let written = pieces.iter().map(|piece| piece_key(height, piece.last));
     if transactions.len() != count as usize || !written.eq(keys.iter().map(|key| &**key)) {
-        return Err(bad(height, format_args!("{name}: what is there is not the block's {count} transactions")));
+        return Err(bad(
+            height,
+            format_args!("{name}: what is there is not the block's {count} transactions"),
+        ));
     }
     Ok(Block { header, transactions })
 }

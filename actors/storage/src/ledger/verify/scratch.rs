@@ -1,7 +1,9 @@
-//! The recomputed state: only its latest version, so that it needs nothing of the ledger that it is compared with.
+//! The recomputed state: only its latest version, so that it needs nothing of the ledger that it is
+//! compared with.
 //!
-//! What was written lately is in memory. When that is full, it becomes one table file of a RocksDB, together with the
-//! caller's position. RocksDB takes a file as a whole or not at all, so the database is a checkpoint at any moment.
+//! What was written lately is in memory. When that is full, it becomes one table file of a RocksDB,
+//! together with the caller's position. RocksDB takes a file as a whole or not at all, so the
+//! database is a checkpoint at any moment.
 //!
 //! | key | value |
 //! |---|---|
@@ -17,12 +19,14 @@ use std::{
 };
 
 use minidlt_protocol::{
-    state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, StateUpdate, Table},
+    state::{
+        CommittedTransaction, Entry, RecordReader, StateError, StateReader, StateUpdate, Table,
+    },
     types::Hash,
 };
 use rocksdb::{
-    Cache, DB, DBCompressionType, Direction, ErrorKind, IngestExternalFileOptions, IteratorMode, ReadOptions,
-    SstFileWriter,
+    Cache, DB, DBCompressionType, Direction, ErrorKind, IngestExternalFileOptions, IteratorMode,
+    ReadOptions, SstFileWriter,
 };
 use tempfile::TempDir;
 
@@ -66,14 +70,18 @@ struct Disk {
 impl Scratch {
     pub fn open(ledger: Arc<Database>, options: &Options<'_>) -> Result<Self, VerifyError> {
         let space = options.scratch.clone();
-        let disk = matches!(space, ScratchSpace::Checkpoint(_)).then(|| Disk::open(&space)).transpose()?;
+        let disk =
+            matches!(space, ScratchSpace::Checkpoint(_)).then(|| Disk::open(&space)).transpose()?;
         Ok(Self { space, recent: BTreeMap::new(), bytes: 0, disk, ledger })
     }
 
     /// The directory of a checkpoint, and the position that was saved last.
     pub fn position(&self) -> Result<Option<(&Path, Vec<u8>)>, VerifyError> {
         let Some(Disk { db, path, .. }) = &self.disk else { return Ok(None) };
-        Ok(db.get(POSITION).map_err(|error| failed(path, &error))?.map(|position| (&**path, position)))
+        Ok(db
+            .get(POSITION)
+            .map_err(|error| failed(path, &error))?
+            .map(|position| (&**path, position)))
     }
 
     /// How much memory [`Self::save`] would free.
@@ -86,7 +94,8 @@ impl Scratch {
             let Some(key) = key_of(table, &key) else { continue };
             let beside = ROW_BYTES + key.len();
             self.bytes += beside + value.capacity();
-            self.bytes -= self.recent.insert(key, value).map_or(0, |former| beside + former.capacity());
+            self.bytes -=
+                self.recent.insert(key, value).map_or(0, |former| beside + former.capacity());
         }
     }
 
@@ -111,18 +120,26 @@ impl Scratch {
     /// All rows of [`Table::Current`], in order.
     pub fn current(&self) -> impl Iterator<Item = Result<Entry, StateError>> {
         let mut from = Some(Vec::new());
-        let pages = iter::from_fn(move || {
-            // Keys are UTF-8, so none of them contains this byte.
-            let rows = self.range(Table::Current, &from.take()?, &[u8::MAX], ROWS_AT_ONCE);
-            from = rows.as_ref().ok().and_then(|rows| rows.last()).map(|(last, _)| [last.as_slice(), &[0]].concat());
-            Some(rows.map_or_else(|error| vec![Err(error)], |rows| rows.into_iter().map(Ok).collect()))
-        });
+        let pages =
+            iter::from_fn(move || {
+                // Keys are UTF-8, so none of them contains this byte.
+                let rows = self.range(Table::Current, &from.take()?, &[u8::MAX], ROWS_AT_ONCE);
+                from = rows
+                    .as_ref()
+                    .ok()
+                    .and_then(|rows| rows.last())
+                    .map(|(last, _)| [last.as_slice(), &[0]].concat());
+                Some(rows.map_or_else(
+                    |error| vec![Err(error)],
+                    |rows| rows.into_iter().map(Ok).collect(),
+                ))
+            });
         pages.flatten()
     }
 }
 
-/// `None` for leaves: only earlier versions are read from them. A page of another version than the one that is asked
-/// for would be noticed, because its checksum covers its whole key.
+/// `None` for leaves: only earlier versions are read from them. A page of another version than the
+/// one that is asked for would be noticed, because its checksum covers its whole key.
 fn key_of(table: Table, key: &[u8]) -> Option<Vec<u8>> {
     match table {
         Table::Current => Some([b"c", key].concat()),
@@ -140,20 +157,35 @@ impl StateReader for Scratch {
         }
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Entry>, StateError> {
         let bounds = key_of(table, from).zip(key_of(table, to)).filter(|(from, to)| from < to);
         let Some((from, to)) = bounds else { return Ok(vec![]) };
         let mut rows = BTreeMap::new();
         if let Some(disk) = &self.disk {
             let mut options = ReadOptions::default();
             options.set_iterate_upper_bound(to.clone());
-            for row in disk.db.iterator_opt(IteratorMode::From(&from, Direction::Forward), options).take(limit) {
+            for row in disk
+                .db
+                .iterator_opt(IteratorMode::From(&from, Direction::Forward), options)
+                .take(limit)
+            {
                 let (key, value) = row.map_err(|error| disk.unreadable(error))?;
                 rows.insert(key[1..].to_vec(), value.into_vec());
             }
         }
         // No row is ever removed, so the first of both are the first of all.
-        rows.extend(self.recent.range(from..to).take(limit).map(|(key, value)| (key[1..].to_vec(), value.clone())));
+        rows.extend(
+            self.recent
+                .range(from..to)
+                .take(limit)
+                .map(|(key, value)| (key[1..].to_vec(), value.clone())),
+        );
         Ok(rows.into_iter().take(limit).collect())
     }
 }
@@ -163,8 +195,9 @@ impl RecordReader for Scratch {
         self.ledger.id_with_prefix(prefix)
     }
 
-    /// Also finds transactions of later blocks, which the caller ignores because of their height. The row that leads to
-    /// the transaction is checked later, with the other [indexes](super::indexes).
+    /// Also finds transactions of later blocks, which the caller ignores because of their height.
+    /// The row that leads to the transaction is checked later, with the other
+    /// [indexes](super::indexes).
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         self.ledger.committed(id)
     }
@@ -175,9 +208,12 @@ impl Disk {
         let (path, _temporary) = space.directory(DIRECTORY)?;
         check_list_of_files(&path).map_err(|trouble| match trouble {
             ManifestError::Io(reason) => VerifyError::scratch(&path, reason),
-            ManifestError::Damaged(reason) => VerifyError::checkpoint(&path, format_args!("damaged: {reason}")),
+            ManifestError::Damaged(reason) => {
+                VerifyError::checkpoint(&path, format_args!("damaged: {reason}"))
+            }
         })?;
-        let (mut options, mut table) = (rocksdb::Options::default(), table_options(&Cache::new_lru_cache(CACHE_BYTES)));
+        let (mut options, mut table) =
+            (rocksdb::Options::default(), table_options(&Cache::new_lru_cache(CACHE_BYTES)));
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
         options.set_block_based_table_factory(&table);
         options.create_if_missing(true);
@@ -196,7 +232,8 @@ impl Disk {
             fs::remove_file(&next).map_err(|error| VerifyError::scratch(&next, error))?;
         }
         let add = || {
-            let (mut file, mut moving) = (SstFileWriter::create(&self.options), IngestExternalFileOptions::default());
+            let (mut file, mut moving) =
+                (SstFileWriter::create(&self.options), IngestExternalFileOptions::default());
             file.open(&next)?;
             rows.iter().try_for_each(|(key, value)| file.put(key, value))?;
             file.finish()?;

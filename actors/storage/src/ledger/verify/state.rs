@@ -1,4 +1,5 @@
-//! Compares the stored state with the recomputed one: it must have exactly the rows that the blocks lead to.
+//! Compares the stored state with the recomputed one: it must have exactly the rows that the blocks
+//! lead to.
 
 use std::{collections::BTreeMap, iter::Peekable};
 
@@ -26,14 +27,16 @@ pub fn wrong(family: Family, height: Height, key: &[u8], what: &str) -> FirstBad
     bad(height, format_args!("{}: the entry under {} {what}", family.name(), hex::encode(key)))
 }
 
-/// The tables to which each block adds its rows after all earlier ones. So they are read once, in order.
+/// The tables to which each block adds its rows after all earlier ones. So they are read once, in
+/// order.
 pub struct StoredState<'a>(BTreeMap<Family, Peekable<DBIterator<'a>>>);
 
 impl<'a> StoredState<'a> {
     /// The rows of the blocks after this one, or all.
     pub fn new(rows: &'a Rows<'a>, after: Option<&Head>) -> Self {
         let tables = [Family::State(Table::Pages), Family::State(Table::Leaves), Family::Versions];
-        let rest = |family| rows.after(family, after.map(|head| number_of(family, head))).peekable();
+        let rest =
+            |family| rows.after(family, after.map(|head| number_of(family, head))).peekable();
         Self(tables.map(|family| (family, rest(family))).into())
     }
 
@@ -45,19 +48,26 @@ impl<'a> StoredState<'a> {
         more: &[WrittenRow],
         mut may_lack: impl FnMut(&[u8]) -> bool,
     ) -> Result<(), FirstBad> {
-        let state = update.entries.iter().map(|(table, key, value)| (Family::State(*table), key, value));
-        let mut written: Vec<_> = state.chain(more.iter().map(|(family, key, value)| (*family, key, value))).collect();
+        let state =
+            update.entries.iter().map(|(table, key, value)| (Family::State(*table), key, value));
+        let mut written: Vec<_> =
+            state.chain(more.iter().map(|(family, key, value)| (*family, key, value))).collect();
         written.sort_unstable();
         for (family, key, right) in written {
             let Some(rows) = self.0.get_mut(&family) else { continue };
-            let is_missing = rows.peek().is_none_or(|row| matches!(row, Ok((found, _)) if **found > **key));
+            let is_missing =
+                rows.peek().is_none_or(|row| matches!(row, Ok((found, _)) if **found > **key));
             if family == Family::State(Table::Pages) && is_missing && may_lack(key) {
                 continue;
             }
             match rows.next().transpose().map_err(|error| unreadable(height, family, &error))? {
                 Some((found, value)) if *found == **key && *value == **right => {}
-                Some((found, _)) if *found == **key => return Err(wrong(family, height, key, NOT_RIGHT)),
-                Some((found, _)) if *found < **key => return Err(wrong(family, height, &found, TOO_MANY)),
+                Some((found, _)) if *found == **key => {
+                    return Err(wrong(family, height, key, NOT_RIGHT));
+                }
+                Some((found, _)) if *found < **key => {
+                    return Err(wrong(family, height, &found, TOO_MANY));
+                }
                 _ => return Err(wrong(family, height, key, MISSING)),
             }
         }
@@ -67,7 +77,9 @@ impl<'a> StoredState<'a> {
     /// Checks that no row of the blocks up to this one is left over.
     pub fn end_up_to(&mut self, head: &Head) -> Result<(), FirstBad> {
         self.0.iter_mut().try_for_each(|(family, rows)| match rows.peek() {
-            Some(Ok((key, _))) if **key < number_of(*family, head).saturating_add(1).to_be_bytes()[..] => {
+            Some(Ok((key, _)))
+                if **key < number_of(*family, head).saturating_add(1).to_be_bytes()[..] =>
+            {
                 Err(wrong(*family, head.height, key, TOO_MANY))
             }
             _ => Ok(()),
@@ -106,7 +118,8 @@ pub fn compare_current(
         }
     };
     rows.scan(family, head, options, |key, value| {
-        while let Some(row) = expected.next_if(|row| !matches!(row, Ok((ours, _)) if **ours > *key)) {
+        while let Some(row) = expected.next_if(|row| !matches!(row, Ok((ours, _)) if **ours > *key))
+        {
             let (ours, right) = row?;
             if ours == key {
                 if right != value {
@@ -131,5 +144,7 @@ fn height_of(rows: &Rows<'_>, version: u64) -> Option<Height> {
         return Some(Height::GENESIS);
     }
     let sealed = seal(&version);
-    decode_height(&rows.all(Family::Versions).map_while(Result::ok).find(|(_, value)| **value == *sealed)?.0)
+    decode_height(
+        &rows.all(Family::Versions).map_while(Result::ok).find(|(_, value)| **value == *sealed)?.0,
+    )
 }

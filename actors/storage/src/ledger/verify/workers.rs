@@ -21,19 +21,26 @@ pub struct Workers<'scope, 'env, Job, Done> {
 }
 
 impl<'scope, 'env, Job: Send + 'scope, Done: Send + 'scope> Workers<'scope, 'env, Job, Done> {
-    pub fn new(scope: &'scope Scope<'scope, 'env>, threads: NonZeroUsize, work: fn(Job) -> Done) -> Self {
+    pub fn new(
+        scope: &'scope Scope<'scope, 'env>,
+        threads: NonZeroUsize,
+        work: fn(Job) -> Done,
+    ) -> Self {
         Self { scope, work, threads: threads.get(), started: Vec::new(), sent: 0, received: 0 }
     }
 
-    /// One thread lacks a next job. So it rests, and leaves its core, while the caller is busy with its result.
+    /// One thread lacks a next job. So it rests, and leaves its core, while the caller is busy with
+    /// its result.
     pub fn have_room(&self) -> bool {
         self.sent - self.received < JOBS_EACH * self.threads - 1
     }
 
     pub fn send(&mut self, job: Job) {
         if self.started.len() < self.threads {
-            let ((jobs, to_do), (done, results), work) = (sync_channel(JOBS_EACH), sync_channel(JOBS_EACH), self.work);
-            self.scope.spawn(move || to_do.into_iter().try_for_each(|job| done.send(work(job))).is_ok());
+            let ((jobs, to_do), (done, results), work) =
+                (sync_channel(JOBS_EACH), sync_channel(JOBS_EACH), self.work);
+            self.scope
+                .spawn(move || to_do.into_iter().try_for_each(|job| done.send(work(job))).is_ok());
             self.started.push((jobs, results));
         }
         let _panicked = self.started[self.sent % self.threads].0.send(job);

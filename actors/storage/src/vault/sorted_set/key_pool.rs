@@ -1,4 +1,5 @@
-//! The keys of segments. They are made ahead and destroyed in groups, so that few insertions need a sync.
+//! The keys of segments. They are made ahead and destroyed in groups, so that few insertions need a
+//! sync.
 
 use std::{io, mem};
 
@@ -24,12 +25,19 @@ pub struct KeyPool {
 }
 
 impl KeyPool {
-    /// Destroys all keys but the `owned` ones, which are in order. This completes an interrupted removal.
+    /// Destroys all keys but the `owned` ones, which are in order. This completes an interrupted
+    /// removal.
     pub fn new(keys: Keys, owned: &[Slot]) -> io::Result<Self> {
         // A stored counter would repeat after lost writes.
         let mut nonce = [0; 8];
         rand_bytes(&mut nonce)?;
-        Ok(Self { free: keys.free(owned)?, keys, spare: vec![], retired: vec![], nonce: u64::from_be_bytes(nonce) })
+        Ok(Self {
+            free: keys.free(owned)?,
+            keys,
+            spare: vec![],
+            retired: vec![],
+            nonce: u64::from_be_bytes(nonce),
+        })
     }
 
     pub fn nonce(&mut self) -> u64 {

@@ -1,7 +1,8 @@
 //! An encrypted, sorted set of byte strings: the store under the index of private records.
 //!
-//! The set is cut into [segments](segment), each with its own key. A removal rewrites a segment under a new key and
-//! destroys the old one, so it does not matter where the [database](store) leaves old bytes.
+//! The set is cut into [segments](segment), each with its own key. A removal rewrites a segment
+//! under a new key and destroys the old one, so it does not matter where the [database](store)
+//! leaves old bytes.
 
 mod key_pool;
 mod segment;
@@ -27,13 +28,15 @@ pub use self::store::MAX_OPEN_FILES;
 const DIRECTORY: &str = "private.index";
 const SEGMENTS: &str = "segments";
 const KEYS_FILE: &str = "keys";
-/// Holds the marker until the first entry, so that a node without private records needs no database.
+/// Holds the marker until the first entry, so that a node without private records needs no
+/// database.
 const MARKER_FILE: &str = "marker";
 
 /// Most bytes of an entry.
 pub const MAX_ENTRY_BYTES: usize = 4 << 10;
 
-/// The set cannot be read or written. After a failed write, it refuses changes until it is cleared or opened again.
+/// The set cannot be read or written. After a failed write, it refuses changes until it is cleared
+/// or opened again.
 #[derive(Debug, Error)]
 #[error("{}: {cause}", path.display())]
 pub struct SetError {
@@ -56,7 +59,8 @@ pub struct SortedSet {
 }
 
 impl SortedSet {
-    /// Opens the set in a node's data directory. If it is lost as a whole, it is empty, and its marker says so.
+    /// Opens the set in a node's data directory. If it is lost as a whole, it is empty, and its
+    /// marker says so.
     pub fn open(data_dir: &Path) -> Result<Self, SetError> {
         Self::open_wrapped(data_dir, Wrapping::default())
     }
@@ -76,7 +80,12 @@ impl SortedSet {
 
     /// Destroys a set that is not open.
     pub fn erase(data_dir: &Path) -> Result<(), SetError> {
-        Self { path: data_dir.join(DIRECTORY), wrapping: Wrapping::default(), store: RwLock::default() }.clear()
+        Self {
+            path: data_dir.join(DIRECTORY),
+            wrapping: Wrapping::default(),
+            store: RwLock::default(),
+        }
+        .clear()
     }
 
     /// Destroys all entries and the marker, even if the set is damaged.
@@ -95,17 +104,21 @@ impl SortedSet {
             Some(store) => store.marker(),
             None => {
                 let bytes = or_absent(fs::read(self.path.join(MARKER_FILE)))?;
-                let whole = bytes.split_first_chunk::<32>().filter(|(digest, marker)| **digest == sha256(marker));
+                let whole = bytes
+                    .split_first_chunk::<32>()
+                    .filter(|(digest, marker)| **digest == sha256(marker));
                 Ok(whole.map_or_else(Vec::new, |(_, marker)| marker.to_vec()))
             }
         })
     }
 
-    /// Adds entries and sets the marker, which is not encrypted. A power failure may undo the last insertions, each as a
-    /// whole.
+    /// Adds entries and sets the marker, which is not encrypted. A power failure may undo the last
+    /// insertions, each as a whole.
     pub fn insert(&self, entries: Vec<Vec<u8>>, marker: &[u8]) -> Result<(), SetError> {
         if entries.iter().any(|entry| entry.len() > MAX_ENTRY_BYTES) {
-            return Err(self.failed(io::Error::other(format!("an entry has more than {MAX_ENTRY_BYTES} bytes"))));
+            return Err(self.failed(io::Error::other(format!(
+                "an entry has more than {MAX_ENTRY_BYTES} bytes"
+            ))));
         }
         let insert = || {
             if let Some(store) = &*self.store.read().unwrap_or_else(PoisonError::into_inner) {
@@ -115,28 +128,42 @@ impl SortedSet {
             let mut store = self.store.write().unwrap_or_else(PoisonError::into_inner);
             match &mut *store {
                 Some(store) => store.insert(entries, marker),
-                None if entries.is_empty() => {
-                    fs::write(self.path.join(MARKER_FILE), [sha256(marker).as_slice(), marker].concat())
+                None if entries.is_empty() => fs::write(
+                    self.path.join(MARKER_FILE),
+                    [sha256(marker).as_slice(), marker].concat(),
+                ),
+                none => {
+                    none.insert(open_store(&self.path, &self.wrapping)?).insert(entries, marker)
                 }
-                none => none.insert(open_store(&self.path, &self.wrapping)?).insert(entries, marker),
             }
         };
         insert().map_err(|cause| self.failed(cause))
     }
 
-    /// Destroys entries. When this returns, no file reveals them. A crash may leave some in the set: remove them again.
+    /// Destroys entries. When this returns, no file reveals them. A crash may leave some in the
+    /// set: remove them again.
     pub fn remove(&self, entries: Vec<Vec<u8>>) -> Result<(), SetError> {
         self.with_store(|store| store.map_or(Ok(()), |store| store.remove(entries)))
     }
 
-    /// The same for the entries with a prefix that a predicate selects. The predicate must not use the set.
-    pub fn remove_where(&self, prefix: &[u8], selects: impl FnMut(&[u8]) -> bool) -> Result<(), SetError> {
+    /// The same for the entries with a prefix that a predicate selects. The predicate must not use
+    /// the set.
+    pub fn remove_where(
+        &self,
+        prefix: &[u8],
+        selects: impl FnMut(&[u8]) -> bool,
+    ) -> Result<(), SetError> {
         self.with_store(|store| store.map_or(Ok(()), |store| store.remove_where(prefix, selects)))
     }
 
-    /// The entries with a prefix, in order, that are not below `from`. The iterator holds no lock. It returns each entry
-    /// once that is in the set all the time; concurrent changes may show in part.
-    pub fn scan<'a>(&'a self, prefix: &[u8], from: &[u8]) -> impl Iterator<Item = Result<Vec<u8>, SetError>> + use<'a> {
+    /// The entries with a prefix, in order, that are not below `from`. The iterator holds no lock.
+    /// It returns each entry once that is in the set all the time; concurrent changes may show in
+    /// part.
+    pub fn scan<'a>(
+        &'a self,
+        prefix: &[u8],
+        from: &[u8],
+    ) -> impl Iterator<Item = Result<Vec<u8>, SetError>> + use<'a> {
         let (mut next, prefix) = (Some(from.max(prefix).to_vec()), prefix.to_vec());
         let (mut entries, mut position) = (Arc::<Entries>::default(), 0);
         iter::from_fn(move || {
@@ -146,16 +173,25 @@ impl SortedSet {
                     return entry.starts_with(&prefix).then(|| Ok(entry.to_vec()));
                 }
                 let from = next.take().filter(|from| from.starts_with(&prefix))?;
-                match self.with_store(|store| store.map(|store| store.read(&from)).transpose()).transpose()? {
-                    Ok((span, found)) => (position, entries, next) = (found.count_below(&from), found, span.end),
+                match self
+                    .with_store(|store| store.map(|store| store.read(&from)).transpose())
+                    .transpose()?
+                {
+                    Ok((span, found)) => {
+                        (position, entries, next) = (found.count_below(&from), found, span.end)
+                    }
                     Err(error) => return Some(Err(error)),
                 }
             }
         })
     }
 
-    fn with_store<T>(&self, action: impl FnOnce(Option<&Store>) -> io::Result<T>) -> Result<T, SetError> {
-        action(self.store.read().unwrap_or_else(PoisonError::into_inner).as_ref()).map_err(|cause| self.failed(cause))
+    fn with_store<T>(
+        &self,
+        action: impl FnOnce(Option<&Store>) -> io::Result<T>,
+    ) -> Result<T, SetError> {
+        action(self.store.read().unwrap_or_else(PoisonError::into_inner).as_ref())
+            .map_err(|cause| self.failed(cause))
     }
 
     fn failed(&self, cause: io::Error) -> SetError {
@@ -170,9 +206,15 @@ fn open_store(path: &Path, wrapping: &Wrapping) -> io::Result<Store> {
 }
 
 fn destroy_keys(path: &Path) -> io::Result<()> {
-    or_absent(Keys::open(&path.join(KEYS_FILE), Wrapping::default()).and_then(|keys| keys.free(&[])).map(drop))
+    or_absent(
+        Keys::open(&path.join(KEYS_FILE), Wrapping::default())
+            .and_then(|keys| keys.free(&[]))
+            .map(drop),
+    )
 }
 
 fn or_absent<T: Default>(result: io::Result<T>) -> io::Result<T> {
-    result.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(T::default()) } else { Err(error) })
+    result.or_else(|error| {
+        if error.kind() == io::ErrorKind::NotFound { Ok(T::default()) } else { Err(error) }
+    })
 }

@@ -37,9 +37,11 @@ impl Segment {
     pub fn open(&self, kind: u8, row: &[u8]) -> io::Result<Vec<u8>> {
         let mut plain = Vec::with_capacity(row.len());
         for chunk in frames(row, 0)? {
-            let (nonce, sealed) = row[chunk].split_first_chunk().ok_or_else(|| damaged("a chunk has no nonce"))?;
+            let (nonce, sealed) =
+                row[chunk].split_first_chunk().ok_or_else(|| damaged("a chunk has no nonce"))?;
             plain.extend(
-                cipher::decrypt(&self.row(kind), &self.key, u64::from_be_bytes(*nonce), sealed).map_err(damaged)?,
+                cipher::decrypt(&self.row(kind), &self.key, u64::from_be_bytes(*nonce), sealed)
+                    .map_err(damaged)?,
             );
         }
         Ok(plain)
@@ -57,7 +59,8 @@ impl Entries {
     /// These entries, and more [framed](frame) ones.
     pub fn with(&self, more: &[u8]) -> io::Result<Self> {
         let plain = [self.plain.as_slice(), more].concat();
-        let mut order = [self.order.as_slice(), frames(&plain, self.plain.len())?.as_slice()].concat();
+        let mut order =
+            [self.order.as_slice(), frames(&plain, self.plain.len())?.as_slice()].concat();
         order.sort_by_key(|range| &plain[range.clone()]);
         order.dedup_by_key(|range| &plain[range.clone()]);
         Ok(Self { plain, order })

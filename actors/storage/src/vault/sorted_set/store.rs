@@ -18,7 +18,10 @@ use std::{
 };
 
 use quick_cache::{Weighter, sync::Cache};
-use rocksdb::{DB, DBCompressionType, DBPinnableSlice, Direction, ErrorKind, IteratorMode, MergeOperands, WriteBatch};
+use rocksdb::{
+    DB, DBCompressionType, DBPinnableSlice, Direction, ErrorKind, IteratorMode, MergeOperands,
+    WriteBatch,
+};
 
 use super::{
     key_pool::KeyPool,
@@ -105,19 +108,30 @@ impl Store {
         let (mut segments, mut owned) = (Segments::new(), Vec::new());
         for row in db.iterator(IteratorMode::From(&[START], Direction::Forward)) {
             let (name, start) = row.map_err(failed)?;
-            let slot = Slot::from_be_bytes(*name.last_chunk().ok_or_else(|| damaged("a row has no slot"))?);
-            let segment = Segment { slot, key: keys.get(slot)?.ok_or_else(|| damaged("a key is missing"))? };
+            let slot = Slot::from_be_bytes(
+                *name.last_chunk().ok_or_else(|| damaged("a row has no slot"))?,
+            );
+            let segment =
+                Segment { slot, key: keys.get(slot)?.ok_or_else(|| damaged("a key is missing"))? };
             segments.insert(segment.open(START, &start)?, segment);
             owned.push(slot);
         }
-        if db.get(COUNT).map_err(failed)?.unwrap_or_else(|| vec![0; 8]) != (segments.len() as u64).to_be_bytes() {
+        if db.get(COUNT).map_err(failed)?.unwrap_or_else(|| vec![0; 8])
+            != (segments.len() as u64).to_be_bytes()
+        {
             return Err(damaged("a segment is missing"));
         }
-        let writer = Writer { pool: KeyPool::new(keys, &owned)?, sizes: HashMap::new(), pending: Change::default() };
+        let writer = Writer {
+            pool: KeyPool::new(keys, &owned)?,
+            sizes: HashMap::new(),
+            pending: Change::default(),
+        };
         let cache = Cache::with_weighter(CACHE_BYTES / NEW_BYTES, CACHE_BYTES as u64, Memory);
-        let store = Self { db, segments: RwLock::new(segments), cache, writer: Mutex::new(Some(writer)) };
+        let store =
+            Self { db, segments: RwLock::new(segments), cache, writer: Mutex::new(Some(writer)) };
         if owned.is_empty() {
-            store.change(|writer| store.add(writer, &[], &[]).and_then(|()| store.commit(writer)))?;
+            store
+                .change(|writer| store.add(writer, &[], &[]).and_then(|()| store.commit(writer)))?;
         }
         Ok(store)
     }
@@ -164,7 +178,9 @@ impl Store {
                 let all = self.entries(&span.segment)?;
                 let kept: Vec<_> = all
                     .iter()
-                    .filter(|entry| removed.binary_search_by(|one| one.as_slice().cmp(entry)).is_err())
+                    .filter(|entry| {
+                        removed.binary_search_by(|one| one.as_slice().cmp(entry)).is_err()
+                    })
                     .collect();
                 self.shrink(writer, span, &kept)
             })?;
@@ -173,13 +189,20 @@ impl Store {
         })
     }
 
-    pub fn remove_where(&self, prefix: &[u8], mut selects: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
+    pub fn remove_where(
+        &self,
+        prefix: &[u8],
+        mut selects: impl FnMut(&[u8]) -> bool,
+    ) -> io::Result<()> {
         self.change(|writer| {
             let mut next = Some(prefix.to_vec());
             while let Some(from) = next {
                 let (span, all) = self.read(&from)?;
                 next = span.end.clone().filter(|end| end.starts_with(prefix));
-                let kept: Vec<_> = all.iter().filter(|entry| !(entry.starts_with(prefix) && selects(entry))).collect();
+                let kept: Vec<_> = all
+                    .iter()
+                    .filter(|entry| !(entry.starts_with(prefix) && selects(entry)))
+                    .collect();
                 if kept.len() < all.iter().len() {
                     self.shrink(writer, span, &kept)?;
                 }
@@ -207,7 +230,10 @@ impl Store {
         let mut rest = entries.as_slice();
         while let Some(first) = rest.first() {
             let span = last_span(&self.segments(), Included(first.as_slice()))?;
-            let count = rest.iter().take_while(|entry| span.end.as_ref().is_none_or(|end| *entry < end)).count();
+            let count = rest
+                .iter()
+                .take_while(|entry| span.end.as_ref().is_none_or(|end| *entry < end))
+                .count();
             visit(span, &rest[..count])?;
             rest = &rest[count..];
         }
@@ -232,7 +258,12 @@ impl Store {
         Ok(())
     }
 
-    fn add(&self, Writer { pool, sizes, pending }: &mut Writer, start: &[u8], entries: &[&[u8]]) -> io::Result<()> {
+    fn add(
+        &self,
+        Writer { pool, sizes, pending }: &mut Writer,
+        start: &[u8],
+        entries: &[&[u8]],
+    ) -> io::Result<()> {
         let segment = pool.new_segment(&self.db)?;
         let body = segment.seal(BODY, pool.nonce(), &frame(entries)?)?;
         sizes.insert(segment.slot, body.len());
@@ -273,7 +304,10 @@ impl Store {
     }
 
     fn body(&self, segment: &Segment) -> io::Result<DBPinnableSlice<'_>> {
-        self.db.get_pinned(segment.row(BODY)).map_err(failed)?.ok_or_else(|| damaged("a segment is missing"))
+        self.db
+            .get_pinned(segment.row(BODY))
+            .map_err(failed)?
+            .ok_or_else(|| damaged("a segment is missing"))
     }
 }
 
@@ -291,6 +325,7 @@ fn append(_: &[u8], row: Option<&[u8]>, chunks: &MergeOperands) -> Option<Vec<u8
 }
 
 fn failed(error: rocksdb::Error) -> io::Error {
-    let is_temporary = error.kind() == ErrorKind::IOError && !error.to_string().contains("No such file");
+    let is_temporary =
+        error.kind() == ErrorKind::IOError && !error.to_string().contains("No such file");
     if is_temporary { io::Error::other(error) } else { damaged(&error.into_string()) }
 }

@@ -13,7 +13,8 @@ use crate::vault::{keys::KEY_BYTES, rows::VaultRow};
 /// 80 bytes. Those with the prefix 0 ascend; those with 1 and 2 are scattered.
 fn entry(number: u32) -> Vec<u8> {
     let (prefix, bytes) = ((number % 3) as u8, number.to_be_bytes());
-    let mut entry = [vec![prefix], if prefix == 0 { bytes.to_vec() } else { sha256(&bytes).to_vec() }].concat();
+    let mut entry =
+        [vec![prefix], if prefix == 0 { bytes.to_vec() } else { sha256(&bytes).to_vec() }].concat();
     entry.resize(80, b'x');
     entry
 }
@@ -32,7 +33,10 @@ fn with_db<T>(set: &SortedSet, action: impl FnOnce(&DB) -> T) -> T {
 
 fn rows(set: &SortedSet, kinds: &[u8]) -> Vec<VaultRow> {
     with_db(set, |db| {
-        db.iterator(IteratorMode::Start).map(Result::unwrap).filter(|row| kinds.contains(&row.0[0])).collect()
+        db.iterator(IteratorMode::Start)
+            .map(Result::unwrap)
+            .filter(|row| kinds.contains(&row.0[0]))
+            .collect()
     })
 }
 
@@ -68,7 +72,8 @@ fn set_matches_a_model_across_reopening() {
         set.insert(new, &[step]).unwrap();
         match step % 7 {
             2 => {
-                let removed: BTreeSet<_> = (first / 2..first / 2 + 300).map(entry).chain([vec![]]).collect();
+                let removed: BTreeSet<_> =
+                    (first / 2..first / 2 + 300).map(entry).chain([vec![]]).collect();
                 model.retain(|one| !removed.contains(one));
                 set.remove(removed.into_iter().collect()).unwrap();
             }
@@ -137,7 +142,9 @@ fn damage_is_reported_and_can_be_erased() {
         |set| fs::remove_file(set.path.join(KEYS_FILE)).unwrap(),
         |set| with_db(set, |db| db.delete(&rows(set, &[START])[0].0).unwrap()),
         |set| with_db(set, |db| db.delete(&rows(set, &[BODY])[0].0).unwrap()),
-        |set| with_db(set, |db| db.put(&rows(set, &[BODY])[0].0, &rows(set, &[BODY])[1].1).unwrap()),
+        |set| {
+            with_db(set, |db| db.put(&rows(set, &[BODY])[0].0, &rows(set, &[BODY])[1].1).unwrap())
+        },
     ];
     let directory = tempdir().unwrap();
     for damage in damages {
@@ -146,8 +153,8 @@ fn damage_is_reported_and_can_be_erased() {
         set.insert(entries(0..500), b"1").unwrap();
         damage(&set);
         drop(set);
-        let read =
-            SortedSet::open(directory.path()).and_then(|set| set.scan(&[], &[]).try_for_each(|one| one.map(drop)));
+        let read = SortedSet::open(directory.path())
+            .and_then(|set| set.scan(&[], &[]).try_for_each(|one| one.map(drop)));
         assert!(read.unwrap_err().is_damage());
         SortedSet::erase(directory.path()).unwrap();
     }
@@ -169,10 +176,15 @@ fn scan_misses_nothing_while_segments_split() {
     let (set, old) = (SortedSet::open(directory.path()).unwrap(), entries(0..500));
     set.insert(old.clone(), &[]).unwrap();
     thread::scope(|scope| {
-        scope.spawn(|| (5..40).for_each(|step| set.insert(entries(step * 100..step * 100 + 100), &[]).unwrap()));
+        scope.spawn(|| {
+            (5..40).for_each(|step| set.insert(entries(step * 100..step * 100 + 100), &[]).unwrap())
+        });
         for _ in 0..40 {
             let found = all(set.scan(&[], &[]));
-            assert!(found.is_sorted_by(|a, b| a < b) && old.iter().all(|one| found.binary_search(one).is_ok()));
+            assert!(
+                found.is_sorted_by(|a, b| a < b)
+                    && old.iter().all(|one| found.binary_search(one).is_ok())
+            );
         }
     });
 }

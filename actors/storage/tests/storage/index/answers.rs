@@ -23,18 +23,24 @@ use crate::{
 };
 
 /// Two instants in their order, each in two spellings.
-const TIMES: [[&str; 2]; 2] =
-    [["2026-03-01T00:30:00+02:00", "2026-02-28T22:30:00Z"], ["2026-02-28T20:00:00-05:00", "2026-03-01T01:00:00.0Z"]];
+const TIMES: [[&str; 2]; 2] = [
+    ["2026-03-01T00:30:00+02:00", "2026-02-28T22:30:00Z"],
+    ["2026-02-28T20:00:00-05:00", "2026-03-01T01:00:00.0Z"],
+];
 const DECIMALS: [&str; 4] = ["0.50", "1", "2.0", "10.00"];
 
-/// Compares values independently of the index. Numbers are compared as floats, which represent those of these tests
-/// exactly.
+/// Compares values independently of the index. Numbers are compared as floats, which represent
+/// those of these tests exactly.
 fn compare(a: &Value, b: &Value) -> Option<std::cmp::Ordering> {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => a.as_f64()?.partial_cmp(&b.as_f64()?),
         (Value::String(a), Value::String(b)) => {
             let instant = |text: &str| TIMES.iter().position(|same| same.contains(&text));
-            Some(instant(a).zip(instant(b)).map_or_else(|| a.chars().cmp(b.chars()), |(a, b)| a.cmp(&b)))
+            Some(
+                instant(a)
+                    .zip(instant(b))
+                    .map_or_else(|| a.chars().cmp(b.chars()), |(a, b)| a.cmp(&b)),
+            )
         }
         _ => (a == b).then_some(std::cmp::Ordering::Equal),
     }
@@ -57,7 +63,9 @@ impl Plain {
 
     fn holds(&self, found: &Value) -> bool {
         let decimal = found.as_str().filter(|text| {
-            text.parse::<serde_json::Number>().is_ok() && self.value.is_number() && self.operator != "eq"
+            text.parse::<serde_json::Number>().is_ok()
+                && self.value.is_number()
+                && self.operator != "eq"
         });
         let found = &decimal.map_or_else(|| found.clone(), |text| text.parse().unwrap());
         let orderings = [Some(&self.value), self.other.as_ref()].into_iter().flatten();
@@ -73,7 +81,9 @@ impl Plain {
     pub fn condition(&self) -> Condition {
         let (bound, inclusive) = (scalar(&self.value), self.operator.ends_with('e'));
         let test = match self.operator {
-            "eq" => Test::Equals([Some(bound), self.other.as_ref().map(scalar)].into_iter().flatten().collect()),
+            "eq" => Test::Equals(
+                [Some(bound), self.other.as_ref().map(scalar)].into_iter().flatten().collect(),
+            ),
             "ge" | "gt" => Test::AtLeast { least: bound, inclusive },
             _ => Test::AtMost { most: bound, inclusive },
         };
@@ -85,7 +95,9 @@ impl Plain {
 fn values<'a>(value: &'a Value, path: &[&str]) -> Vec<&'a Value> {
     match (value, path) {
         (Value::Array(items), _) => items.iter().flat_map(|item| values(item, path)).collect(),
-        (_, [name, rest @ ..]) => value.get(name).map(|inner| values(inner, rest)).unwrap_or_default(),
+        (_, [name, rest @ ..]) => {
+            value.get(name).map(|inner| values(inner, rest)).unwrap_or_default()
+        }
         (_, []) => vec![value],
     }
 }
@@ -93,13 +105,14 @@ fn values<'a>(value: &'a Value, path: &[&str]) -> Vec<&'a Value> {
 /// All bounds on a field must hold for the same value, and be of one kind.
 pub fn meets(conditions: &[Plain], content: &Value) -> bool {
     conditions.iter().all(|one| {
-        let is_bound = |other: &&Plain| other.field == one.field && other.operator != "eq" && one.operator != "eq";
+        let is_bound = |other: &&Plain| {
+            other.field == one.field && other.operator != "eq" && one.operator != "eq"
+        };
         let holds = |found: &Value| {
             one.holds(found)
-                && conditions
-                    .iter()
-                    .filter(is_bound)
-                    .all(|bound| bound.value.is_number() == one.value.is_number() && bound.holds(found))
+                && conditions.iter().filter(is_bound).all(|bound| {
+                    bound.value.is_number() == one.value.is_number() && bound.holds(found)
+                })
         };
         values(content, &one.field.split('.').collect::<Vec<_>>()).into_iter().any(holds)
     })
@@ -124,7 +137,11 @@ pub fn content(random: &mut Random) -> Value {
     let mut content = json!({});
     for field in ["a", "b"] {
         if random.below(4) > 0 {
-            content[field] = if random.below(4) > 0 { value(random) } else { json!([value(random), [value(random)]]) };
+            content[field] = if random.below(4) > 0 {
+                value(random)
+            } else {
+                json!([value(random), [value(random)]])
+            };
         }
     }
     content["c"] = match random.below(4) {
@@ -180,7 +197,9 @@ pub fn question(random: &mut Random, world: &World) -> (TransactionQuery, Vec<Pl
     if random.below(3) == 0 {
         asked.to = Some(Height::new(height(random)));
     }
-    let block = |height: u64| world.reader.block(Height::new(height)).unwrap().map(|block| block.header.created);
+    let block = |height: u64| {
+        world.reader.block(Height::new(height)).unwrap().map(|block| block.header.created)
+    };
     if random.below(3) == 0 {
         asked.since = block(height(random));
     }
@@ -222,7 +241,10 @@ fn expected_with(
             },
             Attribute::RecordType => false,
             Attribute::Contract => {
-                matches!(&body.operation, Operation::Invoke(invoke) if invoke.contract.as_str() == name)
+                matches!(
+                    &body.operation,
+                    Operation::Invoke(invoke) if invoke.contract.as_str() == name
+                )
             }
         };
         if !within || !asked.traits.iter().all(has) {
@@ -230,7 +252,9 @@ fn expected_with(
         }
         let contents = match &body.operation {
             Operation::Record { contents, .. } => &contents[..],
-            Operation::Private(record) => private.get(&record.root).map_or(&[][..], std::slice::from_ref),
+            Operation::Private(record) => {
+                private.get(&record.root).map_or(&[][..], std::slice::from_ref)
+            }
             _ => &[],
         };
         let meets = |content: &Content| meets(conditions, &content.to_json().unwrap());
@@ -249,7 +273,8 @@ fn expected_with(
 
 const CONTRACTS: [&str; 2] = ["keeper", "keeper2"];
 
-/// Commits random blocks: empty ones, bulk records, changes, and calls of contracts that do not exist.
+/// Commits random blocks: empty ones, bulk records, changes, and calls of contracts that do not
+/// exist.
 pub fn fill(world: &mut World, random: &mut Random, blocks: usize) {
     for _ in 0..blocks {
         let mut transactions = Vec::new();
@@ -271,7 +296,11 @@ pub fn fill(world: &mut World, random: &mut Random, blocks: usize) {
                 needs: None,
             };
             let head = world.reader.head();
-            transactions.push(world.network.signed(&head, TRADER, Operation::Invoke(Box::new(invoke))));
+            transactions.push(world.network.signed(
+                &head,
+                TRADER,
+                Operation::Invoke(Box::new(invoke)),
+            ));
         }
         if random.below(10) == 0 {
             let head = world.reader.head();
@@ -296,7 +325,12 @@ fn answers_are_those_of_looking_at_everything(index: &Index, world: &World, rand
         for (shown, private) in [(None, &BTreeMap::new()), (Some(world.shown()), &world.private)] {
             let (found, partial) = ask_as(index, &asked, limit, shown).unwrap();
             let expected = expected_with(&all, &asked, &conditions, private);
-            assert_eq!(found, expected, "{limit} a page, {} private ones: {asked:?}", private.len());
+            assert_eq!(
+                found,
+                expected,
+                "{limit} a page, {} private ones: {asked:?}",
+                private.len()
+            );
             assert!(!partial, "{asked:?}");
         }
     }
@@ -314,7 +348,8 @@ fn query_answers_are_the_same_with_any_indexes() {
     }
 }
 
-/// Rows to which each block adds are sometimes written as a whole. This must not change their content.
+/// Rows to which each block adds are sometimes written as a whole. This must not change their
+/// content.
 #[test]
 #[ignore = "ci"]
 fn query_answers_are_the_same_if_each_block_is_indexed_alone() {
@@ -340,13 +375,19 @@ fn query_pages_continue_where_they_were_while_blocks_are_added() {
         let places: Vec<TransactionPosition> = first.hits.iter().map(|hit| hit.place).collect();
         fill(&mut world, &mut random, 5);
         finish(&mut follower, &world.reader);
-        let mut whole: Vec<TransactionPosition> = world.all().into_iter().map(|(place, ..)| place).collect();
+        let mut whole: Vec<TransactionPosition> =
+            world.all().into_iter().map(|(place, ..)| place).collect();
         if order == Order::NewestFirst {
             whole.reverse();
         }
         let begin = whole.iter().position(|place| *place == places[0]).unwrap();
-        let next: Vec<TransactionPosition> =
-            index.search(&asked, first.next, 7, None).unwrap().hits.iter().map(|hit| hit.place).collect();
+        let next: Vec<TransactionPosition> = index
+            .search(&asked, first.next, 7, None)
+            .unwrap()
+            .hits
+            .iter()
+            .map(|hit| hit.place)
+            .collect();
         assert_eq!([places, next].concat(), whole[begin..begin + 14]);
     }
 }

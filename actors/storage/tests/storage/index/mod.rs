@@ -86,31 +86,45 @@ impl World {
         let by = author.0.parse().unwrap();
         let content = PrivateContent::new(by, [u8::from(is_ours); 32], Content::from_json(record));
         let root = content.root().unwrap();
-        let holders = vec![if is_ours { identity(0).organisation } else { "Org02".parse().unwrap() }];
+        let holders =
+            vec![if is_ours { identity(0).organisation } else { "Org02".parse().unwrap() }];
         let private = PrivateRecord::new(root, holders);
-        let transaction = self.network.signed(&self.reader.head(), author, Operation::Private(private.into()));
+        let transaction =
+            self.network.signed(&self.reader.head(), author, Operation::Private(private.into()));
         if is_ours {
             self.private.insert(root, content.record.clone());
             let id = ContentId { record: transaction.id, root };
-            assert!(self.vault.keep(&New::all(&transaction, &[id], content.into())).unwrap().is_empty());
+            assert!(
+                self.vault.keep(&New::all(&transaction, &[id], content.into())).unwrap().is_empty()
+            );
         }
         transaction
     }
 
     /// What a member of this organisation sees.
     fn shown(&self) -> MemberView<'_> {
-        MemberView { vault: &self.vault, organisation: &self.vault.own, now: self.reader.head().created }
+        MemberView {
+            vault: &self.vault,
+            organisation: &self.vault.own,
+            now: self.reader.head().created,
+        }
     }
 
     /// All transactions, with their places and the times of their blocks.
     fn all(&self) -> Vec<(TransactionPosition, Timestamp, Body)> {
         let head = self.reader.head().height.get();
-        let blocks = (1..=head).map(|height| self.reader.block(Height::new(height)).unwrap().unwrap());
+        let blocks =
+            (1..=head).map(|height| self.reader.block(Height::new(height)).unwrap().unwrap());
         let of_block = |block: minidlt_protocol::block::Block| {
             let (height, created) = (block.header.height, block.header.created);
-            let each = |(position, bytes): (u32, minidlt_protocol::transaction::TransactionBytes)| {
-                (TransactionPosition { height, position }, created, open(bytes.as_slice()).unwrap().1)
-            };
+            let each =
+                |(position, bytes): (u32, minidlt_protocol::transaction::TransactionBytes)| {
+                    (
+                        TransactionPosition { height, position },
+                        created,
+                        open(bytes.as_slice()).unwrap().1,
+                    )
+                };
             (0..).zip(block.transactions).map(each).collect::<Vec<_>>()
         };
         blocks.flat_map(of_block).collect()
@@ -148,7 +162,10 @@ fn equals(field: &str, value: Value) -> Condition {
 }
 
 fn at_least(field: &str, value: Value) -> Condition {
-    Condition { field: field.into(), test: Test::AtLeast { least: scalar(&value), inclusive: true } }
+    Condition {
+        field: field.into(),
+        test: Test::AtLeast { least: scalar(&value), inclusive: true },
+    }
 }
 
 fn below(field: &str, value: Value) -> Condition {
@@ -163,7 +180,11 @@ fn with(conditions: Vec<Condition>) -> TransactionQuery {
 type Answer = Vec<(TransactionPosition, Vec<usize>)>;
 
 /// All pages of an answer, and whether one of them was partial.
-fn ask(index: &Index, question: &TransactionQuery, limit: usize) -> Result<(Answer, bool), SearchError> {
+fn ask(
+    index: &Index,
+    question: &TransactionQuery,
+    limit: usize,
+) -> Result<(Answer, bool), SearchError> {
     ask_as(index, question, limit, None)
 }
 
@@ -175,7 +196,8 @@ fn ask_as(
 ) -> Result<(Answer, bool), SearchError> {
     let (mut hits, mut partial, mut begin) = (Answer::new(), false, None);
     loop {
-        let Page { hits: more, next, is_partial, .. } = index.search(question, begin, limit, private)?;
+        let Page { hits: more, next, is_partial, .. } =
+            index.search(question, begin, limit, private)?;
         assert!(more.len() <= limit);
         hits.extend(more.into_iter().map(|hit| (hit.place, hit.contents)));
         partial |= is_partial;

@@ -49,7 +49,8 @@ fn rules() -> Value {
 fn commit(world: &mut World, operation: Operation) -> Hash {
     let transaction = world.network.signed(&world.reader.head(), TRADER, operation);
     let id = transaction.id;
-    let transaction = world.network.endorsed(&world.network.endorsed(&transaction, ADMIN), ("node0@Org01", 1));
+    let transaction =
+        world.network.endorsed(&world.network.endorsed(&transaction, ADMIN), ("node0@Org01", 1));
     world.commit(vec![transaction]);
     id
 }
@@ -70,22 +71,41 @@ fn revise(world: &mut World, rows: Vec<(PrivateEdit, Content)>) -> Vec<New> {
 }
 
 fn start(world: &World, directory: &Path) -> (Arc<Vault>, PrivateIndexer) {
-    let vault = Arc::new(Vault::open(directory, identity(0).organisation, world.network.id, LIMITS).unwrap());
+    let vault = Arc::new(
+        Vault::open(directory, identity(0).organisation, world.network.id, LIMITS).unwrap(),
+    );
     (vault.clone(), PrivateIndexer::start(vault, world.reader.clone()).unwrap())
 }
 
 /// Returns how many records were read to find those with the price 3.
 fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) -> usize {
-    let (reader, registry, own) = (&world.reader.state(), &*world.reader.registry(), identity(0).organisation);
+    let (reader, registry, own) =
+        (&world.reader.state(), &*world.reader.registry(), identity(0).organisation);
     let (index, contents) = (world.indexed(&[]), vault.contents(&vault.own, reader));
     let holdings = Holdings::new(reader, &contents, &own, registry);
-    let view = RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] };
+    let view = RecordView {
+        reader,
+        registry,
+        moment: Moment::LATEST,
+        private: Some(&holdings),
+        holders: &[],
+    };
     let private = PrivateSource::new(&view, &contents);
-    let (as_of, mut looked_at) = (AsOf { moment: view.moment, height: world.reader.head().height }, 0);
-    let filters =
-        [(vec![], 0..99), (vec![at_least("price", json!(19))], 19..99), (vec![equals("price", json!(3))], 3..4)];
+    let (as_of, mut looked_at) =
+        (AsOf { moment: view.moment, height: world.reader.head().height }, 0);
+    let filters = [
+        (vec![], 0..99),
+        (vec![at_least("price", json!(19))], 19..99),
+        (vec![equals("price", json!(3))], 3..4),
+    ];
     for (conditions, prices) in filters {
-        let query = RecordQuery { record_type: deal(), as_of, conditions, owner: None, with_cancelled: false };
+        let query = RecordQuery {
+            record_type: deal(),
+            as_of,
+            conditions,
+            owner: None,
+            with_cancelled: false,
+        };
         let (mut found, mut next) = (Vec::new(), Some(None));
         looked_at = 0;
         while let Some(begin) = next {
@@ -93,14 +113,29 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
             found.extend(page.records.into_iter().map(|one| one.id.key));
             (next, looked_at) = (page.next.map(Some), looked_at + page.looked_at);
         }
-        let expected = model.iter().filter(|(_, price)| prices.contains(*price)).map(|(number, _)| key(*number));
+        let expected = model
+            .iter()
+            .filter(|(_, price)| prices.contains(*price))
+            .map(|(number, _)| key(*number));
         assert_eq!(found, Vec::from_iter(expected), "prices {prices:?}");
     }
     let record = RecordId { record_type: deal(), key: key(0), owner: Some(own.clone()) };
-    let query = LinkQuery { record, as_of, directions: [Direction::In].into(), depth: 1, most_records: 1 };
-    let found = index.links(&query, None, 99, Some(&private)).unwrap().links.into_iter().map(|link| link.id.key);
-    assert_eq!(Vec::from_iter(found), Vec::from_iter(model.keys().copied().filter(|number| number % 5 == 1).map(key)));
-    assert_eq!(contents.locate(&deal(), &key(1)).unwrap().len(), usize::from(model.contains_key(&1)));
+    let query =
+        LinkQuery { record, as_of, directions: [Direction::In].into(), depth: 1, most_records: 1 };
+    let found = index
+        .links(&query, None, 99, Some(&private))
+        .unwrap()
+        .links
+        .into_iter()
+        .map(|link| link.id.key);
+    assert_eq!(
+        Vec::from_iter(found),
+        Vec::from_iter(model.keys().copied().filter(|number| number % 5 == 1).map(key))
+    );
+    assert_eq!(
+        contents.locate(&deal(), &key(1)).unwrap().len(),
+        usize::from(model.contains_key(&1))
+    );
     assert_eq!(private.lacking(), lacking);
     assert_eq!(contents.lacks_held(&deal()).unwrap(), lacking.is_some());
     looked_at
@@ -108,9 +143,14 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
 
 #[test]
 fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
-    let record_types = serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
-    let mut genesis = Genesis { rules: RulesVersion::FOURTH, record_types, ..support::genesis("test") };
-    genesis.users.iter_mut().for_each(|user| user.roles.extend([minidlt_protocol::registry::Role::PolicyInvoker]));
+    let record_types =
+        serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
+    let mut genesis =
+        Genesis { rules: RulesVersion::FOURTH, record_types, ..support::genesis("test") };
+    genesis
+        .users
+        .iter_mut()
+        .for_each(|user| user.roles.extend([minidlt_protocol::registry::Role::PolicyInvoker]));
     let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
     let (vault, indexer) = start(&world, directory.path());
     let tag = |number| Hash::from_bytes([number; 32]);
@@ -121,20 +161,29 @@ fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
     commit(&mut world, Operation::Revise(edits.collect()));
     revise(&mut world, vec![(PrivateEdit::Secret, content(0, 0))]);
     let odd: Model = (1..200).step_by(2).map(|number| (number, number % 20)).collect();
-    let late =
-        revise(&mut world, odd.iter().map(|(&number, &price)| creation(number, content(number, price))).collect());
+    let late = revise(
+        &mut world,
+        odd.iter().map(|(&number, &price)| creation(number, content(number, price))).collect(),
+    );
     check(&world, &vault, &model, Some(odd.len()));
 
     vault.keep(&late).unwrap();
     model.extend(odd.into_iter().chain([(1, 3)]));
     let amendment = (PrivateEdit::Amend { tag: tag(1), replaces: 1 }, content(1, 3));
-    let (loser, without_key) = (creation(3, content(250, 3)), creation(251, Content::from_json(&json!({"price": 3}))));
+    let (loser, without_key) =
+        (creation(3, content(250, 3)), creation(251, Content::from_json(&json!({"price": 3}))));
     for row in [amendment, loser, without_key] {
         vault.keep(&revise(&mut world, vec![row])).unwrap();
     }
     assert_eq!(check(&world, &vault, &model, None), model.len());
 
-    let set = json!({"name": "deal", "revision": 0, "schema": true, "keyed": rules(), "indexes": ["price"]});
+    let set = json!({
+        "name": "deal",
+        "revision": 0,
+        "schema": true,
+        "keyed": rules(),
+        "indexes": ["price"],
+    });
     let change = serde_json::from_value(json!({"set_record_type": set})).unwrap();
     let change = world.network.change(&world.reader.head(), change);
     let id = change.id;
@@ -146,7 +195,11 @@ fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
     // The purge comes while the node is down.
     drop((indexer, vault));
     let is_indexed = || {
-        let all: Vec<_> = SortedSet::open(directory.path()).unwrap().scan(&[], &[]).flat_map(Result::unwrap).collect();
+        let all: Vec<_> = SortedSet::open(directory.path())
+            .unwrap()
+            .scan(&[], &[])
+            .flat_map(Result::unwrap)
+            .collect();
         String::from_utf8_lossy(&all).contains(&key(1))
     };
     assert!(is_indexed());
@@ -175,8 +228,12 @@ fn purge_continues_over_several_steps() {
     let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
     let (vault, indexer) = start(&world, directory.path());
     // Each request waits for a step of the indexer.
-    let step = |world: &World| vault.contents(&vault.own, &world.reader.state()).locate(&deal(), &key(2)).is_ok();
-    let await_steps = |world: &World, count| assert_eq!((0..30).filter(|_| step(world)).take(count).count(), count);
+    let step = |world: &World| {
+        vault.contents(&vault.own, &world.reader.state()).locate(&deal(), &key(2)).is_ok()
+    };
+    let await_steps = |world: &World, count| {
+        assert_eq!((0..30).filter(|_| step(world)).take(count).count(), count)
+    };
     revise(&mut world, vec![(PrivateEdit::Secret, content(0, 0))]);
     // These have 20,000 indexed values, and a step reads 16,384 entries.
     let values = Vec::from_iter(0..50);
@@ -191,22 +248,41 @@ fn purge_continues_over_several_steps() {
     commit(&mut world, Operation::Custody(CustodyChange::Purge(purge).into()));
     await_steps(&world, 3);
     drop((indexer, vault));
-    let left: Vec<_> = SortedSet::open(directory.path()).unwrap().scan(&[], &[]).flat_map(Result::unwrap).collect();
-    assert_eq!([1, 2].map(|number| String::from_utf8_lossy(&left).matches(&key(number)).count()), [0, 101]);
+    let left: Vec<_> = SortedSet::open(directory.path())
+        .unwrap()
+        .scan(&[], &[])
+        .flat_map(Result::unwrap)
+        .collect();
+    assert_eq!(
+        [1, 2].map(|number| String::from_utf8_lossy(&left).matches(&key(number)).count()),
+        [0, 101]
+    );
 }
 
 #[test]
 fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
-    let [seller, buyer, reader] = ["Org01", "Org02", "Org03"].map(|name| name.parse::<Name>().unwrap());
-    let keyed = json!({"key": ["n"], "private": {"holders": ["Org01", "/buyer"], "readers": [reader]}});
+    let [seller, buyer, reader] =
+        ["Org01", "Org02", "Org03"].map(|name| name.parse::<Name>().unwrap());
+    let keyed =
+        json!({"key": ["n"], "private": {"holders": ["Org01", "/buyer"], "readers": [reader]}});
     let types = json!({"deal": {"schema": true, "keyed": keyed, "indexes": ["note"]}});
     let record_types = serde_json::from_value(types).unwrap();
-    let mut genesis = Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
+    let mut genesis =
+        Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
     for (name, seed) in [(&buyer, 90), (&reader, 91)] {
         let key = support::key(seed).public_key();
-        let hosting = serde_json::from_value(json!({"host": seller, "recovery_key": key, "requested": 0})).unwrap();
-        genesis.organisations.push(Organisation { hosting, ..Organisation::new(name.clone(), String::new()) });
-        genesis.users.push(User::new(format!("admin@{name}").parse().unwrap(), key, [Role::Admin].into(), [].into()));
+        let hosting =
+            serde_json::from_value(json!({"host": seller, "recovery_key": key, "requested": 0}))
+                .unwrap();
+        genesis
+            .organisations
+            .push(Organisation { hosting, ..Organisation::new(name.clone(), String::new()) });
+        genesis.users.push(User::new(
+            format!("admin@{name}").parse().unwrap(),
+            key,
+            [Role::Admin].into(),
+            [].into(),
+        ));
     }
     let mut world = World::of(Network::of(Arc::new(genesis)));
     let directory = tempdir().unwrap();
@@ -231,7 +307,8 @@ fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
         let record = Content::from_json(&json!({"n": key(1), "note": note}));
         let content = PrivateContent::new(TRADER.0.parse().unwrap(), [7; 32], record);
         let root = content.root().unwrap();
-        let record = commit(&mut world, Operation::Private(PrivateRecord { root, ..private }.into()));
+        let record =
+            commit(&mut world, Operation::Private(PrivateRecord { root, ..private }.into()));
         all.push(New {
             id: ContentId { record, root },
             by: seller.clone(),
@@ -243,9 +320,15 @@ fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
     let entries = |world: &World| {
         let (vault, indexer) = start(world, directory.path());
         vault.keep(&all).unwrap();
-        assert!((0..30).any(|_| vault.contents(&reader, &world.reader.state()).locate(&deal(), &key(1)).is_ok()));
+        assert!((0..30).any(|_| {
+            vault.contents(&reader, &world.reader.state()).locate(&deal(), &key(1)).is_ok()
+        }));
         drop((indexer, vault));
-        let left: Vec<_> = SortedSet::open(directory.path()).unwrap().scan(&[], &[]).flat_map(Result::unwrap).collect();
+        let left: Vec<_> = SortedSet::open(directory.path())
+            .unwrap()
+            .scan(&[], &[])
+            .flat_map(Result::unwrap)
+            .collect();
         notes.map(|note| String::from_utf8_lossy(&left).matches(note).count())
     };
     assert_eq!(entries(&world), [3, 3, 2]);
@@ -256,7 +339,8 @@ fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
 
 #[test]
 fn progress_is_saved_while_blocks_have_no_private_records() {
-    let record_types = serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
+    let record_types =
+        serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
     let genesis = Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
     let mut world = World::of(Network::of(Arc::new(genesis)));
     let directory = tempdir().unwrap();

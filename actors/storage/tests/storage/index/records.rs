@@ -1,4 +1,5 @@
-//! Compares lists, links and searches of keyed records with a model that keeps all revisions in one list.
+//! Compares lists, links and searches of keyed records with a model that keeps all revisions in one
+//! list.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,12 +56,29 @@ fn genesis() -> Genesis {
     let mut genesis = Genesis { rules: RulesVersion::THIRD, ..support::genesis("food") };
     let (who, key) = (FARMER.0.parse().unwrap(), support::key(FARMER.1).public_key());
     genesis.organisations.insert(0, Organisation::new(name("Farm"), "another certificate".into()));
-    genesis.users.iter_mut().find(|user| user.roles.contains(&Role::Admin)).unwrap().roles.insert(Role::PolicyInvoker);
-    genesis.users.push(User::new(who, key, [Role::Admin, Role::Submitter].into(), [identity(0)].into()));
+    genesis
+        .users
+        .iter_mut()
+        .find(|user| user.roles.contains(&Role::Admin))
+        .unwrap()
+        .roles
+        .insert(Role::PolicyInvoker);
+    genesis.users.push(User::new(
+        who,
+        key,
+        [Role::Admin, Role::Submitter].into(),
+        [identity(0)].into(),
+    ));
     genesis.policies.insert(name("policies"), genesis.policies[&name("orderers")].clone());
     genesis.record_types = BTreeMap::from([
         (name("lot"), definition(json!({"key": ["a"]}), &["b"])),
-        (name("box"), definition(json!({"key": ["id"], "references": {"lots": "lot", "in.box": "box"}}), &["c.d"])),
+        (
+            name("box"),
+            definition(
+                json!({"key": ["id"], "references": {"lots": "lot", "in.box": "box"}}),
+                &["c.d"],
+            ),
+        ),
         (name("line"), definition(json!({"key": ["a", "id"], "common": true}), &[])),
         (name("note"), definition(Value::Null, &["b"])),
     ]);
@@ -99,7 +117,10 @@ impl Model {
 
     fn note_head(&mut self) {
         let head = self.world.reader.head();
-        self.moments.push(AsOf { moment: Moment { created: head.created, height: head.height }, height: head.height });
+        self.moments.push(AsOf {
+            moment: Moment { created: head.created, height: head.height },
+            height: head.height,
+        });
     }
 
     fn commit(&mut self, transactions: Vec<Transaction>) {
@@ -117,8 +138,19 @@ impl Model {
         TypeDefinition { schema, policy, keyed, indexes, tally, checks }: TypeDefinition,
     ) {
         let (name, standing) = (name(type_name), None);
-        let revision = self.world.reader.registry().record_types.get(&name).map(|found| found.revision);
-        let set = SetRecordType { name, revision, schema, policy, standing, keyed, indexes, tally, checks };
+        let revision =
+            self.world.reader.registry().record_types.get(&name).map(|found| found.revision);
+        let set = SetRecordType {
+            name,
+            revision,
+            schema,
+            policy,
+            standing,
+            keyed,
+            indexes,
+            tally,
+            checks,
+        };
         let change = self.signed(ADMIN, Operation::Change(Change::SetRecordType(set).into()));
         let id = change.id;
         self.commit(vec![change]);
@@ -130,10 +162,25 @@ impl Model {
     }
 
     /// The next revision of a random record. `None` if this author cannot make one.
-    fn revision(&self, random: &mut Random, by: (&'static str, u8), may_cancel: bool) -> Option<(Revision, Edit)> {
-        let (record_type, mut content) = (name(TYPES[random.below(3)]), super::answers::content(random));
+    fn revision(
+        &self,
+        random: &mut Random,
+        by: (&'static str, u8),
+        may_cancel: bool,
+    ) -> Option<(Revision, Edit)> {
+        let (record_type, mut content) =
+            (name(TYPES[random.below(3)]), super::answers::content(random));
         let (owner, now) = (name(by.0.split_once('@').unwrap().1), self.at(usize::MAX));
-        let keys = [json!(1), json!(2), json!("2"), json!(3), json!(10), json!("x"), json!("x y"), json!("é")];
+        let keys = [
+            json!(1),
+            json!(2),
+            json!("2"),
+            json!(3),
+            json!(10),
+            json!("x"),
+            json!("x y"),
+            json!("é"),
+        ];
         (content["a"], content["id"]) = (keys[random.below(8)].clone(), json!(random.below(9)));
         let [a, id] = ["a", "id"].map(|field| content[field].to_string().replace('"', ""));
         let (key, of) = match record_type.as_str() {
@@ -147,12 +194,19 @@ impl Model {
             return None;
         }
         let mut links = BTreeSet::new();
-        for (field, target) in &self.world.reader.registry().record_types[&record_type].keyed.as_ref()?.references {
+        for (field, target) in
+            &self.world.reader.registry().record_types[&record_type].keyed.as_ref()?.references
+        {
             let is_fit = |one: &&&Revision| one.id.record_type == *target && !one.is_cancelled;
-            let chosen: Vec<_> = now.values().filter(is_fit).filter(|_| random.below(6) == 0).collect();
-            let names = chosen.iter().map(|one| if one.by == by { one.id.key.clone() } else { one.id.name() });
+            let chosen: Vec<_> =
+                now.values().filter(is_fit).filter(|_| random.below(6) == 0).collect();
+            let names = chosen
+                .iter()
+                .map(|one| if one.by == by { one.id.key.clone() } else { one.id.name() });
             match field.split_once('.') {
-                Some((list, item)) => content[list] = names.map(|name| json!({item: name})).collect(),
+                Some((list, item)) => {
+                    content[list] = names.map(|name| json!({item: name})).collect()
+                }
                 None => content[field] = names.collect(),
             }
             links.extend(chosen.iter().map(|one| one.id.clone()));
@@ -163,9 +217,11 @@ impl Model {
         let mut made = Revision { id, number, by, is_cancelled: false, content, links, block };
         let mut edit = Edit::create(record_type, Content::from_json(&made.content));
         if let Some(before) = before {
-            (edit.replaces, edit.before) = (Some(before.number), Some(Content::from_json(&before.content)));
+            (edit.replaces, edit.before) =
+                (Some(before.number), Some(Content::from_json(&before.content)));
             if may_cancel && random.below(5) == 0 {
-                (made, edit.content) = (Revision { number, block, is_cancelled: true, ..(*before).clone() }, None);
+                (made, edit.content) =
+                    (Revision { number, block, is_cancelled: true, ..(*before).clone() }, None);
             }
         }
         Some((made, edit))
@@ -183,15 +239,21 @@ impl Model {
                 let (made, mut edits): (Vec<_>, Vec<_>) = made.into_values().unzip();
                 if made.is_empty() || random.below(6) == 0 {
                     let note = super::answers::content(random);
-                    let (record_type, contents) = (Some(name("note")), vec![Content::from_json(&note)]);
-                    block.push(self.signed(by, Operation::Record { record_type, contents, documents: vec![] }));
+                    let (record_type, contents) =
+                        (Some(name("note")), vec![Content::from_json(&note)]);
+                    block.push(self.signed(
+                        by,
+                        Operation::Record { record_type, contents, documents: vec![] },
+                    ));
                     self.transactions.push((place, vec![(name("note"), note)]));
                     continue;
                 }
-                if let Some(replaces) = edits[0].replaces.as_mut().filter(|_| random.below(5) == 0) {
+                if let Some(replaces) = edits[0].replaces.as_mut().filter(|_| random.below(5) == 0)
+                {
                     *replaces += 1;
                 } else {
-                    let contents = made.iter().map(|one| (one.id.record_type.clone(), one.content.clone()));
+                    let contents =
+                        made.iter().map(|one| (one.id.record_type.clone(), one.content.clone()));
                     self.transactions.push((place, contents.collect()));
                     self.revisions.extend(made);
                 }
@@ -215,7 +277,11 @@ impl Model {
         let query = RecordQuery {
             owner: [None, None, Some(name("Farm"))][random.below(3)].clone(),
             with_cancelled: random.below(2) == 0,
-            ..listing(TYPES[random.below(3)], self.moments[block], conditions.iter().map(Plain::condition).collect())
+            ..listing(
+                TYPES[random.below(3)],
+                self.moments[block],
+                conditions.iter().map(Plain::condition).collect(),
+            )
         };
         let matches = |one: &&Revision| {
             one.id.record_type == query.record_type
@@ -223,8 +289,12 @@ impl Model {
                 && (query.owner.is_none() || one.by == FARMER)
                 && meets(&conditions, &one.content)
         };
-        let expected: Vec<_> =
-            self.at(block).into_values().filter(matches).map(|one| (one.id.clone(), one.number)).collect();
+        let expected: Vec<_> = self
+            .at(block)
+            .into_values()
+            .filter(matches)
+            .map(|one| (one.id.clone(), one.number))
+            .collect();
         assert_eq!(list(index, &query, 1 + random.below(9)).0, expected, "{query:?}");
     }
 
@@ -232,7 +302,10 @@ impl Model {
         let now = self.at(block);
         let Some(&record) = now.keys().nth(random.below(now.len() + 1)) else { return };
         let query = LinkQuery {
-            directions: [&[Direction::Out][..], &[Direction::In], &BOTH][random.below(3)].iter().copied().collect(),
+            directions: [&[Direction::Out][..], &[Direction::In], &BOTH][random.below(3)]
+                .iter()
+                .copied()
+                .collect(),
             ..walking(record, self.moments[block], [1, 2, u32::MAX][random.below(3)])
         };
         let is_step = |direction, from: &RecordId, to: &RecordId| match direction {
@@ -243,21 +316,26 @@ impl Model {
         for &direction in &query.directions {
             let mut seen = BTreeSet::from([record]);
             for depth in 1..=query.depth.min(now.len() as u32) {
-                let is_next =
-                    |to: &&RecordId| !seen.contains(to) && seen.iter().any(|from| is_step(direction, from, to));
+                let is_next = |to: &&RecordId| {
+                    !seen.contains(to) && seen.iter().any(|from| is_step(direction, from, to))
+                };
                 let next: Vec<&RecordId> = now.keys().copied().filter(is_next).collect();
                 if next.is_empty() {
                     break;
                 }
-                expected.extend(next.iter().map(|id| (direction, depth, (*id).clone(), now[id].number)));
+                expected.extend(
+                    next.iter().map(|id| (direction, depth, (*id).clone(), now[id].number)),
+                );
                 seen.extend(next);
             }
         }
         let links = walk(index, &query, 1 + random.below(9)).unwrap();
         assert!(links.is_sorted_by_key(|link| (link.direction, link.depth)), "{links:?}");
         assert!(links.iter().all(|link| is_step(link.direction, &link.via, &link.id)), "{links:?}");
-        let mut found: Vec<_> =
-            links.into_iter().map(|one| (one.direction, one.depth, one.id, one.revision.revision)).collect();
+        let mut found: Vec<_> = links
+            .into_iter()
+            .map(|one| (one.direction, one.depth, one.id, one.revision.revision))
+            .collect();
         found.sort();
         assert_eq!(found, expected, "{query:?}");
     }
@@ -270,17 +348,24 @@ impl Model {
             let is_met = |(of, content): &(Name, Value)| {
                 wanted.is_none_or(|one| one == of.as_str()) && meets(&conditions, content)
             };
-            let matches: Vec<usize> = (0..records.len()).filter(|at| is_met(&records[*at])).collect();
-            (!matches.is_empty()).then(|| (*place, if conditions.is_empty() { vec![] } else { matches }))
+            let matches: Vec<usize> =
+                (0..records.len()).filter(|at| is_met(&records[*at])).collect();
+            (!matches.is_empty())
+                .then(|| (*place, if conditions.is_empty() { vec![] } else { matches }))
         };
         let expected: Answer = self.transactions.iter().filter_map(hit).collect();
         let query = searching(wanted, conditions.iter().map(Plain::condition).collect());
-        assert_eq!(ask(index, &query, 1 + random.below(9)).unwrap(), (expected, false), "{query:?}");
+        assert_eq!(
+            ask(index, &query, 1 + random.below(9)).unwrap(),
+            (expected, false),
+            "{query:?}"
+        );
     }
 
     /// Commits the creation of these records.
     fn create(&mut self, record_type: &str, contents: impl Iterator<Item = Value>) {
-        let edits: Vec<Edit> = contents.map(|one| Edit::create(name(record_type), Content::from_json(&one))).collect();
+        let edits: Vec<Edit> =
+            contents.map(|one| Edit::create(name(record_type), Content::from_json(&one))).collect();
         for edits in edits.chunks(5_000) {
             let transaction = self.signed(FARMER, Operation::Revise(edits.to_vec()));
             self.commit(vec![transaction]);
@@ -296,7 +381,10 @@ const BOTH: [Direction; 2] = [Direction::Out, Direction::In];
 
 fn conditions(random: &mut Random) -> Vec<Plain> {
     let one = |random: &mut Random| match random.below(6) {
-        0 => Plain::equal(["lots", "in.box"][random.below(2)], json!(["1", "2", "3@Farm"][random.below(3)])),
+        0 => Plain::equal(
+            ["lots", "in.box"][random.below(2)],
+            json!(["1", "2", "3@Farm"][random.below(3)]),
+        ),
         1 => Plain::equal("id", json!(random.below(9))),
         _ => plain(random),
     };
@@ -304,11 +392,23 @@ fn conditions(random: &mut Random) -> Vec<Plain> {
 }
 
 fn listing(record_type: &str, as_of: AsOf, conditions: Vec<Condition>) -> RecordQuery {
-    RecordQuery { record_type: name(record_type), as_of, conditions, owner: None, with_cancelled: false }
+    RecordQuery {
+        record_type: name(record_type),
+        as_of,
+        conditions,
+        owner: None,
+        with_cancelled: false,
+    }
 }
 
 fn walking(record: &RecordId, as_of: AsOf, depth: u32) -> LinkQuery {
-    LinkQuery { record: record.clone(), as_of, directions: BOTH.into(), depth, most_records: 100_000 }
+    LinkQuery {
+        record: record.clone(),
+        as_of,
+        directions: BOTH.into(),
+        depth,
+        most_records: 100_000,
+    }
 }
 
 fn searching(record_type: Option<&str>, conditions: Vec<Condition>) -> TransactionQuery {
@@ -383,8 +483,14 @@ fn records_among_many_are_found_at_once_and_none_is_left_out() {
     const BOXES: usize = COST + 1_000;
     let mut model = Model::new();
     let many: Vec<usize> = (0..=MAX_INDEXED_VALUES).collect();
-    model.create("lot", [json!({"a": "L-1", "b": 7}), json!({"a": "L-2", "b": many}), json!({"a": 3})].into_iter());
-    model.create("box", (0..BOXES).map(|id| json!({"id": id, "b": id, "c": {"d": id}, "lots": ["L-1"]})));
+    model.create(
+        "lot",
+        [json!({"a": "L-1", "b": 7}), json!({"a": "L-2", "b": many}), json!({"a": 3})].into_iter(),
+    );
+    model.create(
+        "box",
+        (0..BOXES).map(|id| json!({"id": id, "b": id, "c": {"d": id}, "lots": ["L-1"]})),
+    );
     model.create("box", [json!({"id": "pallet", "in": [{"box": 9}]})].into_iter());
     let (index, mut follower) = model.world.open(&[]);
     finish(&mut follower, &model.world.reader);
@@ -395,16 +501,25 @@ fn records_among_many_are_found_at_once_and_none_is_left_out() {
     assert_eq!(listed(&model, "box", vec![equals("id", json!(77.0))]), (1, 1));
     assert_eq!(listed(&model, "box", vec![at_least("id", json!("p"))]), (1, 1));
     assert_eq!(listed(&model, "box", vec![equals("in.box", json!(9))]), (1, 1));
-    assert_eq!(listed(&model, "box", vec![equals("lots", json!("L-1")), equals("c.d", json!(77))]), (1, 1));
-    let (found, looked_at) = listed(&model, "box", vec![at_least("c.d", json!(95)), below("c.d", json!(105))]);
+    assert_eq!(
+        listed(&model, "box", vec![equals("lots", json!("L-1")), equals("c.d", json!(77))]),
+        (1, 1)
+    );
+    let (found, looked_at) =
+        listed(&model, "box", vec![at_least("c.d", json!(95)), below("c.d", json!(105))]);
     assert!(found == 10 && looked_at < 200, "{found} of {looked_at}");
-    assert_eq!(listed(&model, "box", vec![equals("b", json!(9_999))]), (1, BOXES + 1), "it has no index");
+    assert_eq!(
+        listed(&model, "box", vec![equals("b", json!(9_999))]),
+        (1, BOXES + 1),
+        "it has no index"
+    );
     model.set_type("box", definition(json!({"key": ["id"]}), &["b"]));
     finish(&mut follower, &model.world.reader);
     assert_eq!(listed(&model, "box", vec![equals("b", json!(9_999))]), (1, 1));
 
     let searched = |record_type, condition| {
-        let page = index.search(&searching(Some(record_type), vec![condition]), None, 10, None).unwrap();
+        let page =
+            index.search(&searching(Some(record_type), vec![condition]), None, 10, None).unwrap();
         (page.hits.into_iter().map(|hit| hit.contents).collect::<Vec<_>>(), page.looked_at)
     };
     assert_eq!(searched("box", equals("id", json!(5_003))), (vec![vec![3]], 1));

@@ -21,7 +21,8 @@ use crate::{
     support::{keep_log, logged},
 };
 
-/// Cuts off the log of the index at any length, as a power failure may do: nothing in it was synced.
+/// Cuts off the log of the index at any length, as a power failure may do: nothing in it was
+/// synced.
 #[test]
 #[ignore = "ci"]
 fn index_is_complete_again_after_a_crash_at_any_point() {
@@ -31,7 +32,9 @@ fn index_is_complete_again_after_a_crash_at_any_point() {
     let mut lengths = vec![];
     let log = || {
         let logs = fs::read_dir(world.index_path()).unwrap().map(|entry| entry.unwrap().path());
-        logs.filter(|path| path.extension().is_some_and(|extension| extension == "log")).max().unwrap()
+        logs.filter(|path| path.extension().is_some_and(|extension| extension == "log"))
+            .max()
+            .unwrap()
     };
     for height in 1..=12 {
         follower.step(Height::new(height)).unwrap();
@@ -40,7 +43,8 @@ fn index_is_complete_again_after_a_crash_at_any_point() {
     drop((index, follower));
     let whole = fs::read(log()).unwrap();
     let name = log().file_name().unwrap().to_owned();
-    let everywhere: Vec<usize> = (0..=whole.len()).step_by(if sequences(0) > 0 { 1 } else { 97 }).collect();
+    let everywhere: Vec<usize> =
+        (0..=whole.len()).step_by(if sequences(0) > 0 { 1 } else { 97 }).collect();
     let all = world.all();
     let questions: Vec<_> = (0..20).map(|_| question(&mut random, &world)).collect();
     let mut heights = std::collections::BTreeSet::new();
@@ -59,7 +63,10 @@ fn index_is_complete_again_after_a_crash_at_any_point() {
             assert!(!partial);
         }
     }
-    assert!(heights.len() > 5, "it goes on from where it was, and not from the beginning: {heights:?}");
+    assert!(
+        heights.len() > 5,
+        "it goes on from where it was, and not from the beginning: {heights:?}"
+    );
 }
 
 #[test]
@@ -73,16 +80,21 @@ fn index_of_a_new_field_is_made_and_an_unwanted_one_removed() {
     let heights: Vec<(&str, u64)> =
         progress.fields.iter().map(|field| (field.field.as_str(), field.height.get())).collect();
     assert_eq!(heights, [("a", 20), ("b", 0)]);
-    assert!(progress.fields[1].is_being_made(&progress) && !progress.fields[0].is_being_made(&progress));
+    assert!(
+        progress.fields[1].is_being_made(&progress) && !progress.fields[0].is_being_made(&progress)
+    );
     // New blocks and the new field do not wait for each other.
     fill(&mut world, &mut random, 1);
     follower.step(Height::new(21)).unwrap();
     let progress = index.progress();
-    assert!(progress.height == Height::new(21) && progress.fields.iter().all(|field| field.height == progress.height));
+    assert!(
+        progress.height == Height::new(21)
+            && progress.fields.iter().all(|field| field.height == progress.height)
+    );
     drop((index, follower));
 
-    // If a field is indexed again, its index is made from the beginning, even if another field had its number
-    // meanwhile.
+    // If a field is indexed again, its index is made from the beginning, even if another field had
+    // its number meanwhile.
     drop(world.indexed(&["c.d"]));
     let (index, _) = world.open(&["a", "b"]);
     assert!(index.progress().fields.iter().all(|field| field.height == Height::GENESIS));
@@ -91,11 +103,16 @@ fn index_of_a_new_field_is_made_and_an_unwanted_one_removed() {
     let all = world.all();
     for _ in 0..100 {
         let (asked, conditions) = question(&mut random, &world);
-        assert_eq!(ask(&index, &asked, 9).unwrap().0, expected(&all, &asked, &conditions), "{asked:?}");
+        assert_eq!(
+            ask(&index, &asked, 9).unwrap().0,
+            expected(&all, &asked, &conditions),
+            "{asked:?}"
+        );
     }
 }
 
-/// This happens after an upgrade that changes only the index. Queries do not wait for it, and the status shows it.
+/// This happens after an upgrade that changes only the index. Queries do not wait for it, and the
+/// status shows it.
 #[actix_rt::test]
 async fn index_of_old_blocks_is_shown_as_being_made() {
     const LATE: Duration = Duration::from_secs(60);
@@ -123,7 +140,8 @@ async fn index_does_not_pause_while_a_query_waits() {
     let mut world = World::new();
     let (index, follower) = world.open(&["a"]);
     let following = follower.start().unwrap();
-    // An index that paused could not be prompt several times in a row. A busy machine only needs more blocks.
+    // An index that paused could not be prompt several times in a row. A busy machine only needs
+    // more blocks.
     const HALF_A_PAUSE: Duration = Duration::from_millis(50);
     let deadline = Instant::now() + Duration::from_secs(60);
     let mut prompt_in_a_row = 0;
@@ -157,13 +175,18 @@ fn index_that_is_damaged_or_of_another_chain_is_made_again() {
     keep_log();
     let (index, _) = open_at(&world.index_path(), &shorter.reader, &["a"]);
     assert_eq!(index.progress().height, Height::GENESIS);
-    assert_eq!(logged("the index goes up to block 12, and the ledger only up to block 0: ").len(), 1);
+    assert_eq!(
+        logged("the index goes up to block 12, and the ledger only up to block 0: ").len(),
+        1
+    );
     drop(index);
 
     drop(world.indexed(&["a"]));
     for damaged in ["CURRENT", "MANIFEST"] {
         let entries = fs::read_dir(world.index_path()).unwrap().map(|entry| entry.unwrap().path());
-        for path in entries.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with(damaged)) {
+        for path in
+            entries.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with(damaged))
+        {
             let mut bytes = fs::read(&path).unwrap();
             let middle = bytes.len() / 2;
             bytes[middle] ^= 0x55;
@@ -171,7 +194,11 @@ fn index_that_is_damaged_or_of_another_chain_is_made_again() {
         }
         let index = world.indexed(&["a"]);
         assert_eq!(index.progress().height, Height::new(10));
-        assert_eq!(ask(&index, &everything(), 100).unwrap().0.len(), world.all().len(), "{damaged}");
+        assert_eq!(
+            ask(&index, &everything(), 100).unwrap().0.len(),
+            world.all().len(),
+            "{damaged}"
+        );
     }
 }
 
@@ -186,10 +213,13 @@ fn index_damage_never_causes_wrong_answers() {
     drop(world.open(&["a"]));
     let all = world.all();
     let questions: Vec<_> = (0..10).map(|_| question(&mut random, &world)).collect();
-    // Damage never causes a wrong answer. The answer is an error, or says that it does not cover all blocks.
+    // Damage never causes a wrong answer. The answer is an error, or says that it does not cover
+    // all blocks.
     let is_whole = |index: &Index| {
         let mut answers = questions.iter().map(|(asked, conditions)| match ask(index, asked, 50) {
-            Ok((found, false)) => found == expected(&all, asked, conditions) || panic!("{asked:?}: {found:?}"),
+            Ok((found, false)) => {
+                found == expected(&all, asked, conditions) || panic!("{asked:?}: {found:?}")
+            }
             Ok((_, true)) => true,
             Err(error) => !matches!(error, SearchError::Index(_)),
         });

@@ -37,7 +37,11 @@ impl<'a> Auditor<'a> {
                 .versions(name)
                 .flat_map(|version| &version.keyed.moves)
                 .any(|rule| rule.book == self.book)
-                && record_type.keyed.private.iter().any(|privacy| privacy.readers.contains(&self.node))
+                && record_type
+                    .keyed
+                    .private
+                    .iter()
+                    .any(|privacy| privacy.readers.contains(&self.node))
         })
     }
 
@@ -60,26 +64,36 @@ impl<'a> Auditor<'a> {
     }
 
     pub fn holds(&self, content: &ContentName) -> bool {
-        self.world.holds(self.node, content) && !self.missing.is_some_and(|missing| missing.contains(&content.id))
+        self.world.holds(self.node, content)
+            && !self.missing.is_some_and(|missing| missing.contains(&content.id))
     }
 
-    /// Whether it can work out what a revision moves. It does not wait for purged ones, so those never count.
+    /// Whether it can work out what a revision moves. It does not wait for purged ones, so those
+    /// never count.
     pub fn knows(&self, entry: &Entry) -> bool {
         let has_just_joined = || {
             !entry.earlier_holders.iter().any(|holder| self.serves(*holder))
-                && !self.model.decisions.extracts.iter().any(|extract| extract.readers.contains(&self.node))
+                && !self
+                    .model
+                    .decisions
+                    .extracts
+                    .iter()
+                    .any(|extract| extract.readers.contains(&self.node))
         };
         !self.model.records[entry.record].is_purged
             && self.holds(&entry.content)
             && (entry.previous.iter().all(|previous| self.holds(previous)) || has_just_joined())
     }
 
-    /// Whether it began to wait for a replaced revision while it hosted a holder of that, which has moved since.
+    /// Whether it began to wait for a replaced revision while it hosted a holder of that, which has
+    /// moved since.
     pub fn awaits_for_former_tenant(&self, extract: &Extract) -> bool {
-        let has_left =
-            |holder: &Org| !self.serves(*holder) && self.model.inventory.hostings.contains(&(*holder, self.node));
+        let has_left = |holder: &Org| {
+            !self.serves(*holder) && self.model.inventory.hostings.contains(&(*holder, self.node))
+        };
         extract.entries.iter().any(|entry| {
-            entry.earlier_holders.iter().any(has_left) && entry.previous.iter().any(|previous| !self.holds(previous))
+            entry.earlier_holders.iter().any(has_left)
+                && entry.previous.iter().any(|previous| !self.holds(previous))
         })
     }
 
@@ -101,18 +115,24 @@ impl<'a> Auditor<'a> {
 
     /// Whether its records and the ledger rule out that an extract has this effect.
     pub fn refutes(&self, extract: &Extract, stated: &Effect) -> bool {
-        let (known, absent): (Vec<_>, Vec<_>) = extract.entries.iter().partition(|entry| self.knows(entry));
+        let (known, absent): (Vec<_>, Vec<_>) =
+            extract.entries.iter().partition(|entry| self.knows(entry));
         let known_assets = Vec::from_iter(known.iter().filter_map(|entry| extract.asset_of(entry)));
         known.iter().any(|entry| stated.of(entry).ne(extract.truth.of(entry)))
             || stated.all().any(|(account, _)| !extract.has(account))
-            || stated.changes.keys().any(|id| extract.entries.iter().all(|entry| entry.content.id != *id))
+            || stated
+                .changes
+                .keys()
+                .any(|id| extract.entries.iter().all(|entry| entry.content.id != *id))
             || known_assets.iter().any(|asset| !stated.assets.contains(*asset))
             || stated.assets.len() > known_assets.len() + absent.len()
     }
 
     /// Whether it has a false replacement, and the original or a record that contradicts that.
     pub fn refutes_replacement(&self, extract: &Extract) -> bool {
-        let Some(stated) = extract.misstatement().filter(|_| !extract.is_release) else { return false };
+        let Some(stated) = extract.misstatement().filter(|_| !extract.is_release) else {
+            return false;
+        };
         let has_original = !extract.is_false() && self.holds(&extract.original.content);
         self.holds(&stated.content) && (has_original || self.refutes(extract, &stated.effect))
     }

@@ -1,4 +1,5 @@
-//! An audit finds or lists each breach of terms that its contents show. Each finding has a cause, and its proof verifies.
+//! An audit finds or lists each breach of terms that its contents show. Each finding has a cause,
+//! and its proof verifies.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,8 @@ const CANCELLED_TARGET: &str = "a new reference names a cancelled record";
 
 #[derive(Clone, Default)]
 pub(super) struct Findings {
-    /// What dishonest keepers have accepted since the last check, by the private id of the revision.
+    /// What dishonest keepers have accepted since the last check, by the private id of the
+    /// revision.
     pub new_breaches: Vec<(String, Violation)>,
     /// The transactions that an honest keeper might have refused.
     doubtful: BTreeSet<String>,
@@ -29,12 +31,18 @@ pub(super) struct Findings {
 
 impl Findings {
     /// Notes what the current revision of a record would have violated with an honest keeper.
-    pub fn note(&mut self, record: &Record, violations: impl Iterator<Item = Violation>, model: &Model) {
+    pub fn note(
+        &mut self,
+        record: &Record,
+        violations: impl Iterator<Item = Violation>,
+        model: &Model,
+    ) {
         let Some(custody) = &record.current().private else { return };
         let origin = &record.current().origin;
-        let has_changed = model.definitions_since(origin).any(|earlier| *earlier != *origin.definitions);
-        let is_outdated =
-            model.rules > 4 && (has_changed || record.holders().iter().any(|holder| !model.is_member(*holder)));
+        let has_changed =
+            model.definitions_since(origin).any(|earlier| *earlier != *origin.definitions);
+        let is_outdated = model.rules > 4
+            && (has_changed || record.holders().iter().any(|holder| !model.is_member(*holder)));
         let transition = record.last_transition();
         // The simulated author adds a document after it has worked out the step's `needs`.
         let may_have_wrong_needs = transition.adds_document_beyond_step();
@@ -42,11 +50,16 @@ impl Findings {
             self.doubtful.insert(origin.id.clone());
         }
         if model.rules > 4 && transition.reference_to_cancelled_target(model).is_some() {
-            self.new_breaches.push((custody.id.clone(), Promise::Consent.violation(CANCELLED_TARGET, &record.name)));
+            self.new_breaches.push((
+                custody.id.clone(),
+                Promise::Consent.violation(CANCELLED_TARGET, &record.name),
+            ));
         }
         for violation in violations {
             self.doubtful.insert(origin.id.clone());
-            if violation.fault.is_none() && (violation.promise == Promise::Consent || violation.summary == MISFIT) {
+            if violation.fault.is_none()
+                && (violation.promise == Promise::Consent || violation.summary == MISFIT)
+            {
                 self.new_breaches.push((custody.id.clone(), violation));
             }
         }
@@ -70,12 +83,17 @@ impl Findings {
     pub fn check(&mut self, auditor: &Auditor<'_>, report: &Report) -> Result<Option<Violation>> {
         let entries = || auditor.extracts().flat_map(|extract| &extract.entries);
         for (id, breach) in &self.new_breaches {
-            let Some(entry) = entries().find(|entry| entry.content.id == *id && auditor.knows(entry)) else { continue };
+            let Some(entry) =
+                entries().find(|entry| entry.content.id == *id && auditor.knows(entry))
+            else {
+                continue;
+            };
             // Other breaches may follow from that of an earlier revision.
             let is_found = match breach.summary {
-                UNSIGNED_ISSUE | CANCELLED_TARGET => {
-                    report.findings.iter().any(|found| found.transaction.to_string() == entry.transaction)
-                }
+                UNSIGNED_ISSUE | CANCELLED_TARGET => report
+                    .findings
+                    .iter()
+                    .any(|found| found.transaction.to_string() == entry.transaction),
                 _ => report.difference.is_some(),
             };
             if !is_found && !is_listed_with_cause(auditor, report, entry) {
@@ -90,7 +108,9 @@ impl Findings {
                 && self.proven.insert(finding.transaction.to_string())
                 && let Some(flaw) = flaw_of_proof(finding, auditor)?
             {
-                return Ok(Some(auditor.violation("a finding has no valid proof", format!("{finding}: {flaw}"))));
+                return Ok(Some(
+                    auditor.violation("a finding has no valid proof", format!("{finding}: {flaw}")),
+                ));
             }
         }
         Ok(None)
@@ -100,9 +120,12 @@ impl Findings {
         let id = finding.transaction.to_string();
         let mut entries = model.decisions.of(book).flat_map(|extract| &extract.entries);
         let is_forged = entries.any(|entry| {
-            entry.transaction == id && self.forged.contains(&model.records[entry.record].name.record_type)
+            entry.transaction == id
+                && self.forged.contains(&model.records[entry.record].name.record_type)
         });
-        let is_dishonest = model.definitions.books[book].keeper.is_some_and(|keeper| model.dishonest.contains(&keeper));
+        let is_dishonest = model.definitions.books[book]
+            .keeper
+            .is_some_and(|keeper| model.dishonest.contains(&keeper));
         is_dishonest && (is_forged || self.doubtful.contains(&id))
     }
 }
@@ -129,13 +152,15 @@ fn is_listed_with_cause(auditor: &Auditor<'_>, report: &Report, entry: &Entry) -
 fn flaw_of_proof(finding: &Finding, auditor: &Auditor<'_>) -> Result<Option<String>> {
     let mut network = auditor.world.network.clone();
     network.commit_block(vec![], network.chain.registry.rules)?;
-    let text = match network.prover().finding_proof(finding, network.node_of(&auditor.node.name())?) {
+    let text = match network.prover().finding_proof(finding, network.node_of(&auditor.node.name())?)
+    {
         Ok(proof) => proof.to_text(),
         // It was purged or lost since.
         Err(Unprovable::NoContent(_)) => return Ok(None),
         Err(error) => return Ok(Some(error.to_string())),
     };
-    let proven = FindingProof::from_text(&text).and_then(|proof| proof.verify(&network.chain.genesis));
+    let proven =
+        FindingProof::from_text(&text).and_then(|proof| proof.verify(&network.chain.genesis));
     let breach = proven.map_err(Error::fault)?.breach;
     Ok((breach.code() != finding.code).then(|| format!("it shows that it {breach}")))
 }

@@ -1,5 +1,5 @@
-//! Promise 4: an audit reports each violation that its contents show, and lists what it could not check. An honest keeper
-//! is never accused, and stops no transaction without a cause.
+//! Promise 4: an audit reports each violation that its contents show, and lists what it could not
+//! check. An honest keeper is never accused, and stops no transaction without a cause.
 
 mod auditor;
 mod findings;
@@ -11,7 +11,9 @@ mod usurpation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use minidlt_protocol::{bookkeeping::Difference, rows::Objection, state::ExecutionResult, transaction};
+use minidlt_protocol::{
+    bookkeeping::Difference, rows::Objection, state::ExecutionResult, transaction,
+};
 use minidlt_sandbox::Result;
 
 pub use self::service::check_netting;
@@ -30,7 +32,8 @@ use crate::{
 
 #[derive(Clone, Default)]
 pub struct Accountability {
-    /// The keepers that have committed a decision with a lie. Other dishonest ones must not be accused either.
+    /// The keepers that have committed a decision with a lie. Other dishonest ones must not be
+    /// accused either.
     liars: BTreeSet<Org>,
     /// The books in which people have tampered with the readers of a restatement.
     tampered: BTreeSet<String>,
@@ -45,20 +48,31 @@ pub struct Accountability {
 
 impl Accountability {
     pub fn before_attempt(&mut self, action: &Action, world: &World, model: &Model) {
-        if matches!(action, Action::Submit(Transaction { request: Request::Restate(_), .. }) | Action::Send(_)) {
+        if matches!(
+            action,
+            Action::Submit(Transaction { request: Request::Restate(_), .. }) | Action::Send(_)
+        ) {
             let extracts = model.decisions.extracts.iter();
-            let missing = extracts.filter(|extract| !world.holds(extract.keeper, &extract.original.content));
-            self.missing_at_review = missing.map(|extract| extract.original.content.id.clone()).collect();
+            let missing =
+                extracts.filter(|extract| !world.holds(extract.keeper, &extract.original.content));
+            self.missing_at_review =
+                missing.map(|extract| extract.original.content.id.clone()).collect();
         }
     }
 
     /// Notes what the current revision of a record would have violated with an honest keeper.
-    pub fn note(&mut self, record: &Record, violations: impl Iterator<Item = Violation>, model: &Model) {
+    pub fn note(
+        &mut self,
+        record: &Record,
+        violations: impl Iterator<Item = Violation>,
+        model: &Model,
+    ) {
         self.terms.note(record, violations, model);
     }
 
     pub fn after_commit(&mut self, commit: &Commit, model: &Model) -> Option<Violation> {
-        self.new_restatements += usize::from(model.decisions.restatements.contains_key(&commit.origin.id));
+        self.new_restatements +=
+            usize::from(model.decisions.restatements.contains_key(&commit.origin.id));
         restatements::check_commit(commit, model)
     }
 
@@ -85,30 +99,47 @@ impl Accountability {
         model: &Model,
     ) -> Result<Option<Violation>> {
         match action {
-            Action::Submit(Transaction { author, request: Request::Restate(restatement), .. }) => {
-                Ok(restatements::check_refusal(*author, restatement, world, model))
-            }
-            Action::Lie { liar, lies, .. } if lies.contains(&Lie::Block(BlockFlaw::OtherAuthor)) => {
+            Action::Submit(Transaction {
+                author, request: Request::Restate(restatement), ..
+            }) => Ok(restatements::check_refusal(*author, restatement, world, model)),
+            Action::Lie { liar, lies, .. }
+                if lies.contains(&Lie::Block(BlockFlaw::OtherAuthor)) =>
+            {
                 let keepers = model.definitions.books.values().filter_map(|book| book.keeper);
-                Ok(keepers.filter(|keeper| keeper != liar).find_map(|keeper| usurpation::check(*liar, keeper, world)))
+                Ok(keepers
+                    .filter(|keeper| keeper != liar)
+                    .find_map(|keeper| usurpation::check(*liar, keeper, world)))
             }
-            _ if objection.detail.contains("the keeper lacks an extract") => service::check_turned_away(world, model),
+            _ if objection.detail.contains("the keeper lacks an extract") => {
+                service::check_turned_away(world, model)
+            }
             _ if objection.kind == "pending" => {
                 let keepers = model.definitions.books.values().filter_map(|book| book.keeper);
-                let mut running = keepers.filter(|keeper| world.network.node_of(&keeper.name()).is_ok());
-                running.find_map(|keeper| service::check_waiting(keeper, world, model).transpose()).transpose()
+                let mut running =
+                    keepers.filter(|keeper| world.network.node_of(&keeper.name()).is_ok());
+                running
+                    .find_map(|keeper| service::check_waiting(keeper, world, model).transpose())
+                    .transpose()
             }
             _ => Ok(None),
         }
     }
 
-    pub fn check(&mut self, action: &Action, world: &World, model: &Model) -> Result<Vec<Violation>> {
+    pub fn check(
+        &mut self,
+        action: &Action,
+        world: &World,
+        model: &Model,
+    ) -> Result<Vec<Violation>> {
         let mut violations = Vec::from_iter(self.note_action(action, world));
         self.terms.note_action(action);
-        let is_auditing = |node: &Org| model.has_honest_node(*node) && world.network.node_of(&node.name()).is_ok();
+        let is_auditing = |node: &Org| {
+            model.has_honest_node(*node) && world.network.node_of(&node.name()).is_ok()
+        };
         for (book, definition) in &model.definitions.books {
             let Some(keeper) = definition.keeper else { continue };
-            let is_suspect = model.dishonest.contains(&keeper) || !model.decisions.restatements.is_empty();
+            let is_suspect =
+                model.dishonest.contains(&keeper) || !model.decisions.restatements.is_empty();
             let replay = is_suspect.then(|| Replay::of(book, model));
             for node in Org::FOUNDERS.into_iter().filter(is_auditing) {
                 let auditor = Auditor::new(node, book, world, model);
@@ -121,7 +152,8 @@ impl Accountability {
                     violations.extend(auditor.check_misstated(&report));
                     violations.extend(auditor.check_skipped(&report));
                 }
-                let due = replay.as_ref().and_then(|replay| self.due_finding(&auditor, &report, replay));
+                let due =
+                    replay.as_ref().and_then(|replay| self.due_finding(&auditor, &report, replay));
                 violations.extend(self.terms.check(&auditor, &report)?);
                 match &report.difference {
                     None => violations.extend(due),
@@ -129,14 +161,21 @@ impl Accountability {
                         violations.extend(auditor.check_circle(difference));
                     }
                     // The cause of each finding was checked above.
-                    Some(difference) if report.findings.iter().any(|finding| finding.height == difference.height) => {}
-                    Some(difference) => violations.extend(self.check_accusation(&auditor, difference)),
+                    Some(difference)
+                        if report
+                            .findings
+                            .iter()
+                            .any(|finding| finding.height == difference.height) => {}
+                    Some(difference) => {
+                        violations.extend(self.check_accusation(&auditor, difference))
+                    }
                 }
                 if node == keeper {
                     violations.extend(service::check_waiting(keeper, world, model)?);
                     // Restatements in one block are reviewed without each other.
                     if let Some(id) = world.last_commit.filter(|_| self.new_restatements == 1) {
-                        // A party may recompute a lost extract after a restatement, too late for the review.
+                        // A party may recompute a lost extract after a restatement, too late for
+                        // the review.
                         let reviewer = auditor.without(&self.missing_at_review);
                         violations.extend(restatements::check_review(&reviewer, &id.to_string()));
                     }
@@ -155,11 +194,17 @@ impl Accountability {
                 self.liars.insert(*liar);
                 let flaw = lies.iter().find_map(Lie::flaw)?;
                 return Some(
-                    Promise::Accountability.violation("validators accept an invalid block", format!("it has {flaw}")),
+                    Promise::Accountability
+                        .violation("validators accept an invalid block", format!("it has {flaw}")),
                 );
             }
             Action::Submit(Transaction { request, .. }) => {
-                if let Request::Restate(Restatement { book, mistake: Some(Mistake::Reader(_)), .. }) = request {
+                if let Request::Restate(Restatement {
+                    book,
+                    mistake: Some(Mistake::Reader(_)),
+                    ..
+                }) = request
+                {
                     self.tampered.insert(book.clone());
                 }
             }
@@ -172,32 +217,51 @@ impl Accountability {
     }
 
     /// What is violated unless the auditor reports a difference.
-    fn due_finding(&mut self, auditor: &Auditor<'_>, report: &Report, replay: &Replay) -> Option<Violation> {
+    fn due_finding(
+        &mut self,
+        auditor: &Auditor<'_>,
+        report: &Report,
+        replay: &Replay,
+    ) -> Option<Violation> {
         let key = (auditor.node, auditor.book.to_owned());
         if let Some(finding) = self.findings.get(&key) {
             return Some(Violation { summary: "an audit forgets a difference", ..finding.clone() });
         }
         let mut evidence = auditor.evidence(replay, &report.skipped);
         let is_new = |extract: &&Extract| {
-            auditor.world.last_commit.is_some_and(|id| id.to_string() == extract.original.transaction)
+            auditor
+                .world
+                .last_commit
+                .is_some_and(|id| id.to_string() == extract.original.transaction)
         };
-        let hidden = auditor.first_hidden().filter(|extract| extract.is_release && auditor.is_reader());
+        let hidden =
+            auditor.first_hidden().filter(|extract| extract.is_release && auditor.is_reader());
         evidence.extend(hidden.filter(is_new).map(|extract| (Offence::HiddenRelease, extract)));
-        let (offence, extract) = evidence.into_iter().min_by_key(|(offence, _)| !offence.is_final())?;
-        let finding = auditor
-            .violation(offence.summary(), format!("for {} in decision {}", extract.organisation, extract.number));
+        let (offence, extract) =
+            evidence.into_iter().min_by_key(|(offence, _)| !offence.is_final())?;
+        let finding = auditor.violation(
+            offence.summary(),
+            format!("for {} in decision {}", extract.organisation, extract.number),
+        );
         if offence.is_final() || auditor.model.decisions.restatements.is_empty() {
             self.findings.insert(key, finding.clone());
         }
         Some(finding)
     }
 
-    /// Without a lie or an evident breach, only a restatement can be at fault: it is false, or it shows that a
-    /// wrong balance was spent.
-    fn check_accusation(&self, auditor: &Auditor<'_>, difference: &Difference) -> Option<Violation> {
+    /// Without a lie or an evident breach, only a restatement can be at fault: it is false, or it
+    /// shows that a wrong balance was spent.
+    fn check_accusation(
+        &self,
+        auditor: &Auditor<'_>,
+        difference: &Difference,
+    ) -> Option<Violation> {
         let Auditor { book, model, .. } = *auditor;
-        let mut of_dishonest = model.decisions.of(book).filter(|extract| model.dishonest.contains(&extract.keeper));
-        if of_dishonest.any(|extract| extract.entries.iter().any(|entry| entry.has_evident_breach())) {
+        let mut of_dishonest =
+            model.decisions.of(book).filter(|extract| model.dishonest.contains(&extract.keeper));
+        if of_dishonest
+            .any(|extract| extract.entries.iter().any(|entry| entry.has_evident_breach()))
+        {
             return None;
         }
         if !model.decisions.restatements.contains_key(&difference.decision.to_string()) {
@@ -205,8 +269,10 @@ impl Accountability {
         }
         let has_cause = model.decisions.is_misstated(book)
             || Replay::of(book, model).has_deficit
-            || (self.tampered.contains(book) && auditor.first_hidden().is_some_and(|extract| extract.is_release));
-        (!has_cause).then(|| auditor.violation("a true or corrected restatement is reported", difference))
+            || (self.tampered.contains(book)
+                && auditor.first_hidden().is_some_and(|extract| extract.is_release));
+        (!has_cause)
+            .then(|| auditor.violation("a true or corrected restatement is reported", difference))
     }
 }
 

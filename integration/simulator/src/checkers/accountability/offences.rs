@@ -72,7 +72,9 @@ impl Replay {
                 }
             }
             let mut changes = extract.posted().all();
-            if changes.any(|(account, change)| change.reserved < 0 && replay.balances.of(account).reserved < 0) {
+            if changes.any(|(account, change)| {
+                change.reserved < 0 && replay.balances.of(account).reserved < 0
+            }) {
                 replay.breaches.insert(place, Offence::Overdraft);
             }
             if !extract.posted().assets.iter().all(|asset| assets.insert(asset)) {
@@ -86,12 +88,19 @@ impl Replay {
     fn has_uncovered_self_payment(&self, extract: &Extract) -> bool {
         extract.entries.iter().enumerate().any(|(position, entry)| {
             let movements = Movement::all([&entry.flows], extract.rules);
-            let mut own = movements.iter().filter(|movement| movement.is_to_itself && extract.has(&movement.account));
+            let mut own = movements
+                .iter()
+                .filter(|movement| movement.is_to_itself && extract.has(&movement.account));
             own.any(|Movement { account, change, .. }| {
-                let earlier = extract.entries[..position].iter().flat_map(|earlier| extract.posted().of(earlier));
+                let earlier = extract.entries[..position]
+                    .iter()
+                    .flat_map(|earlier| extract.posted().of(earlier));
                 let mut balance = self.balances.of(account);
-                earlier.filter(|(slot, _)| slot.account == *account).for_each(|(_, change)| balance.add(*change));
-                change.available() < 0 && balance.available() + change.available() < -self.balances.limit(account)
+                earlier
+                    .filter(|(slot, _)| slot.account == *account)
+                    .for_each(|(_, change)| balance.add(*change));
+                change.available() < 0
+                    && balance.available() + change.available() < -self.balances.limit(account)
             })
         })
     }
@@ -102,9 +111,12 @@ impl Replay {
             for Movement { account, change, .. } in edit {
                 balances.0.entry(account.clone()).or_default().add(*change);
             }
-            for Movement { account, .. } in edit.iter().filter(|movement| !movement.account.name.is_empty()) {
+            for Movement { account, .. } in
+                edit.iter().filter(|movement| !movement.account.name.is_empty())
+            {
                 let after = balances.of(account);
-                self.has_deficit |= after.reserved < 0 || after.available() < -balances.limit(account);
+                self.has_deficit |=
+                    after.reserved < 0 || after.available() < -balances.limit(account);
             }
         }
         let overdraft = balances.overdraft(group, &model.definitions).map(|_| Offence::Overdraft);
@@ -123,13 +135,21 @@ fn netting_groups(extract: &Extract) -> Vec<Vec<Movement>> {
             sums.entry((&slot.account, slot.is_forced)).or_default().add(*change);
         }
         for ((account, is_forced), change) in sums {
-            movements.push(Movement { account: account.clone(), change, edit, is_forced, is_to_itself: false });
+            movements.push(Movement {
+                account: account.clone(),
+                change,
+                edit,
+                is_forced,
+                is_to_itself: false,
+            });
         }
     }
     let transaction_of = |movement: &Movement| &extract.entries[movement.edit].transaction;
     let mut groups = Vec::new();
     let mut netted = Vec::new();
-    for transaction in movements.chunk_by(|movement, next| transaction_of(movement) == transaction_of(next)) {
+    for transaction in
+        movements.chunk_by(|movement, next| transaction_of(movement) == transaction_of(next))
+    {
         if extract.rules < 5 || transaction.iter().any(Movement::prevents_netting) {
             groups.extend([mem::take(&mut netted), transaction.to_vec()]);
         } else {
@@ -142,7 +162,11 @@ fn netting_groups(extract: &Extract) -> Vec<Vec<Movement>> {
 
 impl<'a> Auditor<'a> {
     /// The offences that its contents show. `skipped` are the roots that it lists as not checkable.
-    pub fn evidence(&self, replay: &Replay, skipped: &[SkippedRoots]) -> Vec<(Offence, &'a Extract)> {
+    pub fn evidence(
+        &self,
+        replay: &Replay,
+        skipped: &[SkippedRoots],
+    ) -> Vec<(Offence, &'a Extract)> {
         let mut evidence = Vec::new();
         // Those whose true balances it cannot know any more.
         let mut obscured = BTreeSet::new();
@@ -154,15 +178,29 @@ impl<'a> Auditor<'a> {
                 obscured.insert(owner);
             }
             let restated_by = last_replacement.entry(owner).or_insert(0);
-            *restated_by = extract.replacement.as_ref().map_or(0, |replacement| replacement.number).max(*restated_by);
-            let is_skipped =
-                *restated_by > extract.number && skipped.iter().any(|roots| roots.organisation == owner.name());
-            let mut found = Vec::from_iter(self.offence_in_contents(extract).filter(|_| !is_undefined));
+            *restated_by = extract
+                .replacement
+                .as_ref()
+                .map_or(0, |replacement| replacement.number)
+                .max(*restated_by);
+            let is_skipped = *restated_by > extract.number
+                && skipped.iter().any(|roots| roots.organisation == owner.name());
+            let mut found =
+                Vec::from_iter(self.offence_in_contents(extract).filter(|_| !is_undefined));
             if !obscured.contains(&owner) {
                 found.extend(replay.breaches.get(&(extract.number, owner)));
-                found.extend(extract.misstatement().filter(|_| extract.is_release).map(|_| Offence::FalseRelease));
+                found.extend(
+                    extract
+                        .misstatement()
+                        .filter(|_| extract.is_release)
+                        .map(|_| Offence::FalseRelease),
+                );
             }
-            if extract.root == Root::Invented && !is_skipped && !is_undefined && self.can_post_up_to(extract) {
+            if extract.root == Root::Invented
+                && !is_skipped
+                && !is_undefined
+                && self.can_post_up_to(extract)
+            {
                 found.push(Offence::FalseRoot);
             }
             evidence.extend(found.into_iter().map(|offence| (offence, extract)));
@@ -173,14 +211,18 @@ impl<'a> Auditor<'a> {
 
     fn offence_in_contents(&self, extract: &Extract) -> Option<Offence> {
         let original = &extract.original;
-        let is_refuted = || self.holds(&original.content) && self.refutes(extract, &original.effect);
+        let is_refuted =
+            || self.holds(&original.content) && self.refutes(extract, &original.effect);
         if extract.is_release {
             None
         } else if extract.entries.iter().any(|entry| entry.is_invalid && self.knows(entry)) {
             Some(Offence::InvalidMove)
-        } else if original.effect != extract.truth && (self.can_recompute(extract) || is_refuted()) {
+        } else if original.effect != extract.truth && (self.can_recompute(extract) || is_refuted())
+        {
             Some(Offence::FalseMovements)
-        } else if extract.root == Root::Mark && self.sees(extract).is_some_and(|seen| *seen != Effect::default()) {
+        } else if extract.root == Root::Mark
+            && self.sees(extract).is_some_and(|seen| *seen != Effect::default())
+        {
             Some(Offence::FalseMark)
         } else {
             self.refutes_replacement(extract).then_some(Offence::FalseReplacement)
@@ -188,9 +230,9 @@ impl<'a> Auditor<'a> {
     }
 
     pub fn can_post_up_to(&self, last: &Extract) -> bool {
-        let mut earlier = self
-            .extracts()
-            .filter(|extract| extract.organisation == last.organisation && extract.number <= last.number);
+        let mut earlier = self.extracts().filter(|extract| {
+            extract.organisation == last.organisation && extract.number <= last.number
+        });
         earlier.all(|extract| self.sees(extract).is_some())
     }
 
@@ -202,16 +244,24 @@ impl<'a> Auditor<'a> {
     }
 
     pub fn is_unbalanced(&self, sides: &[&Extract]) -> bool {
-        let is_undefined = sides.iter().flat_map(|side| &side.entries).any(|entry| entry.is_undefined);
-        if is_undefined || !sides.iter().any(|side| side.is_false() || side.misstatement().is_some()) {
+        let is_undefined =
+            sides.iter().flat_map(|side| &side.entries).any(|entry| entry.is_undefined);
+        if is_undefined
+            || !sides.iter().any(|side| side.is_false() || side.misstatement().is_some())
+        {
             return false;
         }
-        let Some(effects) = Option::<Vec<_>>::from_iter(sides.iter().map(|side| self.sees(side))) else { return false };
+        let Some(effects) = Option::<Vec<_>>::from_iter(sides.iter().map(|side| self.sees(side)))
+        else {
+            return false;
+        };
         let mut sums = BTreeMap::<_, Amount>::new();
         let changes = effects.into_iter().flat_map(|effect| effect.changes.values().flatten());
         // A control that a release lifts has no other side.
         let is_lifted = |slot: &Slot| sides[0].is_release && slot.account.is_control();
-        for (Slot { account, date, is_forced }, change) in changes.filter(|(slot, _)| !is_lifted(slot)) {
+        for (Slot { account, date, is_forced }, change) in
+            changes.filter(|(slot, _)| !is_lifted(slot))
+        {
             *sums.entry((&account.asset, date, is_forced)).or_default() +=
                 if account.name.is_empty() { -change.posted } else { change.posted };
         }

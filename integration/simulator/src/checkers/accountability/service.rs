@@ -18,18 +18,28 @@ struct Forecast {
 
 impl Forecast {
     fn of(transaction: &Transaction, world: &World, model: &Model) -> Result<Option<Self>> {
-        let keeper = transaction.keeper(&world.network.chain.registry).and_then(|keeper| Org::of(keeper.as_str()));
-        let Some(keeper) = keeper.filter(|keeper| model.has_honest_node(*keeper)) else { return Ok(None) };
-        let commit = world.reveal(transaction, world.network.now, &model.definitions, model.commits)?;
+        let keeper = transaction
+            .keeper(&world.network.chain.registry)
+            .and_then(|keeper| Org::of(keeper.as_str()));
+        let Some(keeper) = keeper.filter(|keeper| model.has_honest_node(*keeper)) else {
+            return Ok(None);
+        };
+        let commit =
+            world.reveal(transaction, world.network.now, &model.definitions, model.commits)?;
         let mut model = model.clone();
         let revised = model.observe(&commit);
-        let entries =
-            revised.into_iter().filter_map(|position| Entry::of(position, &model.records[position])).collect();
+        let entries = revised
+            .into_iter()
+            .filter_map(|position| Entry::of(position, &model.records[position]))
+            .collect();
         Ok(Some(Self { keeper, model, entries }))
     }
 
     fn violation(&self, summary: &'static str) -> Option<Violation> {
-        Some(Accountability.violation(summary, &self.model.records[self.entries.first()?.record].name))
+        Some(
+            Accountability
+                .violation(summary, &self.model.records[self.entries.first()?.record].name),
+        )
     }
 
     fn movements(&self) -> Vec<Movement> {
@@ -38,22 +48,26 @@ impl Forecast {
 
     fn breaks_rules(&self) -> bool {
         let model = &self.model;
-        let repeats_asset =
-            |entry: &Entry| entry.asset.is_some() && model.record(&model.records[entry.record].name).is_none();
+        let repeats_asset = |entry: &Entry| {
+            entry.asset.is_some() && model.record(&model.records[entry.record].name).is_none()
+        };
         is_circular(self.entries.iter().map(|entry| &entry.flows), &model.definitions)
             || !model.balances.cover(&self.movements(), &model.definitions)
             || self.entries.iter().any(repeats_asset)
     }
 
     fn shares_record_with(&self, other: &Self) -> bool {
-        self.entries.iter().any(|entry| other.entries.iter().any(|theirs| theirs.record == entry.record))
+        self.entries
+            .iter()
+            .any(|entry| other.entries.iter().any(|theirs| theirs.record == entry.record))
     }
 
     fn records(&self) -> impl Iterator<Item = &Record> {
         self.entries.iter().map(|entry| &self.model.records[entry.record])
     }
 
-    /// Whether something has happened since the endorsement for which a keeper refuses it from rules 5 on.
+    /// Whether something has happened since the endorsement for which a keeper refuses it from
+    /// rules 5 on.
     fn fails_recheck(&self) -> bool {
         let model = &self.model;
         let fails = |record: &Record| {
@@ -67,7 +81,8 @@ impl Forecast {
                             && target.current().origin.committed_millis >= origin.signed_millis
                             && !target.current().is_open_to(author))
                 };
-                transition.writes(field) && transition.targets(field, model).iter().any(|(target, _)| is_gone(target))
+                transition.writes(field)
+                    && transition.targets(field, model).iter().any(|(target, _)| is_gone(target))
             };
             let has_removed_holder = transition
                 .after
@@ -86,23 +101,31 @@ impl Forecast {
         model.rules >= 5 && self.records().any(fails)
     }
 
-    /// From rules 5 on, the keeper also needs the targets, the files for a joining holder, and the secrets of purged keys.
+    /// From rules 5 on, the keeper also needs the targets, the files for a joining holder, and the
+    /// secrets of purged keys.
     fn awaits_recheck(&self, world: &World) -> bool {
         let model = &self.model;
         let needs = |record: &Record, kind: &ItemKind| match kind {
-            ItemKind::Secret { record_type } => *record_type == record.name.record_type && record.previous().is_none(),
+            ItemKind::Secret { record_type } => {
+                *record_type == record.name.record_type && record.previous().is_none()
+            }
             ItemKind::Revision { record: other, .. } => {
                 let other = &model.records[*other].name;
-                let has_joining = record.current().private.iter().any(|custody| !custody.joining.is_empty());
+                let has_joining =
+                    record.current().private.iter().any(|custody| !custody.joining.is_empty());
                 let mut targets = record.type_of(record.current()).keyed.references.values();
-                (has_joining && *other == record.name) || targets.any(|target| *target == other.record_type)
+                (has_joining && *other == record.name)
+                    || targets.any(|target| *target == other.record_type)
             }
             _ => false,
         };
         let lacking = world.network.nodes[&self.keeper.name()].vault.lacking();
-        let mut positions = lacking.iter().filter_map(|id| model.inventory.positions.get(&id.record.to_string()));
+        let mut positions =
+            lacking.iter().filter_map(|id| model.inventory.positions.get(&id.record.to_string()));
         model.rules >= 5
-            && positions.any(|at| self.records().any(|record| needs(record, &model.inventory.items[*at].kind)))
+            && positions.any(|at| {
+                self.records().any(|record| needs(record, &model.inventory.items[*at].kind))
+            })
     }
 
     /// Before rules 5, it is enough that their owner holds a record.
@@ -111,7 +134,9 @@ impl Forecast {
             let record = &self.model.records[entry.record];
             for book in record.books() {
                 let flows = entry.flows.iter().filter(|(route, _)| route.book == *book);
-                let mut needed = Vec::from_iter(flows.flat_map(|(route, change)| route.owners(*change, self.keeper)));
+                let mut needed = Vec::from_iter(
+                    flows.flat_map(|(route, change)| route.owners(*change, self.keeper)),
+                );
                 needed.extend(entry.asset.as_ref().map(|_| self.keeper));
                 if self.model.rules < 5 {
                     needed.extend(record.holders().iter().chain(&entry.earlier_holders));
@@ -125,13 +150,18 @@ impl Forecast {
     }
 
     fn lacks_contents(&self, world: &World) -> bool {
-        let mut contents = self.entries.iter().flat_map(|entry| entry.previous.iter().chain([&entry.content]));
+        let mut contents =
+            self.entries.iter().flat_map(|entry| entry.previous.iter().chain([&entry.content]));
         contents.any(|content| !world.holds(self.keeper, content)) || self.awaits_recheck(world)
     }
 }
 
 /// For a transaction that has failed with `refused-by-keeper`.
-pub(super) fn check_refused(transaction: &Transaction, world: &World, model: &Model) -> Result<Option<Violation>> {
+pub(super) fn check_refused(
+    transaction: &Transaction,
+    world: &World,
+    model: &Model,
+) -> Result<Option<Violation>> {
     let Some(forecast) = Forecast::of(transaction, world, model)? else { return Ok(None) };
     if forecast.fails_recheck() {
         return Ok(None);
@@ -153,23 +183,32 @@ pub(super) fn check_refused(transaction: &Transaction, world: &World, model: &Mo
             && !later.breaks_rules()
             && forecast.model.balances.0.values().all(|balance| balance.reserved >= 0)
         {
-            return Ok(later.violation("an honest keeper refuses a transaction whose funds are only late"));
+            return Ok(
+                later.violation("an honest keeper refuses a transaction whose funds are only late")
+            );
         }
     }
     Ok(None)
 }
 
-/// For the last block. If its keeper has refused everything in it, that must not be covered as a whole.
-pub fn check_netting(block: &CommittedBlock, world: &World, model: &Model) -> Result<Option<Violation>> {
+/// For the last block. If its keeper has refused everything in it, that must not be covered as a
+/// whole.
+pub fn check_netting(
+    block: &CommittedBlock,
+    world: &World,
+    model: &Model,
+) -> Result<Option<Violation>> {
     let mut results = block.results.iter().skip(1);
-    let are_refused = results.all(|result| result.details().iter().any(|error| error.code == "refused-by-keeper"));
+    let are_refused = results
+        .all(|result| result.details().iter().any(|error| error.code == "refused-by-keeper"));
     if model.rules < 5 || block.transactions.len() < 3 || !are_refused {
         return Ok(None);
     }
     let mut ring: Option<Forecast> = None;
     for transaction in &block.transactions[1..] {
         let alone = Forecast::of(transaction, world, model)?;
-        let in_turn = Forecast::of(transaction, world, ring.as_ref().map_or(model, |ring| &ring.model))?;
+        let in_turn =
+            Forecast::of(transaction, world, ring.as_ref().map_or(model, |ring| &ring.model))?;
         let Some((alone, mut in_turn)) = alone.zip(in_turn) else { return Ok(None) };
         let movements = alone.movements();
         if alone.fails_recheck()
@@ -192,21 +231,28 @@ pub fn check_netting(block: &CommittedBlock, world: &World, model: &Model) -> Re
 pub(super) fn check_turned_away(world: &World, model: &Model) -> Result<Option<Violation>> {
     let Some(submission) = &world.last_submission else { return Ok(None) };
     match Forecast::of(&*world.network.verify(submission)?, world, model)? {
-        Some(forecast) if !forecast.needs_blocked_accounts(world)? => {
-            Ok(forecast.violation("an honest keeper turns away a transaction whose accounts are not blocked"))
-        }
+        Some(forecast) if !forecast.needs_blocked_accounts(world)? => Ok(forecast
+            .violation("an honest keeper turns away a transaction whose accounts are not blocked")),
         _ => Ok(None),
     }
 }
 
-/// For a running keeper. A transaction without cover may wait for an earlier one, and a group for any of its members.
-pub(super) fn check_waiting(keeper: Org, world: &World, model: &Model) -> Result<Option<Violation>> {
+/// For a running keeper. A transaction without cover may wait for an earlier one, and a group for
+/// any of its members.
+pub(super) fn check_waiting(
+    keeper: Org,
+    world: &World,
+    model: &Model,
+) -> Result<Option<Violation>> {
     let waiting = world.waiting_for(keeper);
     if waiting.is_empty() || world.network.draft_decision(&keeper.name())?.is_some() {
         return Ok(None);
     }
     let is_labelled = |transaction: &Transaction| {
-        let content = transaction.private_records().first().and_then(|first| world.network.transcript.get(&first.root));
+        let content = transaction
+            .private_records()
+            .first()
+            .and_then(|first| world.network.transcript.get(&first.root));
         content.is_some_and(|content| GroupLabel::of(content).is_some())
     };
     let mut stalled_member = None;

@@ -39,23 +39,38 @@ struct Proposal {
 
 impl Contracts {
     pub fn permit_call(&self, call: &Value, signatures: &Signatures<'_>) -> Verdict {
-        let contract = self.0.get(text(&call["contract"])).filter(|contract| contract.standing == Standing::Active);
+        let contract = self
+            .0
+            .get(text(&call["contract"]))
+            .filter(|contract| contract.standing == Standing::Active);
         let contract = contract.ok_or("a contract that is not in force is called")?;
         require(call["function"] == "keep", "a trap or a migration succeeds as a call")?;
         if contract.invokers.is_null() {
             signatures.author_has(&["contractinvoker"])?;
         }
-        Signatures { signers: &[signatures.author.into()], ..*signatures }.meet(&contract.invokers, &Value::Null)?;
-        [&contract.policy, &call["needs"]].into_iter().try_for_each(|policy| signatures.meet(policy, &Value::Null))
+        Signatures { signers: &[signatures.author.into()], ..*signatures }
+            .meet(&contract.invokers, &Value::Null)?;
+        [&contract.policy, &call["needs"]]
+            .into_iter()
+            .try_for_each(|policy| signatures.meet(policy, &Value::Null))
     }
 
     /// Checks and applies the change in the transaction `id`.
-    pub fn change(&mut self, kind: &str, change: &Value, id: String, signatures: &Signatures<'_>) -> Verdict {
+    pub fn change(
+        &mut self,
+        kind: &str,
+        change: &Value,
+        id: String,
+        signatures: &Signatures<'_>,
+    ) -> Verdict {
         signatures.author_has(&["contractinvoker", "admin"])?;
         let contract = self.0.entry(text(&change["name"]).into()).or_default();
         if kind == "deploy" {
             require(contract.standing == Standing::Proposed, "a deployment replaces a contract")?;
-            contract.proposal.iter().try_for_each(|earlier| signatures.author_is_of(&earlier.organisation))?;
+            contract
+                .proposal
+                .iter()
+                .try_for_each(|earlier| signatures.author_is_of(&earlier.organisation))?;
             contract.policy = change["policy"].clone();
         }
         let by_policy = signatures.meet(&contract.policy, &Value::Null);
@@ -63,7 +78,10 @@ impl Contracts {
         match kind {
             "deploy" | "update" if by_policy.is_ok() => contract.enact(change),
             "deploy" | "update" => {
-                require(change["in_force"] != true, "what was signed to come into force is only proposed")?;
+                require(
+                    change["in_force"] != true,
+                    "what was signed to come into force is only proposed",
+                )?;
                 let organisation = organisation_of(signatures.author).into();
                 contract.proposal = Some(Proposal { id, organisation, change: change.clone() });
             }

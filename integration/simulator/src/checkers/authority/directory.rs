@@ -1,10 +1,12 @@
-//! The members and policies, as they follow from the JSON of the genesis and of committed operations.
+//! The members and policies, as they follow from the JSON of the genesis and of committed
+//! operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-const ADMIN_ROLES: [&str; 6] = ["admin", "userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "submitter"];
+const ADMIN_ROLES: [&str; 6] =
+    ["admin", "userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "submitter"];
 
 #[derive(Clone, Default)]
 pub struct Directory {
@@ -64,7 +66,9 @@ pub fn subject(change: &Value) -> Option<String> {
 
 /// Whether a request to join only replaces a lost recovery key.
 pub fn replaces_recovery_key(request: &Value, rules: u32) -> bool {
-    rules >= 5 && request["moves"] == true && request["next_recovery_key"] == request["recovery_key"]
+    rules >= 5
+        && request["moves"] == true
+        && request["next_recovery_key"] == request["recovery_key"]
 }
 
 impl Signer {
@@ -97,8 +101,11 @@ impl Signer {
 impl Directory {
     pub fn new(genesis: &Value) -> Self {
         let signers = items(&genesis["users"]).iter().chain(items(&genesis["nodes"]));
-        let founder =
-            |entry: &Value| Organisation { votes: true, ca: text(&entry["ca"]).into(), ..Organisation::default() };
+        let founder = |entry: &Value| Organisation {
+            votes: true,
+            ca: text(&entry["ca"]).into(),
+            ..Organisation::default()
+        };
         let entries = |list: &str| genesis[list].as_object().cloned().into_iter().flatten();
         Self {
             signers: signers.map(|entry| (identity(entry), Signer::new(entry))).collect(),
@@ -126,20 +133,28 @@ impl Directory {
 
     /// Whether they meet one of the network's policies.
     pub fn approves(&self, name: &str, signers: &[String]) -> bool {
-        self.is_met(self.policies.get(name).unwrap_or(&json!({"majority": "admin"})), signers, &Value::Null)
+        self.is_met(
+            self.policies.get(name).unwrap_or(&json!({"majority": "admin"})),
+            signers,
+            &Value::Null,
+        )
     }
 
     /// As in `node/docs/govern/policies.md`. Null asks for nobody.
     pub fn is_met(&self, policy: &Value, signers: &[String], content: &Value) -> bool {
-        let met = |list: &str| items(&policy[list]).iter().filter(|part| self.is_met(part, signers, content)).count();
+        let met = |list: &str| {
+            items(&policy[list]).iter().filter(|part| self.is_met(part, signers, content)).count()
+        };
         let count = |organisation: &str, role: &str| {
             self.members_of(organisation)
                 .filter(|member| signers.contains(member) && self.has_role(member, role))
                 .count()
         };
         if let Some(role) = policy["role"].as_str() {
-            let named = policy["organisation_in"].as_str().and_then(|pointer| content.pointer(pointer));
-            count(text(named.unwrap_or(&policy["organisation"])), role) as u64 >= policy["count"].as_u64().unwrap_or(1)
+            let named =
+                policy["organisation_in"].as_str().and_then(|pointer| content.pointer(pointer));
+            count(text(named.unwrap_or(&policy["organisation"])), role) as u64
+                >= policy["count"].as_u64().unwrap_or(1)
         } else if let Some(role) = policy["majority"].as_str() {
             let voters = self.organisations.iter().filter(|(_, organisation)| organisation.votes);
             2 * voters.clone().filter(|(name, _)| count(name, role) > 0).count() > voters.count()
@@ -156,18 +171,31 @@ impl Directory {
         let organisation = text(&change["organisation"]);
         let name = text(&change["name"]);
         match kind {
-            "enrol_user" | "enrol_node" => drop(self.signers.insert(subject(change)?, Signer::new(change))),
-            "change_user" | "change_node" => self.signers.get_mut(&subject(change)?)?.change(change),
+            "enrol_user" | "enrol_node" => {
+                drop(self.signers.insert(subject(change)?, Signer::new(change)))
+            }
+            "change_user" | "change_node" => {
+                self.signers.get_mut(&subject(change)?)?.change(change)
+            }
             "set_policy" => drop(self.policies.insert(name.into(), change["policy"].clone())),
-            "set_record_type" if change["keyed"].is_null() => drop(self.types.insert(name.into(), change.clone())),
+            "set_record_type" if change["keyed"].is_null() => {
+                drop(self.types.insert(name.into(), change.clone()))
+            }
             "set_vote" => self.organisations.get_mut(organisation)?.votes = change["votes"] == true,
-            "change_organisation" => self.organisations.get_mut(organisation)?.ca = change["ca"].as_str()?.into(),
+            "change_organisation" => {
+                self.organisations.get_mut(organisation)?.ca = change["ca"].as_str()?.into()
+            }
             "add_organisation" => {
-                let added = Organisation { votes: true, ca: text(&change["ca"]).into(), ..Organisation::default() };
+                let added = Organisation {
+                    votes: true,
+                    ca: text(&change["ca"]).into(),
+                    ..Organisation::default()
+                };
                 self.organisations.insert(organisation.into(), added);
                 let mut admin = Signer::new(&change["admin"]);
                 admin.roles.insert("admin".into());
-                self.signers.insert(format!("{}@{organisation}", text(&change["admin"]["name"])), admin);
+                self.signers
+                    .insert(format!("{}@{organisation}", text(&change["admin"]["name"])), admin);
             }
             "remove_organisation" => {
                 self.organisations.get_mut(organisation)?.votes = false;
@@ -188,7 +216,8 @@ impl Directory {
         let name = text(&request["organisation"]);
         let organisation = self.organisations.entry(name.into()).or_default();
         organisation.votes |= request["votes"] == true;
-        organisation.recovery_key = request.get("next_recovery_key").unwrap_or(&request["recovery_key"]).clone();
+        organisation.recovery_key =
+            request.get("next_recovery_key").unwrap_or(&request["recovery_key"]).clone();
         organisation.requested = request["created"].as_u64();
         if replaces_recovery_key(request, rules) {
             return;
@@ -212,7 +241,12 @@ impl Directory {
         admin.roles.extend(ADMIN_ROLES.map(String::from));
     }
 
-    fn set_standing(&mut self, organisation: &str, standing: &str, is_affected: impl Fn(&Signer) -> bool) {
+    fn set_standing(
+        &mut self,
+        organisation: &str,
+        standing: &str,
+        is_affected: impl Fn(&Signer) -> bool,
+    ) {
         for (name, signer) in &mut self.signers {
             if organisation_of(name) == organisation && is_affected(signer) {
                 signer.standing = standing.into();

@@ -1,5 +1,5 @@
-//! Promise 2, for all that is not a payment: each change has the signatures that the manual demands, and suspended
-//! members and replaced keys sign nothing.
+//! Promise 2, for all that is not a payment: each change has the signatures that the manual
+//! demands, and suspended members and replaced keys sign nothing.
 
 mod contracts;
 mod directory;
@@ -58,22 +58,34 @@ impl Authority {
             self.directory = Directory::new(&json!(chain.lineage.founding())).into();
         }
         let before = self.directory.clone();
-        if let Some(predecessor) = chain.genesis.continued().filter(|_| self.recoveries < chain.genesis.depth())
+        if let Some(predecessor) =
+            chain.genesis.continued().filter(|_| self.recoveries < chain.genesis.depth())
             && let Err(summary) = self.recover(predecessor)
         {
             return Ok(Some(Consent.violation(summary, "in a recovery genesis")));
         }
         for block in chain.blocks_after(std::mem::replace(&mut self.height, chain.head.height)) {
             let before_block = &self.directory.clone();
-            for (transaction, _) in block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok()) {
+            for (transaction, _) in
+                block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok())
+            {
                 let operation = match transaction.effect {
                     Effect::Revise { .. } | Effect::Decide(_) => Value::Null,
                     _ => json!(transaction.body()?.operation),
                 };
-                let case = Case { transaction, operation, before_block, rules: block.header.rules.get(), world };
+                let case = Case {
+                    transaction,
+                    operation,
+                    before_block,
+                    rules: block.header.rules.get(),
+                    world,
+                };
                 if let Err(summary) = case.check_keys().and_then(|()| self.judge(&case)) {
-                    let detail =
-                        format!("signed by {} in block {}", listed(transaction.signed_by()), block.header.height);
+                    let detail = format!(
+                        "signed by {} in block {}",
+                        listed(transaction.signed_by()),
+                        block.header.height
+                    );
                     return Ok(Some(Consent.violation(summary, detail)));
                 }
             }
@@ -83,12 +95,18 @@ impl Authority {
 
     fn recover(&mut self, predecessor: &Predecessor) -> Verdict {
         self.recoveries += 1;
-        let signers = Vec::from_iter(predecessor.signatures.iter().map(|consent| consent.user.to_string()));
+        let signers =
+            Vec::from_iter(predecessor.signatures.iter().map(|consent| consent.user.to_string()));
         let approves = |policy| self.directory.approves(policy, &signers);
-        let is_approved = approves("organisations") && (predecessor.without.is_empty() || approves("orderers"));
+        let is_approved =
+            approves("organisations") && (predecessor.without.is_empty() || approves("orderers"));
         for node in &predecessor.without {
             let change = json!({"node": node, "standing": "suspended"});
-            Arc::make_mut(&mut self.directory).apply("change_node", &change, predecessor.last.header.rules.get());
+            Arc::make_mut(&mut self.directory).apply(
+                "change_node",
+                &change,
+                predecessor.last.header.rules.get(),
+            );
         }
         require(is_approved, "a policy of the network is not met")
     }
@@ -96,7 +114,8 @@ impl Authority {
     fn judge(&mut self, case: &Case<'_>) -> Verdict {
         let Case { transaction, before_block, rules, .. } = *case;
         let all = Vec::from_iter(transaction.signed_by().map(ToString::to_string));
-        let of_record = Signatures { directory: before_block, author: &all[0], signers: &all, rules };
+        let of_record =
+            Signatures { directory: before_block, author: &all[0], signers: &all, rules };
         if matches!(transaction.effect, Effect::Records { .. } | Effect::Revise { .. }) {
             of_record.author_has(&["submitter"])?;
         }
@@ -106,17 +125,22 @@ impl Authority {
         let Some((group, content)) = variant(&case.operation) else { return Ok(()) };
         // For all but records, the earlier transactions of the block count, too.
         let directory = &self.directory.clone();
-        let signers =
-            &Vec::from_iter(all.iter().filter(|signer| directory.key(signer) == before_block.key(signer)).cloned());
+        let signers = &Vec::from_iter(
+            all.iter().filter(|signer| directory.key(signer) == before_block.key(signer)).cloned(),
+        );
         let signatures = Signatures { directory, signers, ..of_record };
-        let has_author = require(signers.contains(&all[0]), "a key signs after its block has ended it");
+        let has_author =
+            require(signers.contains(&all[0]), "a key signs after its block has ended it");
         match (group, variant(content)) {
             ("record", _) => of_record.permit_records(content),
             ("evidence", Some((_, statements))) => case.check_evidence(statements),
             ("invoke", _) => has_author.and(self.contracts.permit_call(content, &signatures)),
-            ("contract", Some((kind, change))) => {
-                has_author.and(self.contracts.change(kind, change, transaction.id.to_string(), &signatures))
-            }
+            ("contract", Some((kind, change))) => has_author.and(self.contracts.change(
+                kind,
+                change,
+                transaction.id.to_string(),
+                &signatures,
+            )),
             ("change", _) => changes::parts(content).into_iter().try_for_each(|(kind, change)| {
                 has_author?;
                 signatures.permit_change(kind, change)?;
@@ -150,13 +174,19 @@ impl Authority {
             let name = identity(&entry);
             let found = Signer::new(&entry);
             let is_same = |known: &Signer| {
-                known.roles == found.roles && known.standing == found.standing && known.keys.ends_with(&found.keys)
+                known.roles == found.roles
+                    && known.standing == found.standing
+                    && known.keys.ends_with(&found.keys)
             };
-            let has_admin = directory.members_of(organisation_of(&name)).any(|user| directory.has_role(user, "admin"));
-            let verdict =
-                require(directory.signers.get(&name).is_some_and(is_same), "a member is not as it was signed")
-                    .and(require(found.standing == "revoked" || has_admin, "an organisation has no admin"))
-                    .and(require(keys.insert(found.keys), "one key signs for two members"));
+            let has_admin = directory
+                .members_of(organisation_of(&name))
+                .any(|user| directory.has_role(user, "admin"));
+            let verdict = require(
+                directory.signers.get(&name).is_some_and(is_same),
+                "a member is not as it was signed",
+            )
+            .and(require(found.standing == "revoked" || has_admin, "an organisation has no admin"))
+            .and(require(keys.insert(found.keys), "one key signs for two members"));
             verdict.err().map(|summary| Consent.violation(summary, name))
         })
     }
@@ -165,29 +195,43 @@ impl Authority {
 impl Case<'_> {
     fn check_keys(&self) -> Verdict {
         let transaction = self.transaction;
-        let endorsements = transaction.endorsements.iter().map(|endorsement| &endorsement.signature);
-        for (signer, signature) in transaction.signed_by().zip([&transaction.signature].into_iter().chain(endorsements))
+        let endorsements =
+            transaction.endorsements.iter().map(|endorsement| &endorsement.signature);
+        for (signer, signature) in
+            transaction.signed_by().zip([&transaction.signature].into_iter().chain(endorsements))
         {
             let signer = signer.to_string();
-            let key = self.before_block.key(&signer).ok_or("a suspended or revoked member signs")?;
+            let key =
+                self.before_block.key(&signer).ok_or("a suspended or revoked member signs")?;
             // Verifying is slow, so it is done only where the generator has a wrong key.
             if self.before_block.signers[&signer].keys.len() > 1 {
-                require(verifies(key, &transaction.statement(), signature), "a replaced key signs")?;
+                require(
+                    verifies(key, &transaction.statement(), signature),
+                    "a replaced key signs",
+                )?;
             }
         }
         Ok(())
     }
 
     fn is_signed_by(&self, signed: &Value, key: &str) -> bool {
-        let parts = self.world.statement_in(signed).ok().zip(convert::<Signature>(&signed["signature"]).ok());
+        let parts = self
+            .world
+            .statement_in(signed)
+            .ok()
+            .zip(convert::<Signature>(&signed["signature"]).ok());
         parts.is_some_and(|(statement, signature)| verifies(key, &statement, &signature))
     }
 
     fn check_evidence(&self, statements: &Value) -> Verdict {
         let [first, second] = ["first", "second"].map(|which| &statements[which]);
-        let accused = self.before_block.signers.get(&identity(first.get("voter").unwrap_or(&first["proposer"])));
+        let accused = self
+            .before_block
+            .signers
+            .get(&identity(first.get("voter").unwrap_or(&first["proposer"])));
         let mut keys = accused.into_iter().flat_map(|accused| &accused.keys);
-        let has_signed_both = keys.any(|key| self.is_signed_by(first, key) && self.is_signed_by(second, key));
+        let has_signed_both =
+            keys.any(|key| self.is_signed_by(first, key) && self.is_signed_by(second, key));
         require(first != second && has_signed_both, "an honest validator is accused")
     }
 
@@ -196,12 +240,15 @@ impl Case<'_> {
         let request = &change["request"];
         match kind {
             "join" => {
-                let key = &request[if request["moves"] == true { "recovery_key" } else { "admin_key" }];
+                let key =
+                    &request[if request["moves"] == true { "recovery_key" } else { "admin_key" }];
                 require(self.is_signed_by(change, text(key)), "a member has not signed its request")
             }
             "replace_admin" => {
-                let organisation = directory.organisations.get(text(&request["admin"]["organisation"]));
-                let is_issued = organisation.and_then(|own| has_issued(&own.ca, text(&change["certificate"])));
+                let organisation =
+                    directory.organisations.get(text(&request["admin"]["organisation"]));
+                let is_issued =
+                    organisation.and_then(|own| has_issued(&own.ca, text(&change["certificate"])));
                 require(is_issued == Some(true), "an admin is replaced without its CA")
             }
             _ => Ok(()),

@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::directory::{Directory, Signer, items, organisation_of, replaces_recovery_key, subject, text};
+use super::directory::{
+    Directory, Signer, items, organisation_of, replaces_recovery_key, subject, text,
+};
 
 /// The error is the summary of a violation.
 pub type Verdict = Result<(), &'static str>;
@@ -22,11 +24,17 @@ pub struct Signatures<'a> {
 
 impl Signatures<'_> {
     pub fn author_has(&self, roles: &[&str]) -> Verdict {
-        require(roles.iter().any(|role| self.directory.has_role(self.author, role)), "an author lacks the role")
+        require(
+            roles.iter().any(|role| self.directory.has_role(self.author, role)),
+            "an author lacks the role",
+        )
     }
 
     pub fn author_is_of(&self, organisation: &str) -> Verdict {
-        require(organisation_of(self.author) == organisation, "an author acts for another organisation")
+        require(
+            organisation_of(self.author) == organisation,
+            "an author acts for another organisation",
+        )
     }
 
     pub fn approve(&self, policy: &str) -> Verdict {
@@ -34,7 +42,10 @@ impl Signatures<'_> {
     }
 
     pub fn meet(&self, policy: &Value, content: &Value) -> Verdict {
-        require(self.directory.is_met(policy, self.signers, content), "the policy of a type or contract is not met")
+        require(
+            self.directory.is_met(policy, self.signers, content),
+            "the policy of a type or contract is not met",
+        )
     }
 
     pub fn permit_change(&self, kind: &str, change: &Value) -> Verdict {
@@ -53,16 +64,24 @@ impl Signatures<'_> {
         match kind {
             "accept_record_type" => self.author_is_of(organisation),
             "add_organisation" => self.permit_admission(organisation, "organisations"),
-            "change_organisation" => self.author_is_of(organisation).and(self.approve("organisations")),
+            "change_organisation" => {
+                self.author_is_of(organisation).and(self.approve("organisations"))
+            }
             "set_vote" => self.approve("organisations"),
             "remove_organisation" => {
-                if self.directory.members_of(organisation).any(|member| self.directory.has_role(member, "orderer")) {
+                if self
+                    .directory
+                    .members_of(organisation)
+                    .any(|member| self.directory.has_role(member, "orderer"))
+                {
                     self.approve("orderers")?;
                 }
                 self.approve("organisations")
             }
             "join" => self.permit_join(&change["request"]),
-            "replace_admin" => self.permit_new_admin(text(&change["request"]["admin"]["organisation"])),
+            "replace_admin" => {
+                self.permit_new_admin(text(&change["request"]["admin"]["organisation"]))
+            }
             _ => Err("the checker does not know who must sign this change"),
         }
     }
@@ -76,16 +95,27 @@ impl Signatures<'_> {
         let mut after = before.clone();
         after.change(change);
         // Besides the member and its revision.
-        let changes_only = |field| change.get(field).is_some() && change.as_object().is_some_and(|all| all.len() == 3);
+        let changes_only = |field| {
+            change.get(field).is_some() && change.as_object().is_some_and(|all| all.len() == 3)
+        };
         if after.is_node() {
-            let is_promotion = before.is_candidate && changes_only("roles") && after.roles.contains("orderer");
+            let is_promotion =
+                before.is_candidate && changes_only("roles") && after.roles.contains("orderer");
             if before.has("orderer") != after.has("orderer") && !is_promotion {
                 self.approve("orderers")?;
             }
-            if is_promotion && self.author == member { Ok(()) } else { self.author_has(&["nodeinvoker"]) }
+            if is_promotion && self.author == member {
+                Ok(())
+            } else {
+                self.author_has(&["nodeinvoker"])
+            }
         } else if self.author == member && changes_only("public_key") {
             Ok(())
-        } else if before.roles.union(&after.roles).all(|role| role == "submitter" || role == "auditor") {
+        } else if before
+            .roles
+            .union(&after.roles)
+            .all(|role| role == "submitter" || role == "auditor")
+        {
             self.author_has(&["userinvoker", "admin"])
         } else {
             self.author_has(&["admin"])
@@ -93,14 +123,20 @@ impl Signatures<'_> {
     }
 
     fn permit_admission(&self, organisation: &str, policy: &str) -> Verdict {
-        require(!self.directory.organisations.contains_key(organisation), "an organisation is admitted twice")?;
+        require(
+            !self.directory.organisations.contains_key(organisation),
+            "an organisation is admitted twice",
+        )?;
         self.approve(policy)
     }
 
     fn permit_join(&self, request: &Value) -> Verdict {
         let name = text(&request["organisation"]);
         let member = self.directory.organisations.get(name).cloned().unwrap_or_default();
-        require(member.requested < request["created"].as_u64(), "a superseded request takes effect")?;
+        require(
+            member.requested < request["created"].as_u64(),
+            "a superseded request takes effect",
+        )?;
         if replaces_recovery_key(request, self.rules) {
             return self.author_is_of(name).and(self.approve("organisations"));
         }
@@ -111,7 +147,10 @@ impl Signatures<'_> {
             self.approve("orderers")?;
         }
         if request["moves"] == true {
-            return require(member.recovery_key == request["recovery_key"], "a member moves without its recovery key");
+            return require(
+                member.recovery_key == request["recovery_key"],
+                "a member moves without its recovery key",
+            );
         }
         let is_guest = request["host"].is_string() && request["votes"] != true;
         let is_delegated = is_guest && self.directory.policies.contains_key("hosted-members");
@@ -123,17 +162,20 @@ impl Signatures<'_> {
         let own = organisation_of(self.author);
         let votes = self.directory.organisations.get(own).is_some_and(|own| own.votes);
         require(own != organisation && votes, "an admin is replaced without another voter")?;
-        let signers = Vec::from_iter(self.directory.members_of(organisation).chain(self.signers).cloned());
+        let signers =
+            Vec::from_iter(self.directory.members_of(organisation).chain(self.signers).cloned());
         Signatures { signers: &signers, ..*self }.approve("organisations")
     }
 
     /// Of records without a key.
     pub fn permit_records(&self, records: &Value) -> Verdict {
         let Some(name) = records["type"].as_str() else { return Ok(()) };
-        let record_type = self.directory.types.get(name).ok_or("a record lacks the key of its type")?;
+        let record_type =
+            self.directory.types.get(name).ok_or("a record lacks the key of its type")?;
         require(record_type["standing"] != "suspended", "a suspended type gets a record")?;
         let minimum = record_type["schema"]["properties"]["amount"]["minimum"].as_i64();
-        let is_limited = items(&record_type["checks"]).iter().any(|check| check["rule"] == "self.amount <= 90");
+        let is_limited =
+            items(&record_type["checks"]).iter().any(|check| check["rule"] == "self.amount <= 90");
         items(&records["contents"]).iter().try_for_each(|content| {
             let fits = |amount| minimum <= Some(amount) && (!is_limited || amount <= 90);
             require(content["amount"].as_i64().is_none_or(fits), "a record does not fit its type")?;
@@ -143,7 +185,11 @@ impl Signatures<'_> {
 
     /// At least three organisations have peers, so more than a third of them are at least two.
     pub fn confirm_documents(&self) -> Verdict {
-        let peers = self.directory.organisations.keys().map(|name| json!({"organisation": name, "role": "peer"}));
+        let peers = self
+            .directory
+            .organisations
+            .keys()
+            .map(|name| json!({"organisation": name, "role": "peer"}));
         let policy = json!({"at_least": 2, "of": Vec::from_iter(peers)});
         self.meet(&policy, &Value::Null).or(Err("too few peers hold a document"))
     }

@@ -26,7 +26,8 @@ pub struct Site<'a> {
 
 impl<'a> Census<'a> {
     pub fn new(world: &'a World, model: &'a Model, ids: &'a [ContentId]) -> Self {
-        let connected = world.network.nodes.values().filter(|node| world.network.is_connected(node));
+        let connected =
+            world.network.nodes.values().filter(|node| world.network.is_connected(node));
         let sites = connected.filter_map(|node| {
             let owner = Org::of(node.identity.organisation.as_str())?;
             let served = model.hosts.iter().filter(|(_, host)| **host == owner);
@@ -61,12 +62,14 @@ impl<'a> Census<'a> {
     }
 
     pub fn lacks(&self, position: usize, member: Org) -> bool {
-        self.is_for(position, member) && self.site_of(member).is_some_and(|site| !self.has(position, site))
+        self.is_for(position, member)
+            && self.site_of(member).is_some_and(|site| !self.has(position, site))
     }
 
     pub fn is_written_off(&self, position: usize, member: Org) -> bool {
-        self.site_of(member)
-            .is_some_and(|site| site.node.vault.is_written_off(&self.ids[position].record, &member.name()))
+        self.site_of(member).is_some_and(|site| {
+            site.node.vault.is_written_off(&self.ids[position].record, &member.name())
+        })
     }
 
     pub fn describe(&self, position: usize, at: Org) -> String {
@@ -79,7 +82,9 @@ pub fn describe(item: &Item, model: &Model) -> String {
         ItemKind::Revision { record, revision } => {
             format!("revision {} of {}", revision + 1, model.records[*record].name)
         }
-        ItemKind::Secret { record_type } => format!("the secret of {:?} for {record_type}", item.holders),
+        ItemKind::Secret { record_type } => {
+            format!("the secret of {:?} for {record_type}", item.holders)
+        }
         ItemKind::Extract { book, party, .. } => format!("an extract of {book} for {party}"),
         ItemKind::Memo { number } => format!("memo {}", number.unwrap_or_default()),
     }

@@ -1,4 +1,5 @@
-//! Promise 8: a node gives the model's answer, or says what it lacks. Promise 1 compares the balances that are not blocked.
+//! Promise 8: a node gives the model's answer, or says what it lacks. Promise 1 compares the
+//! balances that are not blocked.
 
 use minidlt_protocol::{
     bookkeeping::BookView,
@@ -20,25 +21,36 @@ use crate::{
 };
 
 /// Reads each node's list of missing contents, and these records as each member.
-pub fn check<'a>(records: impl IntoIterator<Item = &'a Record>, census: &Census<'_>) -> Result<Option<Violation>> {
+pub fn check<'a>(
+    records: impl IntoIterator<Item = &'a Record>,
+    census: &Census<'_>,
+) -> Result<Option<Violation>> {
     for site in &census.sites {
         for (position, id) in census.ids.iter().enumerate() {
-            if site.node.vault.is_lacking(id) != (!census.has(position, site) && census.is_owed(position, site)) {
-                return Ok(Some(
-                    Completeness
-                        .violation("the list of missing contents is wrong", census.describe(position, site.owner)),
-                ));
+            if site.node.vault.is_lacking(id)
+                != (!census.has(position, site) && census.is_owed(position, site))
+            {
+                return Ok(Some(Completeness.violation(
+                    "the list of missing contents is wrong",
+                    census.describe(position, site.owner),
+                )));
             }
         }
     }
     for record in records {
         // Dishonest holders can change a key.
-        if record.revisions.iter().any(|revision| revision.content.text("/id") != Some(&record.name.key)) {
+        if record
+            .revisions
+            .iter()
+            .any(|revision| revision.content.text("/id") != Some(&record.name.key))
+        {
             continue;
         }
         let revisions = &census.model.inventory.revisions(record);
         for (member, site) in census.members() {
-            if let Some(violation) = (Reading { record, revisions, member, site, census }).check()? {
+            if let Some(violation) =
+                (Reading { record, revisions, member, site, census }).check()?
+            {
                 return Ok(Some(violation));
             }
         }
@@ -71,29 +83,37 @@ impl Reading<'_> {
         let record_type: Name = convert(&record.name.record_type)?;
         let contents = site.node.vault.view(&own);
         let holdings = Holdings::new(&*chain.state, &contents, &own, &chain.registry);
-        let namesakes = holdings.namesakes((&record_type, &record.name.key), &[], Moment::LATEST)?;
+        let namesakes =
+            holdings.namesakes((&record_type, &record.name.key), &[], Moment::LATEST)?;
         let tag = record.tag.as_deref().unwrap_or_default();
         let Some(held) = namesakes.iter().find(|held| tag.contains(&held.tag.to_string())) else {
             let owner = record.name.owner.map(Org::name);
             if self.must_await_key() && !contents.has_unknown_key(&record_type, owner.as_ref())? {
-                return Ok(Some(
-                    Completeness.violation(
-                        "the key of a missing record counts as free",
-                        format!("{} at {member}", record.name),
-                    ),
-                ));
+                return Ok(Some(Completeness.violation(
+                    "the key of a missing record counts as free",
+                    format!("{} at {member}", record.name),
+                )));
             }
             let gaps = contents.gaps(&record_type).records;
-            let is_named = |position: usize| gaps.iter().any(|gap| gap.private_id == census.ids[position].record);
-            let omitted = revisions.iter().find(|position| census.is_for(**position, member) && !is_named(**position));
+            let is_named = |position: usize| {
+                gaps.iter().any(|gap| gap.private_id == census.ids[position].record)
+            };
+            let omitted = revisions
+                .iter()
+                .find(|position| census.is_for(**position, member) && !is_named(**position));
             return Ok(omitted.map(|position| {
-                Completeness.violation("an answer silently omits a record", census.describe(*position, member))
+                Completeness.violation(
+                    "an answer silently omits a record",
+                    census.describe(*position, member),
+                )
             }));
         };
-        let Some(last) = revisions.iter().rposition(|position| census.is_for(*position, member)) else {
-            return Ok(Some(
-                Confidentiality.violation("a member finds a key of others", format!("{} at {member}", record.name)),
-            ));
+        let Some(last) = revisions.iter().rposition(|position| census.is_for(*position, member))
+        else {
+            return Ok(Some(Confidentiality.violation(
+                "a member finds a key of others",
+                format!("{} at {member}", record.name),
+            )));
         };
         let view = RecordView {
             reader: &*chain.state,
@@ -102,14 +122,18 @@ impl Reading<'_> {
             private: Some(&holdings),
             holders: &[],
         };
-        let history = (0..revisions.len()).map(|index| (index, view.revision_of(held, index as u64 + 1)));
+        let history =
+            (0..revisions.len()).map(|index| (index, view.revision_of(held, index as u64 + 1)));
         for (index, read) in history.chain([(last, view.latest(held))]) {
             let found = answer(read)?;
             let expected = self.expected(index);
             if found != expected {
-                let promise = if expected == Answer::Nothing { Confidentiality } else { Completeness };
-                let detail =
-                    format!("{} is {found:?} instead of {expected:?}", census.describe(revisions[index], member));
+                let promise =
+                    if expected == Answer::Nothing { Confidentiality } else { Completeness };
+                let detail = format!(
+                    "{} is {found:?} instead of {expected:?}",
+                    census.describe(revisions[index], member)
+                );
                 return Ok(Some(promise.violation("a record is read wrongly", detail)));
             }
         }
@@ -119,7 +143,10 @@ impl Reading<'_> {
     fn must_await_key(&self) -> bool {
         !self.record.is_purged
             && self.record.holders().contains(&self.member)
-            && !self.revisions.iter().any(|position| self.census.is_written_off(*position, self.member))
+            && !self
+                .revisions
+                .iter()
+                .any(|position| self.census.is_written_off(*position, self.member))
     }
 
     fn expected(&self, index: usize) -> Answer {
@@ -127,7 +154,10 @@ impl Reading<'_> {
         if !self.census.is_for(position, self.member) {
             Answer::Nothing
         } else if self.census.has(position, self.site) {
-            Answer::Revision { number: index + 1, content: self.record.revisions[index].content.clone() }
+            Answer::Revision {
+                number: index + 1,
+                content: self.record.revisions[index].content.clone(),
+            }
         } else {
             Answer::Missing
         }
@@ -136,49 +166,54 @@ impl Reading<'_> {
 
 fn answer(read: std::result::Result<Option<ViewedRecord>, HoldingsError>) -> Result<Answer> {
     Ok(match read {
-        Ok(Some(ViewedRecord { revision, .. })) => {
-            Answer::Revision { number: revision.revision as usize, content: convert(&revision.content)? }
-        }
+        Ok(Some(ViewedRecord { revision, .. })) => Answer::Revision {
+            number: revision.revision as usize,
+            content: convert(&revision.content)?,
+        },
         Err(HoldingsError::Refused(PrivateRefused::NotHere)) => Answer::Missing,
         Ok(None) | Err(HoldingsError::Refused(_)) => Answer::Nothing,
         Err(HoldingsError::State(error)) => return Err(error.into()),
     })
 }
 
-/// Accounts are blocked only by an extract that is missing, and only who gets all moves sees a whole book.
+/// Accounts are blocked only by an extract that is missing, and only who gets all moves sees a
+/// whole book.
 pub fn check_books(census: &Census<'_>) -> Result<Option<Violation>> {
     let model = census.model;
     for (name, book) in &model.definitions.books {
-        let Some(keeper) = book.keeper.filter(|keeper| !model.dishonest.contains(keeper)) else { continue };
+        let Some(keeper) = book.keeper.filter(|keeper| !model.dishonest.contains(keeper)) else {
+            continue;
+        };
         let book: Name = convert(name)?;
         for (member, site) in census.members() {
             let chain = &census.world.network.chain;
-            let view = site.node.bookkeeping(chain, |books| books.view_for(&member.name(), &book))?;
+            let view =
+                site.node.bookkeeping(chain, |books| books.view_for(&member.name(), &book))?;
             for gap in site.node.bookkeeping(chain, |books| books.blocked(&book, &view))? {
                 let position = model.inventory.positions.get(&gap.extract.to_string());
                 if position.is_none_or(|position| !census.lacks(*position, member)) {
-                    return Ok(Some(
-                        Completeness
-                            .violation("a balance waits for nothing that is missing", format!("at {member}, {gap}")),
-                    ));
+                    return Ok(Some(Completeness.violation(
+                        "a balance waits for nothing that is missing",
+                        format!("at {member}, {gap}"),
+                    )));
                 }
             }
             let is_hidden = |record: &&Record| {
-                record.revisions.iter().zip(model.inventory.revisions(record)).any(|(revision, position)| {
-                    !census.item(position).recipients.contains(&member)
-                        && record.flows(revision).keys().any(|route| route.book == *name)
-                })
+                record.revisions.iter().zip(model.inventory.revisions(record)).any(
+                    |(revision, position)| {
+                        !census.item(position).recipients.contains(&member)
+                            && record.flows(revision).keys().any(|route| route.book == *name)
+                    },
+                )
             };
             if view == BookView::Whole
                 && member != keeper
                 && let Some(record) = model.records.iter().find(is_hidden)
             {
-                return Ok(Some(
-                    Confidentiality.violation(
-                        "a member sees the accounts of others",
-                        format!("{member}, without {}", record.name),
-                    ),
-                ));
+                return Ok(Some(Confidentiality.violation(
+                    "a member sees the accounts of others",
+                    format!("{member}, without {}", record.name),
+                )));
             }
         }
     }

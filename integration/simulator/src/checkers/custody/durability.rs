@@ -1,4 +1,5 @@
-//! Promise 6: a node keeps each content of its members, and gets it back while another node or its archive has it.
+//! Promise 6: a node keeps each content of its members, and gets it back while another node or its
+//! archive has it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +32,8 @@ impl Durability {
         let mut missing = Vec::new();
         for site in &census.sites {
             let disk = self.disks.entry(site.owner).or_default();
-            let is_intact = std::mem::replace(&mut disk.faults, site.node.disk_faults) == site.node.disk_faults;
+            let is_intact =
+                std::mem::replace(&mut disk.faults, site.node.disk_faults) == site.node.disk_faults;
             disk.copies.resize(census.ids.len(), vec![]);
             for (position, members) in disk.copies.iter_mut().enumerate() {
                 if !is_intact {
@@ -49,10 +51,17 @@ impl Durability {
                     return broken("a node drops a copy", position, site, census);
                 }
                 let item = census.item(position);
-                let has_endorsed =
-                    item.endorsers.iter().any(|(holder, node)| *node == site.owner && census.is_for(position, *holder));
+                let has_endorsed = item
+                    .endorsers
+                    .iter()
+                    .any(|(holder, node)| *node == site.owner && census.is_for(position, *holder));
                 if has_endorsed && disk.faults == 0 && item.erased.is_empty() {
-                    return broken("a node does not keep what it has endorsed", position, site, census);
+                    return broken(
+                        "a node does not keep what it has endorsed",
+                        position,
+                        site,
+                        census,
+                    );
                 }
                 members.clear();
                 if census.is_owed(position, site) {
@@ -60,19 +69,28 @@ impl Durability {
                 }
             }
         }
-        let violations = missing.into_iter().filter_map(|(position, site)| self.check_missing(position, site, census));
+        let violations = missing
+            .into_iter()
+            .filter_map(|(position, site)| self.check_missing(position, site, census));
         violations.min_by_key(|violation| violation.fault)
     }
 
-    fn check_missing(&self, position: usize, site: &Site<'_>, census: &Census<'_>) -> Option<Violation> {
+    fn check_missing(
+        &self,
+        position: usize,
+        site: &Site<'_>,
+        census: &Census<'_>,
+    ) -> Option<Violation> {
         let is_source = |other: &Site<'_>| {
             let members = &self.disks[&other.owner].copies[position];
-            other.node.sends_contents && members.iter().any(|member| census.is_for(position, *member))
+            other.node.sends_contents
+                && members.iter().any(|member| census.is_for(position, *member))
         };
         census.sites.iter().find(|other| is_source(other))?;
         let violation = broken("a content does not come back", position, site, census)?;
-        let rules_of_bare_share =
-            |member: &Org| census.model.inventory.bare_shares.get(&(census.item(position).id.clone(), *member));
+        let rules_of_bare_share = |member: &Org| {
+            census.model.inventory.bare_shares.get(&(census.item(position).id.clone(), *member))
+        };
         let entitled = site.members.iter().filter(|member| census.is_for(position, **member));
         let rules: Option<Vec<&u32>> = entitled.map(rules_of_bare_share).collect();
         // Adopting later rules does not bring the signature back.
@@ -87,14 +105,17 @@ impl Durability {
         match action {
             Action::Archive(owner) => {
                 let site = census.site_of(*owner)?;
-                let held = (0..census.ids.len()).filter(|item| census.has(*item, site) && census.is_owed(*item, site));
+                let held = (0..census.ids.len())
+                    .filter(|item| census.has(*item, site) && census.is_owed(*item, site));
                 self.archived.extend(held.map(|position| (*owner, position)));
                 None
             }
             Action::Restore(owner) => {
                 let site = census.site_of(*owner)?;
-                let mut archived = self.archived.iter().filter(|(node, _)| node == owner).map(|(_, item)| *item);
-                let lost = archived.find(|item| census.is_owed(*item, site) && !census.has(*item, site))?;
+                let mut archived =
+                    self.archived.iter().filter(|(node, _)| node == owner).map(|(_, item)| *item);
+                let lost = archived
+                    .find(|item| census.is_owed(*item, site) && !census.has(*item, site))?;
                 broken("an archived content does not come back", lost, site, census)
             }
             Action::Custody(CustodyAction::Flood(_)) => check_bytes(census),
@@ -105,8 +126,14 @@ impl Durability {
 }
 
 /// A record's key stays taken while it is missing, until its holder writes it off.
-fn check_key(transaction: &Transaction, earlier_records: usize, census: &Census<'_>) -> Option<Violation> {
-    let Transaction { author, request: Request::Edit { rows, .. }, timing: Timing::Now, .. } = transaction else {
+fn check_key(
+    transaction: &Transaction,
+    earlier_records: usize,
+    census: &Census<'_>,
+) -> Option<Violation> {
+    let Transaction { author, request: Request::Edit { rows, .. }, timing: Timing::Now, .. } =
+        transaction
+    else {
         return None;
     };
     let model = census.model;
@@ -115,11 +142,22 @@ fn check_key(transaction: &Transaction, earlier_records: usize, census: &Census<
     let id = census.world.last_commit?.to_string();
     let (earlier, new) = model.records.split_at(earlier_records);
     new.iter().find(|record| record.name == row.record && record.revisions[0].origin.id == id)?;
-    let mut namesakes = earlier.iter().filter(|record| record.name == row.record && !record.is_purged);
+    let mut namesakes =
+        earlier.iter().filter(|record| record.name == row.record && !record.is_purged);
     let taken = namesakes.find(|record| {
-        record.revisions.iter().all(|revision| revision.content.text("/id") == Some(&row.record.key))
-            && record.revisions[0].private.as_ref().is_some_and(|first| first.holders.contains(&author))
-            && !model.inventory.revisions(record).iter().any(|position| census.is_written_off(*position, author))
+        record
+            .revisions
+            .iter()
+            .all(|revision| revision.content.text("/id") == Some(&row.record.key))
+            && record.revisions[0]
+                .private
+                .as_ref()
+                .is_some_and(|first| first.holders.contains(&author))
+            && !model
+                .inventory
+                .revisions(record)
+                .iter()
+                .any(|position| census.is_written_off(*position, author))
     })?;
     Some(Promise::Durability.violation("a holder creates its record again", &taken.name))
 }
@@ -128,7 +166,13 @@ pub fn check_bytes(census: &Census<'_>) -> Option<Violation> {
     for (position, id) in census.ids.iter().enumerate() {
         let original = census.world.network.transcript.get(&id.root).map(AsRef::as_ref);
         for site in census.sites.iter().filter(|site| site.node.is_honest) {
-            if site.node.vault.get(id).zip(original).is_some_and(|(stored, original)| stored != original) {
+            if site
+                .node
+                .vault
+                .get(id)
+                .zip(original)
+                .is_some_and(|(stored, original)| stored != original)
+            {
                 return broken("a node stores false bytes", position, site, census);
             }
         }
@@ -136,6 +180,11 @@ pub fn check_bytes(census: &Census<'_>) -> Option<Violation> {
     None
 }
 
-fn broken(summary: &'static str, position: usize, site: &Site<'_>, census: &Census<'_>) -> Option<Violation> {
+fn broken(
+    summary: &'static str,
+    position: usize,
+    site: &Site<'_>,
+    census: &Census<'_>,
+) -> Option<Violation> {
     Some(Promise::Durability.violation(summary, census.describe(position, site.owner)))
 }

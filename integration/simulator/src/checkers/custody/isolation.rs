@@ -1,5 +1,5 @@
-//! Promise 6: a lost content stops nothing that does not depend on it. An edit that is refused for a lack must need
-//! something that is missing.
+//! Promise 6: a lost content stops nothing that does not depend on it. An edit that is refused for
+//! a lack must need something that is missing.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,11 @@ use crate::{
     violation::{Promise::Durability, Violation},
 };
 
-pub fn check_refusal(transaction: &Transaction, refusal: &str, census: &Census<'_>) -> Option<Violation> {
+pub fn check_refusal(
+    transaction: &Transaction,
+    refusal: &str,
+    census: &Census<'_>,
+) -> Option<Violation> {
     let Request::Edit { rows, forgeries } = &transaction.request else { return None };
     // A removed member gets nothing more.
     census.site_of(transaction.author.organisation)?;
@@ -22,9 +26,11 @@ pub fn check_refusal(transaction: &Transaction, refusal: &str, census: &Census<'
     }
     let is_explained = rows.iter().any(|row| {
         let edit = RefusedEdit::new(row, transaction.author.organisation, census);
-        (0..census.ids.len()).any(|item| if lacks_record { edit.misses(item) } else { edit.is_blocked_by(item) })
+        (0..census.ids.len())
+            .any(|item| if lacks_record { edit.misses(item) } else { edit.is_blocked_by(item) })
     });
-    (!is_explained).then(|| Durability.violation("a loss stops an edit that does not depend on it", refusal))
+    (!is_explained)
+        .then(|| Durability.violation("a loss stops an edit that does not depend on it", refusal))
 }
 
 struct RefusedEdit<'a> {
@@ -40,8 +46,9 @@ struct RefusedEdit<'a> {
 impl<'a> RefusedEdit<'a> {
     fn new(row: &'a Row, author: Org, census: &'a Census<'a>) -> Self {
         let records = census.model.records.iter();
-        let namesakes =
-            Vec::from_iter(records.filter(|record| has_key(record, &row.record.record_type, &row.record.key)));
+        let namesakes = Vec::from_iter(
+            records.filter(|record| has_key(record, &row.record.record_type, &row.record.key)),
+        );
         let revisions = namesakes.iter().flat_map(|record| &record.revisions);
         let mut contents = Vec::from_iter(revisions.map(|revision| &revision.content));
         if let RowChange::Create(fields) | RowChange::Set(fields) = &row.change {
@@ -69,8 +76,10 @@ impl<'a> RefusedEdit<'a> {
         }
         match &item.kind {
             ItemKind::Secret { record_type } => {
-                let is_purged = |record: &Record| record.is_purged && record.name.record_type == *record_type;
-                let guards_purged_keys = self.keeper_lacks(position) && census.model.records.iter().any(is_purged);
+                let is_purged =
+                    |record: &Record| record.is_purged && record.name.record_type == *record_type;
+                let guards_purged_keys =
+                    self.keeper_lacks(position) && census.model.records.iter().any(is_purged);
                 *record_type == row.record.record_type
                     && (item.holders.contains(&author) || guards_purged_keys)
                     && self.may_be_new()
@@ -94,14 +103,19 @@ impl<'a> RefusedEdit<'a> {
 
     /// A keeper that does not find a target cannot tell whether a missing record is the one.
     fn may_mean(&self, missing: &Record) -> bool {
-        let references = &self.census.model.definitions.types[&self.row.record.record_type].keyed.references;
+        let references =
+            &self.census.model.definitions.types[&self.row.record.record_type].keyed.references;
         references.values().any(|target| *target == missing.name.record_type)
     }
 
     fn refers_to(&self, target: &Record) -> bool {
-        let references = &self.census.model.definitions.types[&self.row.record.record_type].keyed.references;
+        let references =
+            &self.census.model.definitions.types[&self.row.record.record_type].keyed.references;
         references.iter().any(|(field, record_type)| {
-            let mut keys = self.contents.iter().filter_map(|content| content.0.get(field)?.as_str()?.split('@').next());
+            let mut keys = self
+                .contents
+                .iter()
+                .filter_map(|content| content.0.get(field)?.as_str()?.split('@').next());
             keys.any(|key| has_key(target, record_type, key))
         })
     }
@@ -113,32 +127,49 @@ impl<'a> RefusedEdit<'a> {
             .revisions
             .iter()
             .flat_map(|revision| &revision.private)
-            .filter(|custody| custody.holders.contains(&author) && !custody.leaving.contains(&author))
+            .filter(|custody| {
+                custody.holders.contains(&author) && !custody.leaving.contains(&author)
+            })
             .peekable();
         record.name.record_type == row.record.record_type
-            && record.name.owner.is_none_or(|owner| owner == author || Some(owner) == row.record.owner)
+            && record
+                .name
+                .owner
+                .is_none_or(|owner| owner == author || Some(owner) == row.record.owner)
             && !record.is_purged
             && !census.is_written_off(missing, author)
             && held.peek().is_some()
-            && held.all(|custody| census.lacks(census.model.inventory.positions[&custody.id], author))
+            && held
+                .all(|custody| census.lacks(census.model.inventory.positions[&custody.id], author))
     }
 
     fn is_blocked_by(&self, position: usize) -> bool {
         let model = self.census.model;
-        let ItemKind::Extract { book, party, .. } = &self.census.item(position).kind else { return false };
+        let ItemKind::Extract { book, party, .. } = &self.census.item(position).kind else {
+            return false;
+        };
         let Some(keeper) = model.definitions.books[book].keeper else { return false };
-        let moves = model.definitions.versions(&self.row.record.record_type).flat_map(|version| &version.keyed.moves);
+        let moves = model
+            .definitions
+            .versions(&self.row.record.record_type)
+            .flat_map(|version| &version.keyed.moves);
         let moves = Vec::from_iter(moves.filter(|rule| rule.book == *book));
         if moves.is_empty() || !self.census.lacks(position, keeper) {
             return false;
         }
-        let accounts =
-            self.contents.iter().flat_map(|content| ["from", "to", "lines"].map(|field| content.0.get(field)));
+        let accounts = self
+            .contents
+            .iter()
+            .flat_map(|content| ["from", "to", "lines"].map(|field| content.0.get(field)));
         let accounts = BTreeSet::from_iter(accounts.map(|account| json!(account).to_string()));
         model.rules < 5
             || accounts.iter().any(|account| account.contains(party.as_str()))
-            || moves.iter().flat_map(|rule| rule.from.iter().chain(&rule.to)).any(|account| account == party.as_str())
-            || (*party == keeper && moves.iter().any(|rule| rule.from.is_none() || rule.to.is_none()))
+            || moves
+                .iter()
+                .flat_map(|rule| rule.from.iter().chain(&rule.to))
+                .any(|account| account == party.as_str())
+            || (*party == keeper
+                && moves.iter().any(|rule| rule.from.is_none() || rule.to.is_none()))
     }
 }
 

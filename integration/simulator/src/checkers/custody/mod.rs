@@ -1,4 +1,5 @@
-//! Promises 6, 7 and 8. They compare the model's inventory with the same census of the nodes' disks.
+//! Promises 6, 7 and 8. They compare the model's inventory with the same census of the nodes'
+//! disks.
 
 mod census;
 mod completeness;
@@ -12,7 +13,9 @@ mod purges;
 use minidlt_protocol::private::ContentId;
 use minidlt_sandbox::{Error, Result};
 
-use self::{census::Census, confidentiality::Confidentiality, durability::Durability, purges::PurgeConsent};
+use self::{
+    census::Census, confidentiality::Confidentiality, durability::Durability, purges::PurgeConsent,
+};
 use crate::{
     history::{Action, CustodyAction, Request, Transaction},
     model::{Commit, Model, Org},
@@ -41,9 +44,15 @@ impl CustodyCheckers {
         }
     }
 
-    pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) -> Vec<Violation> {
-        let revisions =
-            revised.iter().filter_map(|position| entitlement::check_revision(&model.records[*position], model));
+    pub fn after_commit(
+        &mut self,
+        commit: &Commit,
+        revised: &[usize],
+        model: &Model,
+    ) -> Vec<Violation> {
+        let revisions = revised
+            .iter()
+            .filter_map(|position| entitlement::check_revision(&model.records[*position], model));
         let mut violations = Vec::from_iter(revisions);
         violations.extend(entitlement::check_share(commit, model));
         violations.extend(confidentiality::check_chain(commit));
@@ -61,7 +70,10 @@ impl CustodyCheckers {
     ) -> Result<Vec<Violation>> {
         let mut violations = Vec::new();
         self.purges.note_faults(world);
-        if let Action::Custody(forgery @ (CustodyAction::ForgeEdit { .. } | CustodyAction::ForgeChanges(_))) = action {
+        if let Action::Custody(
+            forgery @ (CustodyAction::ForgeEdit { .. } | CustodyAction::ForgeChanges(_)),
+        ) = action
+        {
             return forgeries::check(forgery, world, model).map(Vec::from_iter);
         }
         if model.inventory.items.is_empty() {
@@ -76,7 +88,11 @@ impl CustodyCheckers {
         if let Action::Submit(transaction) = action
             && let Err(Error::Refusal(objection)) = result
         {
-            violations.extend(confidentiality::check_refusal(transaction, &objection.detail, model));
+            violations.extend(confidentiality::check_refusal(
+                transaction,
+                &objection.detail,
+                model,
+            ));
             violations.extend(isolation::check_refusal(transaction, &objection.detail, &census));
         }
         if result.is_ok() {
@@ -85,11 +101,13 @@ impl CustodyCheckers {
         if let Action::Custody(CustodyAction::AskForAll(asker)) = action {
             violations.extend(confidentiality::check_answers(*asker, &census)?);
         }
-        if (result.is_ok() && concerns_custody(action)) || self.actions.is_multiple_of(CENSUS_EVERY) {
+        if (result.is_ok() && concerns_custody(action)) || self.actions.is_multiple_of(CENSUS_EVERY)
+        {
             violations.extend(self.durability.check(&census));
             violations.extend(self.confidentiality.check_disks(&census));
             let sample = model.inventory.items[self.actions * 31 % self.ids.len()].record();
-            violations.extend(completeness::check(sample.map(|record| &model.records[record]), &census)?);
+            violations
+                .extend(completeness::check(sample.map(|record| &model.records[record]), &census)?);
         }
         Ok(violations)
     }
@@ -104,7 +122,10 @@ impl CustodyCheckers {
         for asker in Org::FOUNDERS {
             violations.extend(confidentiality::check_answers(asker, &census)?);
         }
-        violations.extend(completeness::check(model.records.iter().filter(|record| record.tag.is_some()), &census)?);
+        violations.extend(completeness::check(
+            model.records.iter().filter(|record| record.tag.is_some()),
+            &census,
+        )?);
         violations.extend(completeness::check_books(&census)?);
         Ok(violations)
     }
@@ -117,7 +138,11 @@ fn concerns_custody(action: &Action) -> bool {
         }
         other => matches!(
             other,
-            Action::Custody(_) | Action::LoseBooks(_) | Action::Wipe(_) | Action::Restore(_) | Action::Start(_)
+            Action::Custody(_)
+                | Action::LoseBooks(_)
+                | Action::Wipe(_)
+                | Action::Restore(_)
+                | Action::Start(_)
         ),
     }
 }

@@ -1,4 +1,5 @@
-//! Promise 6: nobody loses a copy without signing. That nodes erase exactly what the model erases is checked on the disks.
+//! Promise 6: nobody loses a copy without signing. That nodes erase exactly what the model erases
+//! is checked on the disks.
 
 use std::collections::BTreeSet;
 
@@ -19,8 +20,11 @@ pub struct PurgeConsent {
 
 impl PurgeConsent {
     pub fn note_faults(&mut self, world: &World) {
-        let damaged =
-            world.network.nodes.iter().filter(|(_, node)| node.disk_faults > 0 || !node.vault.lacking().is_empty());
+        let damaged = world
+            .network
+            .nodes
+            .iter()
+            .filter(|(_, node)| node.disk_faults > 0 || !node.vault.lacking().is_empty());
         self.damaged.extend(damaged.filter_map(|(name, _)| Org::of(name.as_str())));
     }
 
@@ -34,7 +38,8 @@ impl PurgeConsent {
         let listed = organisations(&purge["holders"]);
         let meets_policy = inventory.before.meets_purge_policy(signers);
         let is_ignored = |holder: &Org| {
-            inventory.before.hosts.contains_key(holder) && !inventory.before.consents_to_purge(*holder, signers)
+            inventory.before.hosts.contains_key(holder)
+                && !inventory.before.consents_to_purge(*holder, signers)
         };
         let item = &inventory.items[named];
         let record = item.record().map(|record| &model.records[record]);
@@ -43,7 +48,9 @@ impl PurgeConsent {
         let is_first = inventory.purges[&subject[0]].count == 1;
         let flaw = if matches!(item.kind, ItemKind::Secret { .. } | ItemKind::Extract { .. }) {
             Some("a secret or an extract is purged")
-        } else if listed != current && (is_first || listed.iter().any(|holder| !item.holders.contains(holder))) {
+        } else if listed != current
+            && (is_first || listed.iter().any(|holder| !item.holders.contains(holder)))
+        {
             Some("a purge is not that of the record's holders")
         } else if !listed.contains(&signers[0].organisation) {
             Some("the author of a purge is no holder")
@@ -54,12 +61,14 @@ impl PurgeConsent {
         } else {
             None
         };
-        let mut violations = Vec::from_iter(flaw.map(|flaw| Durability.violation(flaw, describe(item, model))));
+        let mut violations =
+            Vec::from_iter(flaw.map(|flaw| Durability.violation(flaw, describe(item, model))));
 
         let mut losers = BTreeSet::new();
         for position in subject {
             let revision = &inventory.items[position];
-            let bound = revision.holders.iter().copied().filter(|holder| revision.erased.contains(holder));
+            let bound =
+                revision.holders.iter().copied().filter(|holder| revision.erased.contains(holder));
             losers.extend(bound.filter(|holder| self.erased.insert((*holder, position))));
         }
         for loser in losers.into_iter().filter(is_ignored) {
@@ -68,15 +77,19 @@ impl PurgeConsent {
                 "a holder loses its copy without the consent of its admin",
                 format!("{loser}, by the purge of {}", describe(item, model)),
             );
-            violations.push(violation.caused_by(is_known.then_some(KnownFault::PurgeWithoutHolder), model.rules));
+            violations.push(
+                violation
+                    .caused_by(is_known.then_some(KnownFault::PurgeWithoutHolder), model.rules),
+            );
         }
         violations
     }
 
     /// Whether an honest holder has seen that it reserves an amount, or sets a control.
     fn is_known_to_bind(&self, record: &Record, model: &Model) -> bool {
-        let is_witness =
-            |holder: &Org| *holder != Org::Shop && model.has_honest_node(*holder) && !self.damaged.contains(holder);
+        let is_witness = |holder: &Org| {
+            *holder != Org::Shop && model.has_honest_node(*holder) && !self.damaged.contains(holder)
+        };
         record.is_binding() && record.holders().iter().any(is_witness)
     }
 }

@@ -1,9 +1,10 @@
 //! Promise 5: public and private books give an edit the same verdict, and have the same balances.
 //!
-//! A history with private books and honest keepers gets a public twin. That must accept all that the history commits,
-//! and refuse all that it refuses, unless private books cannot express the edit. The twin ends when it cannot follow:
-//! at a restatement, at two records with one name, at a private revision that repeats its content,
-//! at a link that no keeper vouches for, at netted transactions that cannot become one, or at a known fault.
+//! A history with private books and honest keepers gets a public twin. That must accept all that
+//! the history commits, and refuse all that it refuses, unless private books cannot express the
+//! edit. The twin ends when it cannot follow: at a restatement, at two records with one name, at a
+//! private revision that repeats its content, at a link that no keeper vouches for, at netted
+//! transactions that cannot become one, or at a known fault.
 
 mod private_edit;
 mod twin;
@@ -41,9 +42,13 @@ enum Ending {
 
 impl OneMeaning {
     pub fn new(world: &World, model: &Model) -> Result<Self> {
-        let keepers = Vec::from_iter(model.definitions.books.values().filter_map(|book| book.keeper));
-        let is_promised = !keepers.is_empty() && keepers.iter().all(|keeper| model.has_honest_node(*keeper));
-        Ok(Self { twin: is_promised.then(|| Twin::new(world, model.rules)).transpose()?.map(Arc::new) })
+        let keepers =
+            Vec::from_iter(model.definitions.books.values().filter_map(|book| book.keeper));
+        let is_promised =
+            !keepers.is_empty() && keepers.iter().all(|keeper| model.has_honest_node(*keeper));
+        Ok(Self {
+            twin: is_promised.then(|| Twin::new(world, model.rules)).transpose()?.map(Arc::new),
+        })
     }
 
     /// `blocks` are those of the action, and the model has read them.
@@ -64,25 +69,37 @@ impl OneMeaning {
         let has_same_registry = Arc::ptr_eq(&twin.source, registry);
         if let Some(ending) = follow(twin, blocks, world, model)? {
             self.twin = None;
-            return Ok(if let Ending::Violation(violation) = ending { Some(violation) } else { None });
+            return Ok(if let Ending::Violation(violation) = ending {
+                Some(violation)
+            } else {
+                None
+            });
         }
         twin.adopt(registry, world);
         match result {
             _ if twin.world.network.chain.head.height != height => check_balances(twin, model),
-            Err(Error::Refusal(refusal)) if has_same_registry => check_refusal(twin, action, refusal, world, model),
+            Err(Error::Refusal(refusal)) if has_same_registry => {
+                check_refusal(twin, action, refusal, world, model)
+            }
             _ => Ok(None),
         }
     }
 }
 
-fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model: &Model) -> Result<Option<Ending>> {
+fn follow(
+    twin: &mut Twin,
+    blocks: &[Arc<CommittedBlock>],
+    world: &World,
+    model: &Model,
+) -> Result<Option<Ending>> {
     let chain = &world.network.chain;
     for (position, block) in blocks.iter().enumerate() {
-        let accepted = block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok());
+        let accepted =
+            block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok());
         let accepted = Vec::from_iter(accepted.map(|(transaction, _)| &***transaction));
         let mut rest = accepted.iter().copied().peekable();
-        let may_be_netted =
-            block.header.rules.get() >= 5 && accepted.iter().filter(|other| other.needs_decision()).count() > 1;
+        let may_be_netted = block.header.rules.get() >= 5
+            && accepted.iter().filter(|other| other.needs_decision()).count() > 1;
         while let Some(transaction) = rest.next() {
             let revised = revised_by(&transaction.id.to_string(), model);
             if transaction.restatement().is_some()
@@ -91,37 +108,51 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
                 return Ok(Some(Ending::CannotFollow));
             }
             let Some((first, _)) = revised.first() else { continue };
-            if let Some(previous) = blocks[..position].last().filter(|_| !Arc::ptr_eq(&twin.source, &chain.registry)) {
+            if let Some(previous) =
+                blocks[..position].last().filter(|_| !Arc::ptr_eq(&twin.source, &chain.registry))
+            {
                 twin.adopt(
-                    &state::registry(&chain.state, previous.state_version, chain.genesis.consensus)?.into(),
+                    &state::registry(
+                        &chain.state,
+                        previous.state_version,
+                        chain.genesis.consensus,
+                    )?
+                    .into(),
                     world,
                 );
             }
             match twin.repeat(&[transaction], &revised, block.header.created) {
-                Err(Error::Refusal(_)) if !transaction.needs_decision() => return Ok(Some(Ending::CannotFollow)),
+                Err(Error::Refusal(_)) if !transaction.needs_decision() => {
+                    return Ok(Some(Ending::CannotFollow));
+                }
                 Err(Error::Refusal(refusal))
-                    if may_be_netted && ["shortfall", "limit-exceeded"].contains(&&*refusal.kind) =>
+                    if may_be_netted
+                        && ["shortfall", "limit-exceeded"].contains(&&*refusal.kind) =>
                 {
-                    let ring =
-                        iter::once(transaction).chain(iter::from_fn(|| rest.next_if(|next| next.needs_decision())));
+                    let ring = iter::once(transaction)
+                        .chain(iter::from_fn(|| rest.next_if(|next| next.needs_decision())));
                     if !follow_netted(twin, &Vec::from_iter(ring), block, model)? {
                         return Ok(Some(Ending::CannotFollow));
                     }
                 }
                 Err(Error::Refusal(refusal))
-                    if refusal.detail.ends_with("it changes nothing") && revised.iter().any(is_renewal) =>
+                    if refusal.detail.ends_with("it changes nothing")
+                        && revised.iter().any(is_renewal) =>
                 {
                     return Ok(Some(Ending::CannotFollow));
                 }
                 Err(Error::Refusal(refusal))
                     if refusal.detail.contains("link")
-                        && revised.iter().any(|(record, revision)| has_loose_link(record, revision, model)) =>
+                        && revised
+                            .iter()
+                            .any(|(record, revision)| has_loose_link(record, revision, model)) =>
                 {
                     return Ok(Some(Ending::CannotFollow));
                 }
                 Err(Error::Refusal(refusal)) => {
                     let detail = format!("{}: {}", first.name, refusal.detail);
-                    let violation = Promise::OneMeaning.violation("only private books accept an edit", detail);
+                    let violation =
+                        Promise::OneMeaning.violation("only private books accept an edit", detail);
                     let cause = revised.iter().find_map(|(record, revision)| {
                         cause_of_acceptance(transaction, record, revision, &refusal, world, model)
                     });
@@ -136,9 +167,17 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
     Ok(None)
 }
 
-/// A public book nets only within a transaction, whose author owns all new records. Returns whether that is enough.
-fn follow_netted(twin: &mut Twin, ring: &[&Transaction], block: &CommittedBlock, model: &Model) -> Result<bool> {
-    let revised = Vec::from_iter(ring.iter().flat_map(|transaction| revised_by(&transaction.id.to_string(), model)));
+/// A public book nets only within a transaction, whose author owns all new records. Returns whether
+/// that is enough.
+fn follow_netted(
+    twin: &mut Twin,
+    ring: &[&Transaction],
+    block: &CommittedBlock,
+    model: &Model,
+) -> Result<bool> {
+    let revised = Vec::from_iter(
+        ring.iter().flat_map(|transaction| revised_by(&transaction.id.to_string(), model)),
+    );
     if revised.iter().any(|(_, revision)| revision.replaces == 0) {
         return Ok(false);
     }
@@ -148,36 +187,48 @@ fn follow_netted(twin: &mut Twin, ring: &[&Transaction], block: &CommittedBlock,
     }
 }
 
-/// Only a private record can be signed again unchanged: that is how it gives up the veto of rules 4.
+/// Only a private record can be signed again unchanged: that is how it gives up the veto of
+/// rules 4.
 fn is_renewal((record, revision): &(&Record, &Revision)) -> bool {
     let before = revision.replaces.checked_sub(1).map(|index| &record.revisions[index]);
-    revision.origin.definitions.rules >= 5 && before.is_some_and(|before| before.content == revision.content)
+    revision.origin.definitions.rules >= 5
+        && before.is_some_and(|before| before.content == revision.content)
 }
 
 fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)> {
-    let all =
-        model.records.iter().flat_map(|record| record.revisions.iter().map(move |revision| (record, &**revision)));
+    let all = model
+        .records
+        .iter()
+        .flat_map(|record| record.revisions.iter().map(move |revision| (record, &**revision)));
     all.filter(|(_, revision)| revision.origin.id == id).collect()
 }
 
-/// A keeper trusts the author for a private target that it cannot read, if no check needs it. And it does not know what
-/// another keeper decides for the same block. Only a private record can end because its target was purged.
+/// A keeper trusts the author for a private target that it cannot read, if no check needs it. And
+/// it does not know what another keeper decides for the same block. Only a private record can end
+/// because its target was purged.
 fn has_loose_link(record: &Record, revision: &Revision, model: &Model) -> bool {
     let Origin { definitions, signers, .. } = &*revision.origin;
     let transition = record.transition_in(revision.replaces, definitions);
-    let Some(target_type) = transition.terms.keyed.references.get("link").filter(|_| definitions.rules >= 5) else {
+    let Some(target_type) =
+        transition.terms.keyed.references.get("link").filter(|_| definitions.rules >= 5)
+    else {
         return false;
     };
     let is_trusted = definitions.types[target_type].keyed.private.is_some()
         && !transition.has_link_check()
         && transition.kept_target("link", signers[0].organisation, model).is_none();
-    let has_raced = |target: &Record| target.revisions.iter().any(|other| transition.is_concurrent(target, other));
+    let has_raced = |target: &Record| {
+        target.revisions.iter().any(|other| transition.is_concurrent(target, other))
+    };
     let outlives_target = (revision.is_cancelled || transition.is_upgrade())
         && record.transition_in(revision.replaces - 1, definitions).has_purged_link(model);
-    is_trusted || outlives_target || transition.targets("link", model).iter().any(|(target, _)| has_raced(target))
+    is_trusted
+        || outlives_target
+        || transition.targets("link", model).iter().any(|(target, _)| has_raced(target))
 }
 
-/// Up to rules 4, holders check an edit when they endorse it, and only against the records that they share with its author.
+/// Up to rules 4, holders check an edit when they endorse it, and only against the records that
+/// they share with its author.
 fn cause_of_acceptance(
     transaction: &Transaction,
     record: &Record,
@@ -189,10 +240,14 @@ fn cause_of_acceptance(
     let signers = &revision.origin.signers;
     for book in record.type_of(revision).keyed.moves.iter().map(|rule| &rule.book) {
         let mut issuers = model.issuers_since(book, &revision.origin);
-        let has_signed =
-            |issuer: &Option<Policy>| issuer.iter().all(|policy| policy.is_met(signers, &revision.content));
-        let is_about_signers = refusal.detail.contains("is not met") || refusal.detail.contains("issue in book");
-        let Some(Some(issuer)) = issuers.next().filter(|issuer| is_about_signers && !has_signed(issuer)) else {
+        let has_signed = |issuer: &Option<Policy>| {
+            issuer.iter().all(|policy| policy.is_met(signers, &revision.content))
+        };
+        let is_about_signers =
+            refusal.detail.contains("is not met") || refusal.detail.contains("issue in book");
+        let Some(Some(issuer)) =
+            issuers.next().filter(|issuer| is_about_signers && !has_signed(issuer))
+        else {
             continue;
         };
         if issuer.is_met(&with_removed_peers(revision, model), &revision.content) {
@@ -203,17 +258,21 @@ fn cause_of_acceptance(
         }
     }
     let is_later = |revision: &Revision| {
-        let committed =
-            convert(&revision.origin.id).ok().and_then(|id| world.network.chain.state.committed(&id).ok()?);
+        let committed = convert(&revision.origin.id)
+            .ok()
+            .and_then(|id| world.network.chain.state.committed(&id).ok()?);
         committed.is_some_and(|committed| committed.created >= transaction.created)
     };
     let author = signers.first()?.organisation;
-    let is_unseen =
-        |target: &Record| is_later(target.current()) || (target.tag.is_some() && !target.holders().contains(&author));
+    let is_unseen = |target: &Record| {
+        is_later(target.current()) || (target.tag.is_some() && !target.holders().contains(&author))
+    };
     let transition = record.transition_in(revision.replaces, &revision.origin.definitions);
-    let mut blamed = transition.terms.keyed.references.keys().filter(|field| refusal.detail.contains(*field));
+    let mut blamed =
+        transition.terms.keyed.references.keys().filter(|field| refusal.detail.contains(*field));
     let is_unchecked = blamed.any(|field| {
-        !model.has_honest_node(author) || transition.targets(field, model).iter().any(|(target, _)| is_unseen(target))
+        !model.has_honest_node(author)
+            || transition.targets(field, model).iter().any(|(target, _)| is_unseen(target))
     });
     is_unchecked.then_some(KnownFault::PrivateReferenceUnchecked)
 }
@@ -223,7 +282,10 @@ fn check_balances(twin: &Twin, model: &Model) -> Result<Option<Violation>> {
     for (name, _) in model.definitions.books.iter().filter(|(_, book)| book.keeper.is_some()) {
         let public = read_book(&*twin.world.network.chain.state, &convert(name)?)?;
         if !public.iter().eq(model.balances.0.iter().filter(|(account, _)| account.book == *name)) {
-            return Ok(Some(Promise::OneMeaning.violation("a public book has other balances", format!("{public:?}"))));
+            return Ok(Some(
+                Promise::OneMeaning
+                    .violation("a public book has other balances", format!("{public:?}")),
+            ));
         }
     }
     Ok(None)
@@ -243,22 +305,35 @@ fn check_refusal(
         _ => return Ok(None),
     };
     // What outages and losses may stop is a matter of promises 3 and 6.
-    let is_healthy = || world.network.nodes.values().all(|node| node.is_running && node.vault.lacking().is_empty());
+    let is_healthy = || {
+        world.network.nodes.values().all(|node| node.is_running && node.vault.lacking().is_empty())
+    };
     if transaction.timing != Timing::Now || !is_healthy() {
         return Ok(None);
     }
-    let edits: Option<Vec<_>> = rows.iter().map(|row| PrivateEdit::of(row, transaction, model)).collect();
+    let edits: Option<Vec<_>> =
+        rows.iter().map(|row| PrivateEdit::of(row, transaction, model)).collect();
     let Some(edits @ [PrivateEdit { holders, .. }, ..]) = edits.as_deref() else { return Ok(None) };
-    let keeper_of = |position: usize| model.definitions.keeper_of(&rows[position].record.record_type);
-    if edits.iter().enumerate().any(|(position, edit)| edit.holders != *holders || keeper_of(position) != keeper_of(0))
+    let keeper_of =
+        |position: usize| model.definitions.keeper_of(&rows[position].record.record_type);
+    if edits
+        .iter()
+        .enumerate()
+        .any(|(position, edit)| edit.holders != *holders || keeper_of(position) != keeper_of(0))
     {
         return Ok(None);
     }
     // Only holders can sign a private edit.
     let signers = twin.signers(transaction, world.network.now, model)?;
-    if signers.is_none_or(|signers| signers.iter().any(|signer| !holders.contains(&signer.organisation))) {
+    if signers
+        .is_none_or(|signers| signers.iter().any(|signer| !holders.contains(&signer.organisation)))
+    {
         return Ok(None);
     }
-    let violation = Promise::OneMeaning.violation("only public books accept an edit", &refusal.detail);
-    Ok(Some(violation.caused_by(edits.iter().find_map(|edit| edit.cause_of(refusal, model)), model.rules)))
+    let violation =
+        Promise::OneMeaning.violation("only public books accept an edit", &refusal.detail);
+    Ok(Some(
+        violation
+            .caused_by(edits.iter().find_map(|edit| edit.cause_of(refusal, model)), model.rules),
+    ))
 }

@@ -25,7 +25,11 @@ pub(super) struct Twin {
 
 impl Twin {
     pub fn new(original: &World, rules: u32) -> Result<Self> {
-        let world = World::new(&Setup { rules, definitions: Definitions::default(), dishonest: [].into() })?;
+        let world = World::new(&Setup {
+            rules,
+            definitions: Definitions::default(),
+            dishonest: [].into(),
+        })?;
         let mut twin = Self { source: world.network.chain.registry.clone(), world };
         twin.adopt(&original.network.chain.registry, original);
         Ok(twin)
@@ -52,17 +56,22 @@ impl Twin {
         self.source = source.clone();
     }
 
-    /// Commits the revisions of some transactions as one, at the same time and with the signatures of the same people.
+    /// Commits the revisions of some transactions as one, at the same time and with the signatures
+    /// of the same people.
     pub fn repeat(
         &mut self,
         originals: &[&Transaction],
         revised: &[(&Record, &Revision)],
         time: Timestamp,
     ) -> Result<()> {
-        let edits = revised.iter().map(|(record, revision)| self.edit(record, revision)).collect::<Result<_>>()?;
+        let edits = revised
+            .iter()
+            .map(|(record, revision)| self.edit(record, revision))
+            .collect::<Result<_>>()?;
         let network = &mut self.world.network;
         network.now = time;
-        let mut submission = network.sign(&originals[0].author, Operation::revising(edits, vec![]).into())?;
+        let mut submission =
+            network.sign(&originals[0].author, Operation::revising(edits, vec![]).into())?;
         let signers = originals.iter().flat_map(|original| original.signed_by().cloned());
         network.endorse(&mut submission, &Vec::from_iter(signers))?;
         let transaction = network.verify(&submission)?;
@@ -78,15 +87,20 @@ impl Twin {
             key: name.key.clone(),
             owner: name.owner.map(Org::name),
         };
-        let current = RecordTable::at(&*chain.state, Moment::LATEST).get(&id)?.filter(|_| revision.replaces > 0);
+        let current = RecordTable::at(&*chain.state, Moment::LATEST)
+            .get(&id)?
+            .filter(|_| revision.replaces > 0);
         let content = convert(&revision.content)?;
         let mut edit = match &current {
-            Some(current) => current.edit(id.record_type.clone(), (!revision.is_cancelled).then_some(content)),
+            Some(current) => {
+                current.edit(id.record_type.clone(), (!revision.is_cancelled).then_some(content))
+            }
             None => Edit::create(id.record_type.clone(), content),
         };
         let current_type = &revision.origin.definitions.types[&name.record_type];
         if !current_type.keyed.moves.is_empty() || current_type.version > 0 {
-            let after = RecordConsent { terms: revision.version, parties: convert(&revision.consent)? };
+            let after =
+                RecordConsent { terms: revision.version, parties: convert(&revision.consent)? };
             let before = current.and_then(|current| current.consent).map(|consent| *consent);
             edit.consent = Some(EditConsent { before, after }.into());
         }

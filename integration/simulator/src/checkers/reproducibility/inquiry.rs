@@ -37,7 +37,11 @@ fn unproven(cause: impl ToString) -> Violation {
 
 fn same<T: PartialEq + Debug>(what: &str, shown: T, expected: T) -> Result {
     let detail = || format!("{what}: {shown:?} instead of {expected:?}");
-    if shown == expected { Ok(()) } else { Err(Reproducibility.violation("a proof shows something false", detail())) }
+    if shown == expected {
+        Ok(())
+    } else {
+        Err(Reproducibility.violation("a proof shows something false", detail()))
+    }
 }
 
 fn lines(statement: &Value) -> impl Iterator<Item = &Value> {
@@ -59,11 +63,15 @@ impl<'a> Inquiry<'a> {
         let flows = self.record.revisions.iter().flat_map(|revision| self.record.flows(revision));
         for (route, _) in flows.filter(|(_, flow)| flow.posted > 0).take(1) {
             for name in [route.from, route.to].map(Option::unwrap_or_default) {
-                let account = Account { book: route.book.clone(), name, asset: route.asset.clone() };
+                let account =
+                    Account { book: route.book.clone(), name, asset: route.asset.clone() };
                 if !(account.is_control() && account.name.is_empty()) {
                     self.balance(&account)?;
                 }
-                self.dated_balances(&account, route.date.as_ref().unwrap_or(&self.record.current().origin.day))?;
+                self.dated_balances(
+                    &account,
+                    route.date.as_ref().unwrap_or(&self.record.current().origin.day),
+                )?;
             }
         }
         Ok(())
@@ -75,7 +83,11 @@ impl<'a> Inquiry<'a> {
 
     /// The honest node of a member, if it is running.
     fn node_of(&self, member: Org) -> Option<&'a Node> {
-        self.world.network.node_of(&member.name()).ok().filter(|_| self.model.has_honest_node(member))
+        self.world
+            .network
+            .node_of(&member.name())
+            .ok()
+            .filter(|_| self.model.has_honest_node(member))
     }
 
     fn verify(&mut self, proof: Proof) -> Result<Value> {
@@ -87,11 +99,17 @@ impl<'a> Inquiry<'a> {
     /// Of its last revision, and of the last transactions before and after a recovery.
     fn receipts(&mut self) -> Result {
         let chain = self.prover().chain;
-        let mut results = BTreeSet::from([(convert(&self.record.current().origin.id).map_err(unproven)?, true)]);
-        let around = chain.lineage.recovered_at().previous().map(|height| chain.blocks_after(height));
+        let mut results =
+            BTreeSet::from([(convert(&self.record.current().origin.id).map_err(unproven)?, true)]);
+        let around =
+            chain.lineage.recovered_at().previous().map(|height| chain.blocks_after(height));
         for block in around.into_iter().flatten().take(2) {
             results.extend(
-                block.transactions.last().zip(block.results.last()).map(|(last, result)| (last.id, result.is_ok())),
+                block
+                    .transactions
+                    .last()
+                    .zip(block.results.last())
+                    .map(|(last, result)| (last.id, result.is_ok())),
             );
         }
         for (id, succeeded) in results {
@@ -116,7 +134,10 @@ impl<'a> Inquiry<'a> {
 
     fn public_record(&mut self) -> Result {
         let id = self.id()?;
-        let absence = self.prover().record_proof(&RecordId { key: "unused".into(), ..id.clone() }).map_err(unproven)?;
+        let absence = self
+            .prover()
+            .record_proof(&RecordId { key: "unused".into(), ..id.clone() })
+            .map_err(unproven)?;
         same("absent record", self.verify(Proof::Record(absence.to_text()))?, Value::Null)?;
         self.current_revision(&self.prover().record_proof(&id).map_err(unproven)?)?;
         self.revisions(RecordName::Public(id))
@@ -127,15 +148,23 @@ impl<'a> Inquiry<'a> {
         let content = &self.record.current().content;
         // Dishonest holders can change a key.
         let is_provable = !self.record.is_purged && content.text("/id") == Some(&held.id.key);
-        let mut nodes =
-            self.record.holders().into_iter().filter_map(|holder| Some((holder.name(), self.node_of(holder)?)));
+        let mut nodes = self
+            .record
+            .holders()
+            .into_iter()
+            .filter_map(|holder| Some((holder.name(), self.node_of(holder)?)));
         if let Some((holder, node)) =
             nodes.find(|(_, node)| is_provable && node.vault.get(&held.last.content()).is_some())
         {
             let head = self.prover().certified_head().map_err(unproven)?;
             let fields = Vec::from_iter(content.0.keys().cloned());
-            let proof =
-                RecordProof::of_private(&*self.prover().chain.state, head, &held, &node.vault.view(&holder), &fields);
+            let proof = RecordProof::of_private(
+                &*self.prover().chain.state,
+                head,
+                &held,
+                &node.vault.view(&holder),
+                &fields,
+            );
             self.current_revision(&proof.map_err(unproven)?.0)?;
         }
         let Scope { record_type, holders } = held.scope;
@@ -145,10 +174,12 @@ impl<'a> Inquiry<'a> {
     fn locate(&self, private_id: &Hash) -> Result<HeldRecord> {
         let state = &*self.prover().chain.state;
         let unknown = || unproven("the ledger lacks a private record");
-        let (private, _) = state.private_record(private_id).map_err(unproven)?.ok_or_else(unknown)?;
+        let (private, _) =
+            state.private_record(private_id).map_err(unproven)?.ok_or_else(unknown)?;
         let scope = Scope::of(&private).ok_or_else(unknown)?;
         let tag = private.keyed.and_then(|keyed| keyed.tag().copied()).ok_or_else(unknown)?;
-        let last = TagTable::at(state, Moment::LATEST).last(&scope, Some(&tag)).map_err(unproven)?;
+        let last =
+            TagTable::at(state, Moment::LATEST).last(&scope, Some(&tag)).map_err(unproven)?;
         Ok(HeldRecord { id: self.id()?, scope, tag, last: last.ok_or_else(unknown)? })
     }
 
@@ -162,9 +193,11 @@ impl<'a> Inquiry<'a> {
     }
 
     fn revisions(&mut self, name: RecordName) -> Result {
-        let statement = StatementSource::public(self.prover()).write(|source| Writer::history(source, name, &[]));
+        let statement = StatementSource::public(self.prover())
+            .write(|source| Writer::history(source, name, &[]));
         let shown = self.verify(Proof::Statement(statement.map_err(unproven)?))?;
-        let (purges, edits): (Vec<_>, Vec<_>) = lines(&shown).partition(|line| line["records"][0]["action"] == "purge");
+        let (purges, edits): (Vec<_>, Vec<_>) =
+            lines(&shown).partition(|line| line["records"][0]["action"] == "purge");
         same("purged", !purges.is_empty(), self.record.is_purged)?;
         same("revisions", edits.len(), self.record.revisions.len())?;
         for (line, revision) in edits.into_iter().zip(&self.record.revisions) {
@@ -176,32 +209,47 @@ impl<'a> Inquiry<'a> {
         Ok(())
     }
 
-    /// A statement of the type has all revisions that concern the record's owner, and none that did not take effect.
+    /// A statement of the type has all revisions that concern the record's owner, and none that did
+    /// not take effect.
     fn period(&mut self) -> Result {
         let Record { name, owner, .. } = self.record;
         let has_tally = |revision: &Revision| self.record.type_of(revision).tally;
         if !has_tally(self.record.current()) || !self.model.is_member(*owner) {
             return Ok(());
         }
-        let account = tally::Account { record_type: self.id()?.record_type, organisation: owner.name() };
-        let statement =
-            StatementSource::public(self.prover()).write(|source| Writer::period(source, account, (None, None), &[]));
+        let account =
+            tally::Account { record_type: self.id()?.record_type, organisation: owner.name() };
+        let statement = StatementSource::public(self.prover())
+            .write(|source| Writer::period(source, account, (None, None), &[]));
         let shown = self.verify(Proof::Statement(statement.map_err(unproven)?))?;
-        let listed = BTreeSet::from_iter(lines(&shown).filter_map(|line| line["transaction"].as_str()));
+        let listed =
+            BTreeSet::from_iter(lines(&shown).filter_map(|line| line["transaction"].as_str()));
         let mut unknown = listed.clone();
-        for record in self.model.records.iter().filter(|record| record.name.record_type == name.record_type) {
+        for record in
+            self.model.records.iter().filter(|record| record.name.record_type == name.record_type)
+        {
             for revision in &record.revisions {
                 let id = revision.origin.id.as_str();
                 unknown.remove(id);
-                let accounts = record.moves(revision).into_iter().flat_map(|(route, _)| [route.from, route.to]);
+                let accounts = record
+                    .moves(revision)
+                    .into_iter()
+                    .flat_map(|(route, _)| [route.from, route.to]);
                 let is_concerned = match &revision.private {
-                    Some(custody) => custody.holders.contains(owner) || custody.readers.contains(owner),
+                    Some(custody) => {
+                        custody.holders.contains(owner) || custody.readers.contains(owner)
+                    }
                     None => {
-                        record.owner == *owner || accounts.flatten().any(|account| Org::of(&account) == Some(*owner))
+                        record.owner == *owner
+                            || accounts.flatten().any(|account| Org::of(&account) == Some(*owner))
                     }
                 };
                 if is_concerned && has_tally(revision) {
-                    same(&format!("{} is listed for {owner}", record.name), listed.contains(id), true)?;
+                    same(
+                        &format!("{} is listed for {owner}", record.name),
+                        listed.contains(id),
+                        true,
+                    )?;
                 }
             }
         }
@@ -209,8 +257,11 @@ impl<'a> Inquiry<'a> {
     }
 
     fn balance(&mut self, account: &Account) -> Result {
-        let Some(summary) = self.summary(account, Some(Timestamp::from_millis(0)), None)? else { return Ok(()) };
-        let [posted, reserved] = ["balance", "reserved"].map(|part| hundredths(&summary["closing"][part]));
+        let Some(summary) = self.summary(account, Some(Timestamp::from_millis(0)), None)? else {
+            return Ok(());
+        };
+        let [posted, reserved] =
+            ["balance", "reserved"].map(|part| hundredths(&summary["closing"][part]));
         same("control", summary["control"].is_string(), account.is_control())?;
         same(&format!("{account:?}"), Balance { posted, reserved }, self.model.balances.of(account))
     }
@@ -218,14 +269,22 @@ impl<'a> Inquiry<'a> {
     /// The statements of this day, and of the last closed one.
     fn dated_balances(&mut self, account: &Account, day: &String) -> Result {
         let Model { definitions, decisions, turnover, .. } = self.model;
-        if !definitions.is_dated(&account.book) || account.is_control() || decisions.is_misstated(&account.book) {
+        if !definitions.is_dated(&account.book)
+            || account.is_control()
+            || decisions.is_misstated(&account.book)
+        {
             return Ok(());
         }
         for day in definitions.closed.get(&account.book).into_iter().chain([day]) {
             let value_date: Day = day.parse().map_err(unproven)?;
-            let Some(summary) = self.summary(account, Some(value_date.start()), Some(value_date))? else { continue };
+            let Some(summary) =
+                self.summary(account, Some(value_date.start()), Some(value_date))?
+            else {
+                continue;
+            };
             let days = || turnover.through(account, day);
-            let opening: Amount = days().filter(|(earlier, _)| *earlier < day).map(|(_, amount)| amount).sum();
+            let opening: Amount =
+                days().filter(|(earlier, _)| *earlier < day).map(|(_, amount)| amount).sum();
             let closing = days().map(|(_, amount)| amount).sum();
             let shown = ["opening", "closing"].map(|end| hundredths(&summary[end]["balance"]));
             same(&format!("{account:?} on {day}"), shown, [opening, closing])?;
@@ -243,20 +302,33 @@ impl<'a> Inquiry<'a> {
         value_date: Option<Day>,
     ) -> Result<Option<Value>> {
         let book = convert(&account.book).map_err(unproven)?;
-        let span = BalanceSpan { book, account: account.name.clone(), asset: account.asset.clone(), since, at: None };
+        let span = BalanceSpan {
+            book,
+            account: account.name.clone(),
+            asset: account.asset.clone(),
+            since,
+            at: None,
+        };
         let expected = self.model.balances.0.get(account).copied();
         let statement = match self.model.definitions.books[&account.book].keeper {
-            None => StatementSource::public(self.prover()).write(|source| Writer::balance_on(source, span, value_date)),
+            None => StatementSource::public(self.prover())
+                .write(|source| Writer::balance_on(source, span, value_date)),
             Some(keeper) => {
                 let node = self.node_of(Org::of(&account.name).unwrap_or(keeper));
-                let Some(node) = node.filter(|_| !self.model.dishonest.contains(&keeper)) else { return Ok(None) };
+                let Some(node) = node.filter(|_| !self.model.dishonest.contains(&keeper)) else {
+                    return Ok(None);
+                };
                 self.prover().private_balance_on(node, &keeper.name(), span, value_date)
             }
         };
         let statement = match statement {
             Err(Error::Refusal(objection)) if objection.kind == "blocked" => return Ok(None),
             // A payment to oneself is no movement.
-            Err(Error::Refusal(objection)) if objection.kind == "not-found" && expected.is_none() => return Ok(None),
+            Err(Error::Refusal(objection))
+                if objection.kind == "not-found" && expected.is_none() =>
+            {
+                return Ok(None);
+            }
             other => other.map_err(unproven)?,
         };
         Ok(Some(self.verify(Proof::Statement(statement))?["summary"].take()))

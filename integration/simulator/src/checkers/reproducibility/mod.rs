@@ -22,9 +22,16 @@ pub struct Reproducibility {
 }
 
 impl Reproducibility {
-    pub fn check(&mut self, action: &Action, world: &World, model: &Model) -> Result<Option<Violation>> {
+    pub fn check(
+        &mut self,
+        action: &Action,
+        world: &World,
+        model: &Model,
+    ) -> Result<Option<Violation>> {
         match action {
-            Action::Rebuild => Ok(rebuilding::check_chain(world)?.or(rebuilding::check_books(world, model)?)),
+            Action::Rebuild => {
+                Ok(rebuilding::check_chain(world)?.or(rebuilding::check_books(world, model)?))
+            }
             Action::Prove(record) => self.prove(record, world, model),
             Action::Recover(_) => {
                 let genesis = &world.network.chain.genesis;
@@ -35,8 +42,15 @@ impl Reproducibility {
         }
     }
 
-    fn prove(&mut self, name: &RecordName, world: &World, model: &Model) -> Result<Option<Violation>> {
-        let record = model.record(name).ok_or_else(|| Error::refusal("not-found", "there is no such record"))?;
+    fn prove(
+        &mut self,
+        name: &RecordName,
+        world: &World,
+        model: &Model,
+    ) -> Result<Option<Violation>> {
+        let record = model
+            .record(name)
+            .ok_or_else(|| Error::refusal("not-found", "there is no such record"))?;
         let mut inquiry = Inquiry::new(record, world, model);
         let violation = inquiry.run().err();
         self.proofs = inquiry.proofs;

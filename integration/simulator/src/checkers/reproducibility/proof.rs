@@ -2,7 +2,9 @@
 
 use std::error::Error;
 
-use minidlt_protocol::{genesis::Genesis, receipt::Receipt, record_proof::RecordProof, statement::Verifier};
+use minidlt_protocol::{
+    genesis::Genesis, receipt::Receipt, record_proof::RecordProof, statement::Verifier,
+};
 use serde_json::{Value, json};
 
 use crate::violation::{Promise::Reproducibility, Violation};
@@ -17,7 +19,8 @@ pub enum Proof {
 impl Proof {
     /// Returns what it shows.
     pub fn verify(&self, genesis: &Genesis) -> Result<Value, Violation> {
-        self.read(genesis).map_err(|error| Reproducibility.violation("a proof does not verify", error))
+        self.read(genesis)
+            .map_err(|error| Reproducibility.violation("a proof does not verify", error))
     }
 
     fn read(&self, genesis: &Genesis) -> Result<Value, Box<dyn Error>> {

@@ -9,7 +9,11 @@ use crate::{history::Command, model::Org};
 const NAME: &str = "memory";
 
 impl Generator {
-    pub(super) fn contract_command(&mut self, founder: Org, registry: &Registry) -> Option<Command> {
+    pub(super) fn contract_command(
+        &mut self,
+        founder: Org,
+        registry: &Registry,
+    ) -> Option<Command> {
         let kind = match registry.contracts.values().next() {
             None => "deploy",
             Some(_) if self.chance(15) => self.one_of(["deploy", "invoke", "invoke"]),
@@ -32,23 +36,43 @@ impl Generator {
     fn call(&mut self) -> Value {
         let function = if self.chance(15) { self.one_of(["trap", "migrate"]) } else { "keep" };
         let options = json!({"arguments": self.number(), "needs": self.founders_policy()});
-        self.with_options(json!({"contract": NAME, "function": function, "fuel": 1_000_000}), options, 65)
+        self.with_options(
+            json!({"contract": NAME, "function": function, "fuel": 1_000_000}),
+            options,
+            65,
+        )
     }
 
     fn contract_change(&mut self, kind: &str) -> Value {
         let revision = self.revision_of("contract", NAME);
         let version = format!("v{}", self.number());
         let policy = self.founders_policy();
-        let invokers = ["Bank", "Depot", "Farm"].map(|name| json!({"organisation": name, "role": "submitter"}));
+        let invokers = ["Bank", "Depot", "Farm"]
+            .map(|name| json!({"organisation": name, "role": "submitter"}));
         let invokers = json!({"any": invokers});
         match kind {
             "deploy" => {
-                let content = json!({"name": NAME, "version": version, "module": "$module", "policy": policy});
+                let content = json!({
+                    "name": NAME,
+                    "version": version,
+                    "module": "$module",
+                    "policy": policy,
+                });
                 self.with_options(content, json!({"invokers": invokers, "in_force": true}), 30)
             }
             "update" => {
-                let options = json!({"module": "$module", "policy": policy, "invokers": invokers, "migrate": true, "in_force": true});
-                self.with_options(json!({"name": NAME, "version": version, "revision": revision}), options, 55)
+                let options = json!({
+                    "module": "$module",
+                    "policy": policy,
+                    "invokers": invokers,
+                    "migrate": true,
+                    "in_force": true,
+                });
+                self.with_options(
+                    json!({"name": NAME, "version": version, "revision": revision}),
+                    options,
+                    55,
+                )
             }
             "enable" => json!({"name": NAME, "revision": revision}),
             "disable" => json!({"name": NAME}),

@@ -1,5 +1,5 @@
-//! The operations that move no amounts, and who signs them. They leave each founder its admin and its node, and the
-//! clerk its role, because the model knows people by their names.
+//! The operations that move no amounts, and who signs them. They leave each founder its admin and
+//! its node, and the clerk its role, because the model knows people by their names.
 
 mod contracts;
 mod members;
@@ -16,7 +16,8 @@ use crate::{
     world::World,
 };
 
-/// Makes a command that would succeed, most of the time. The organisation is a founder that is still a member.
+/// Makes a command that would succeed, most of the time. The organisation is a founder that is
+/// still a member.
 type CommandSource = fn(&mut Generator, Org, &Registry) -> Option<Command>;
 
 fn admin(organisation: impl std::fmt::Display) -> String {
@@ -48,11 +49,19 @@ impl Generator {
         self.commands(Self::notice_command, world, model)
     }
 
-    pub(super) fn withdraw_for_correction(&mut self, world: &World, model: &Model) -> Option<Action> {
+    pub(super) fn withdraw_for_correction(
+        &mut self,
+        world: &World,
+        model: &Model,
+    ) -> Option<Action> {
         let proposal = format!("$file {}", world.proposals.keys().last()?);
         let user = admin(self.founder(model)?);
-        let withdrawal = json!({"withdraw": {"proposal": proposal, "user": user, "replaced": true}});
-        Some(Action::Commands(Commands { commands: vec![Command::new(user, withdrawal)], delivery: Delivery::Gateway }))
+        let withdrawal =
+            json!({"withdraw": {"proposal": proposal, "user": user, "replaced": true}});
+        Some(Action::Commands(Commands {
+            commands: vec![Command::new(user, withdrawal)],
+            delivery: Delivery::Gateway,
+        }))
     }
 
     fn commands(&mut self, source: CommandSource, world: &World, model: &Model) -> Option<Action> {
@@ -74,7 +83,10 @@ impl Generator {
             6 if has_gateway => Delivery::NextBlock,
             _ => self.one_of([Delivery::OneBlock, Delivery::SeparateBlocks]),
         };
-        Some(Action::Commands(Commands { commands: earlier.into_iter().chain([command]).collect(), delivery }))
+        Some(Action::Commands(Commands {
+            commands: earlier.into_iter().chain([command]).collect(),
+            delivery,
+        }))
     }
 
     fn change_signers(&mut self, command: &mut Command, registry: &Registry) -> Option<()> {
@@ -83,14 +95,17 @@ impl Generator {
         match self.random.u32(..8) {
             0 | 1 => command.author = self.pick(registry.users.keys())?.to_string(),
             2 | 3 => {
-                let colleagues = members().filter(|member| command.author.ends_with(member.organisation.as_str()));
+                let colleagues = members()
+                    .filter(|member| command.author.ends_with(member.organisation.as_str()));
                 command.author = self.pick(colleagues)?.to_string();
             }
             4 => command.volunteers.push(self.pick(inactive())?.to_string()),
             5 => {
                 let changed = registry.users.values().filter(|user| user.revision > 0);
                 let volunteer = self.pick(changed).map(|user| user.identity().to_string());
-                command.volunteers.extend(volunteer.filter(|volunteer| *volunteer != command.author));
+                command
+                    .volunteers
+                    .extend(volunteer.filter(|volunteer| *volunteer != command.author));
                 command.first_keys = true;
             }
             _ => {
@@ -113,7 +128,9 @@ impl Generator {
 
     /// Adds each of these options by chance.
     fn with_options(&mut self, mut content: Value, options: Value, percent: u32) -> Value {
-        for (name, value) in self.some_of::<_, Vec<_>>(options.as_object().into_iter().flatten(), percent) {
+        for (name, value) in
+            self.some_of::<_, Vec<_>>(options.as_object().into_iter().flatten(), percent)
+        {
             content[name] = value.clone();
         }
         content

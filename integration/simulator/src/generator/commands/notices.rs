@@ -14,7 +14,8 @@ impl Generator {
             return Some(self.notice_type(founder));
         }
         let count = self.random.u32(1..=2);
-        let contents = (0..count).map(|_| json!({"to": self.one_of(Org::FOUNDERS), "amount": self.random.i32(-6..97)}));
+        let contents = (0..count)
+            .map(|_| json!({"to": self.one_of(Org::FOUNDERS), "amount": self.random.i32(-6..97)}));
         let mut record = json!({"contents": Vec::from_iter(contents)});
         record["type"] = json!(self.chance(85).then_some(TYPE));
         let record = self.with_options(record, json!({"documents": ["$document scan.pdf"]}), 40);
@@ -23,8 +24,10 @@ impl Generator {
 
     fn notice_type(&mut self, founder: Org) -> Command {
         let two_people = json!({"organisation_in": "/to", "role": "submitter", "count": 2});
-        let policies = [two_people, json!({"organisation_in": "/to", "role": "peer"}), self.founders_policy()];
-        let properties = json!({"to": {"type": "string"}, "amount": {"type": "integer", "minimum": 0}});
+        let policies =
+            [two_people, json!({"organisation_in": "/to", "role": "peer"}), self.founders_policy()];
+        let properties =
+            json!({"to": {"type": "string"}, "amount": {"type": "integer", "minimum": 0}});
         let content = json!({
             "name": TYPE,
             "revision": self.revision_of("record-type", TYPE),

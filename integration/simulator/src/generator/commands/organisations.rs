@@ -20,8 +20,11 @@ impl Generator {
         let names = ["organisations", "orderers", "policies", "hosted-members"];
         let existing = registry.policies.keys().map(Name::as_str).find(|name| names.contains(name));
         let name = existing.filter(|_| self.chance(80)).unwrap_or_else(|| self.one_of(names));
-        let content =
-            json!({"name": name, "revision": self.revision_of("policy", name), "policy": self.founders_policy()});
+        let content = json!({
+            "name": name,
+            "revision": self.revision_of("policy", name),
+            "policy": self.founders_policy(),
+        });
         Some(change(admin(founder), "set_policy", content))
     }
 
@@ -30,17 +33,32 @@ impl Generator {
         let revision = self.revision_of("organisation", founder);
         Some(match self.random.u32(..4) {
             0 => {
-                let content =
-                    json!({"organisation": founder, "revision": revision, "ca": format!("$ca new {founder}")});
+                let content = json!({
+                    "organisation": founder,
+                    "revision": revision,
+                    "ca": format!("$ca new {founder}"),
+                });
                 change(admin(founder), "change_organisation", content)
             }
             1 => {
-                let content = json!({"member": format!("{}@{founder}", self.one_of(["clerk", "admin", "node"]))});
-                let options = json!({"issued_before": "$yesterday", "serials": [self.number().to_string()]});
-                change(admin(founder), "revoke_certificates", self.with_options(content, options, 80))
+                let content = json!({
+                    "member": format!("{}@{founder}", self.one_of(["clerk", "admin", "node"])),
+                });
+                let options =
+                    json!({"issued_before": "$yesterday", "serials": [self.number().to_string()]});
+                change(
+                    admin(founder),
+                    "revoke_certificates",
+                    self.with_options(content, options, 80),
+                )
             }
             _ => {
-                let request = json!({"network": "$network", "revision": revision, "admin": admin(founder), "public_key": self.new_key()});
+                let request = json!({
+                    "network": "$network",
+                    "revision": revision,
+                    "admin": admin(founder),
+                    "public_key": self.new_key(),
+                });
                 let authority = format!("{}{founder}", if self.chance(20) { "new " } else { "" });
                 change(
                     admin(self.one_of(Org::FOUNDERS)),
@@ -51,11 +69,18 @@ impl Generator {
         })
     }
 
-    pub(super) fn newcomer_command(&mut self, founder: Org, registry: &Registry) -> Option<Command> {
+    pub(super) fn newcomer_command(
+        &mut self,
+        founder: Org,
+        registry: &Registry,
+    ) -> Option<Command> {
         let Some(member) = registry.organisations.get(&NEWCOMER.parse::<Name>().ok()?) else {
             return Some(self.admission(founder));
         };
-        let mut content = json!({"organisation": NEWCOMER, "revision": self.revision_of("organisation", NEWCOMER)});
+        let mut content = json!({
+            "organisation": NEWCOMER,
+            "revision": self.revision_of("organisation", NEWCOMER),
+        });
         match self.random.u32(..20) {
             0 => Some(change(admin(founder), "remove_organisation", content)),
             1 => Some(self.admission(founder)),
@@ -70,8 +95,14 @@ impl Generator {
     fn admission(&mut self, founder: Org) -> Command {
         let key = format!("$key {}", admin(NEWCOMER));
         if self.chance(20) {
-            let first = json!({"name": "admin", "public_key": key, "roles": ["submitter"], "gateways": [format!("node@{founder}")]});
-            let content = json!({"organisation": NEWCOMER, "ca": format!("$ca {NEWCOMER}"), "admin": first});
+            let first = json!({
+                "name": "admin",
+                "public_key": key,
+                "roles": ["submitter"],
+                "gateways": [format!("node@{founder}")],
+            });
+            let content =
+                json!({"organisation": NEWCOMER, "ca": format!("$ca {NEWCOMER}"), "admin": first});
             return change(admin(founder), "add_organisation", content);
         }
         let mut request = self.join_request(founder, &key);
@@ -109,7 +140,13 @@ impl Generator {
     /// For this host, or with a node of its own.
     fn join_request(&mut self, host: Org, admin_key: &str) -> Value {
         let created = if self.chance(10) { "$yesterday" } else { "$now" };
-        let mut request = json!({"network": "$network", "created": created, "organisation": NEWCOMER, "admin": "admin", "admin_key": admin_key});
+        let mut request = json!({
+            "network": "$network",
+            "created": created,
+            "organisation": NEWCOMER,
+            "admin": "admin",
+            "admin_key": admin_key,
+        });
         if self.chance(70) {
             request["host"] = json!(host);
         } else {

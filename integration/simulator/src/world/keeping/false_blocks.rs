@@ -36,14 +36,20 @@ impl World {
         self.last_commit = None;
         let keepers = model.definitions.books.values().filter_map(|book| book.keeper);
         let awaited = keepers.filter(|keeper| !self.waiting_for(*keeper).is_empty());
-        let keeper = awaited.max_by_key(|keeper| *keeper == liar).ok_or_else(|| absent("waiting transaction"))?;
-        if !model.dishonest.contains(&liar) || (liar != keeper && lies.iter().any(|lie| lie.needs_keeper())) {
+        let keeper = awaited
+            .max_by_key(|keeper| *keeper == liar)
+            .ok_or_else(|| absent("waiting transaction"))?;
+        if !model.dishonest.contains(&liar)
+            || (liar != keeper && lies.iter().any(|lie| lie.needs_keeper()))
+        {
             return Err(absent("dishonest keeper"));
         }
         let draft = self.false_decision(keeper, &self.waiting_for(keeper), lies)?;
         let block = match lies.iter().find_map(Lie::flaw) {
             Some(flaw) => self.flawed_block(liar, keeper, draft, flaw)?,
-            None => self.decided(keeper.member(Role::Peer), draft, !lies.contains(&Lie::Withhold))?,
+            None => {
+                self.decided(keeper.member(Role::Peer), draft, !lies.contains(&Lie::Withhold))?
+            }
         };
         let last = block.last().map(|transaction| transaction.id);
         self.network.commit_block(block, self.network.chain.registry.rules)?;
@@ -59,25 +65,39 @@ impl World {
         self.network.mempool.undecided().filter(is_waiting).cloned().collect()
     }
 
-    fn false_decision(&self, keeper: Org, waiting: &[SharedTransaction], lies: &[Lie]) -> Result<DecisionDraft> {
+    fn false_decision(
+        &self,
+        keeper: Org,
+        waiting: &[SharedTransaction],
+        lies: &[Lie],
+    ) -> Result<DecisionDraft> {
         let node = self.network.node_of(&keeper.name())?;
         node.bookkeeping(&self.network.chain, |books| {
-            FalseKeeper { books, author: &node.identity, waiting, now: self.network.now }.decide(lies)
+            FalseKeeper { books, author: &node.identity, waiting, now: self.network.now }
+                .decide(lies)
         })
     }
 
     /// The signed decision, followed by its transactions. No gateway checks it.
-    fn decided(&mut self, author: Member, draft: DecisionDraft, is_stored: bool) -> Result<Vec<SharedTransaction>> {
+    fn decided(
+        &mut self,
+        author: Member,
+        draft: DecisionDraft,
+        is_stored: bool,
+    ) -> Result<Vec<SharedTransaction>> {
         let network = &mut self.network;
-        let mut block =
-            Vec::from_iter(draft.decision.transactions.iter().filter_map(|id| network.mempool.get(id).cloned()));
+        let mut block = Vec::from_iter(
+            draft.decision.transactions.iter().filter_map(|id| network.mempool.get(id).cloned()),
+        );
         let submission = if is_stored {
             network.sign_decision(&author.identity(), draft)?
         } else {
             let operation = Operation::Decide(draft.decision.into());
-            network.sign(&author.identity(), Draft { contents: draft.extracts, ..operation.into() })?
+            network
+                .sign(&author.identity(), Draft { contents: draft.extracts, ..operation.into() })?
         };
-        let decision = Transaction::parse((&submission.transaction).into(), &network.chain.network)?;
+        let decision =
+            Transaction::parse((&submission.transaction).into(), &network.chain.network)?;
         block.insert(0, decision.verify(&network.chain.registry)?.into());
         Ok(block)
     }
@@ -90,13 +110,17 @@ impl World {
         flaw: BlockFlaw,
     ) -> Result<Vec<SharedTransaction>> {
         let author = match flaw {
-            BlockFlaw::OtherAuthor => liar.member(if liar == keeper { Role::Admin } else { Role::Peer }),
+            BlockFlaw::OtherAuthor => {
+                liar.member(if liar == keeper { Role::Admin } else { Role::Peer })
+            }
             _ => keeper.member(Role::Peer),
         };
         self.spoil(&mut draft.decision, liar, flaw)?;
         let mut block = self.decided(author, draft, false)?;
         match flaw {
-            BlockFlaw::TwoDecisions | BlockFlaw::ReversedTransactions if block.len() < 3 => return Err(inapplicable()),
+            BlockFlaw::TwoDecisions | BlockFlaw::ReversedTransactions if block.len() < 3 => {
+                return Err(inapplicable());
+            }
             BlockFlaw::TwoDecisions => {
                 for transaction in std::mem::take(&mut block).into_iter().skip(1) {
                     let draft = self.false_decision(keeper, &[transaction], &[])?;
@@ -130,15 +154,29 @@ impl World {
             BlockFlaw::OutdatedRead => {
                 let is_old = |block: &&Arc<CommittedBlock>| {
                     block.header.created.plus_millis(120_000) < self.network.now
-                        && block.transactions.iter().any(|transaction| transaction.decision().is_some())
+                        && block
+                            .transactions
+                            .iter()
+                            .any(|transaction| transaction.decision().is_some())
                 };
-                let ignored = &self.network.chain.blocks.iter().rfind(is_old).ok_or_else(inapplicable)?.header;
-                decision.follows = basis
-                    .follows_at(Moment { created: ignored.created, height: Height::new(ignored.height.get() - 1) });
+                let ignored = &self
+                    .network
+                    .chain
+                    .blocks
+                    .iter()
+                    .rfind(is_old)
+                    .ok_or_else(inapplicable)?
+                    .header;
+                decision.follows = basis.follows_at(Moment {
+                    created: ignored.created,
+                    height: Height::new(ignored.height.get() - 1),
+                });
             }
             BlockFlaw::FutureRead => {
-                decision.follows = basis
-                    .follows_at(Moment { created: self.network.now, height: self.network.chain.head.height.next() });
+                decision.follows = basis.follows_at(Moment {
+                    created: self.network.now,
+                    height: self.network.chain.head.height.next(),
+                });
             }
             BlockFlaw::StaleFollows => {
                 let id = |number| {
@@ -147,7 +185,8 @@ impl World {
                 };
                 // After a purge, even the last decision is stale.
                 let latest = [id(own.decisions)?, id(own.decisions.saturating_sub(1))?];
-                basis.keeper.last = latest.into_iter().find(|id| *id != own.last).ok_or_else(inapplicable)?;
+                basis.keeper.last =
+                    latest.into_iter().find(|id| *id != own.last).ok_or_else(inapplicable)?;
                 decision.follows = basis.follows();
             }
             _ => {}

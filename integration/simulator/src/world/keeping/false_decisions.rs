@@ -1,4 +1,5 @@
-//! The program of a lying keeper. All else in its decision agrees with the lie, so only one check can find that.
+//! The program of a lying keeper. All else in its decision agrees with the lie, so only one check
+//! can find that.
 
 use minidlt_protocol::{
     block::SharedTransaction,
@@ -38,7 +39,8 @@ impl FalseKeeper<'_> {
     pub fn decide(&self, lies: &[Lie]) -> Result<DecisionDraft> {
         let lenient = Bookkeeping { books: &LenientBooks(self.books.books), ..*self.books };
         let books = if lies.contains(&Lie::AcceptAll) { &lenient } else { self.books };
-        let round = books.decide(self.author, self.waiting.iter().map(|shared| &***shared), self.now)?;
+        let round =
+            books.decide(self.author, self.waiting.iter().map(|shared| &***shared), self.now)?;
         let DecisionDraft { mut decision, extracts } = round.draft.ok_or_else(inapplicable)?;
         if lies.contains(&Lie::AcceptAll) {
             decision.refused.clear();
@@ -52,20 +54,28 @@ impl FalseKeeper<'_> {
         Ok(DecisionDraft { decision: Decision { extracts: roots, ..decision }, extracts })
     }
 
-    /// Those that validators expect. An invalid transaction moves nothing in them, as at an auditor.
+    /// Those that validators expect. An invalid transaction moves nothing in them, as at an
+    /// auditor.
     fn pages(&self, decision: &Decision, contents: &[PrivateContent]) -> Result<Vec<Page>> {
         let mut expected = ExtractReaders::new();
         for transaction in self.waiting {
-            if decision.transactions.contains(&transaction.id) && !decision.refused.contains(&transaction.id) {
+            if decision.transactions.contains(&transaction.id)
+                && !decision.refused.contains(&transaction.id)
+            {
                 transaction.add_extracts(&mut expected, self.books.registry);
             }
         }
         let mut pages = Vec::new();
         for ((book, organisation), readers) in expected {
             let seed = inner_hash(&Hash::ZERO, &digest(&codec::encode(&(book, organisation))));
-            let empty = PrivateContent::new(self.author.clone(), *seed.as_bytes(), convert(Extract::default())?);
+            let empty = PrivateContent::new(
+                self.author.clone(),
+                *seed.as_bytes(),
+                convert(Extract::default())?,
+            );
             let mut drafted = decision.extracts.iter().zip(contents);
-            let drafted = drafted.find(|(roots, _)| roots.book == *book && roots.organisation == *organisation);
+            let drafted = drafted
+                .find(|(roots, _)| roots.book == *book && roots.organisation == *organisation);
             let content = drafted.map_or(empty, |(_, content)| content.clone());
             let roots = ExtractRoots {
                 book: book.clone(),
@@ -82,24 +92,34 @@ impl FalseKeeper<'_> {
     /// `None` if the lie does not apply.
     fn falsify(&self, pages: &mut [Page], lie: Lie) -> Option<()> {
         let find = |owner: Org| {
-            pages.iter().position(|page| page.roots.organisation == owner.name() && !page.extract.lines.is_empty())
+            pages.iter().position(|page| {
+                page.roots.organisation == owner.name() && !page.extract.lines.is_empty()
+            })
         };
         match lie {
             Lie::Amount(owner, amount) => {
                 let movement = &mut pages[find(owner)?].extract.lines[0].movement;
                 movement.amount = movement.amount.checked_add(amount.into()).ok()?;
             }
-            Lie::Backdate(owner) => pages[find(owner)?].extract.lines[0].movement.date = EARLY_DAY.parse().ok(),
+            Lie::Backdate(owner) => {
+                pages[find(owner)?].extract.lines[0].movement.date = EARLY_DAY.parse().ok()
+            }
             Lie::Forced(owner) => pages[find(owner)?].extract.lines[0].movement.forced ^= true,
             Lie::NoMovements(owner) => pages[find(owner)?].extract.lines.clear(),
-            Lie::UnknownRecord(owner) => pages[find(owner)?].extract.lines[0].movement.key = Hash::ZERO.to_string(),
+            Lie::UnknownRecord(owner) => {
+                pages[find(owner)?].extract.lines[0].movement.key = Hash::ZERO.to_string()
+            }
             Lie::ForeignMovements(owner) => {
                 let position = find(owner)?;
-                let lines = pages.iter_mut().flat_map(|page| std::mem::take(&mut page.extract.lines)).collect();
+                let lines = pages
+                    .iter_mut()
+                    .flat_map(|page| std::mem::take(&mut page.extract.lines))
+                    .collect();
                 pages[position].extract.lines = lines;
             }
             Lie::Assets => {
-                let own = pages.iter_mut().rfind(|page| page.roots.organisation == *self.books.own)?;
+                let own =
+                    pages.iter_mut().rfind(|page| page.roots.organisation == *self.books.own)?;
                 if own.extract.assets.pop().is_none() {
                     own.extract.assets = vec!["X1".into(), "X2".into()];
                 }
@@ -114,11 +134,12 @@ impl FalseKeeper<'_> {
         page.roots.root = page.content.root().map_err(Error::fault)?;
         let ExtractRoots { book, organisation, root, balances, .. } = &page.roots;
         let owner = convert(organisation)?;
-        page.roots.balances = match latest(self.books.ledger, balances_key(book, organisation).as_bytes())? {
-            _ if lies.contains(&Lie::Root(owner)) => *root,
-            Some(last) if last == *balances || lies.contains(&Lie::Mark(owner)) => last,
-            _ => self.balances_after(page)?,
-        };
+        page.roots.balances =
+            match latest(self.books.ledger, balances_key(book, organisation).as_bytes())? {
+                _ if lies.contains(&Lie::Root(owner)) => *root,
+                Some(last) if last == *balances || lies.contains(&Lie::Mark(owner)) => last,
+                _ => self.balances_after(page)?,
+            };
         Ok(())
     }
 
@@ -128,7 +149,8 @@ impl FalseKeeper<'_> {
         let mut journal = Journal::default();
         for line in &page.extract.lines {
             let id = BalanceId::new(book, &line.account, &line.asset);
-            let _uncovered = journal.add(&id, line.movement.clone(), &table, self.books.registry)?;
+            let _uncovered =
+                journal.add(&id, line.movement.clone(), &table, self.books.registry)?;
         }
         let number = self.books.position(self.books.own)?.decisions + 1;
         let tree = BalanceTree { reader: self.books.books, book, organisation };
@@ -149,7 +171,10 @@ impl StateReader for LenientBooks<'_> {
             Some(Control::Freeze) => {
                 Balance { balance: Decimal::from(-1_000_i64), reserved: Decimal::from(-2_000_i64) }
             }
-            _ => Balance { balance: Decimal::from(1_000_000_u64), reserved: Decimal::from(500_000_u64) },
+            _ => Balance {
+                balance: Decimal::from(1_000_000_u64),
+                reserved: Decimal::from(500_000_u64),
+            },
         });
         let Moment { height, created } = Moment::LATEST;
         let entry = BalanceEntry {
@@ -160,7 +185,13 @@ impl StateReader for LenientBooks<'_> {
         Ok(Some(encode_row(key, 0, Some(&codec::encode(&entry)))))
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> std::result::Result<Vec<Entry>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> std::result::Result<Vec<Entry>, StateError> {
         self.0.range(table, from, to, limit)
     }
 }

@@ -1,4 +1,5 @@
-//! The loss of a revision together with its extracts, which wiped disks alone would seldom bring about.
+//! The loss of a revision together with its extracts, which wiped disks alone would seldom bring
+//! about.
 
 use minidlt_protocol::private::ContentId;
 use minidlt_sandbox::Result;
@@ -17,13 +18,17 @@ impl ContentName {
 
 impl BookLoss {
     pub fn contents(&self, model: &Model) -> Vec<ContentId> {
-        let custody = model.record(&self.record).and_then(|record| record.current().private.as_ref());
-        let Some(lost) = custody.and_then(|custody| model.decisions.entry(&custody.id)) else { return vec![] };
+        let custody =
+            model.record(&self.record).and_then(|record| record.current().private.as_ref());
+        let Some(lost) = custody.and_then(|custody| model.decisions.entry(&custody.id)) else {
+            return vec![];
+        };
         let extracts = model.decisions.extracts.iter().filter(|extract| {
             self.extracts.contains(&extract.organisation)
                 && extract.entries.iter().any(|entry| entry.content.id == lost.content.id)
         });
-        let statements = extracts.flat_map(|extract| extract.replacement.iter().chain([&extract.original]));
+        let statements =
+            extracts.flat_map(|extract| extract.replacement.iter().chain([&extract.original]));
         statements
             .map(|statement| &statement.content)
             .chain([&lost.content])

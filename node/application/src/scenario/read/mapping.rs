@@ -37,7 +37,11 @@ impl<'a> Mapping<'a> {
     /// The empty `place` is the mapping itself.
     pub fn report(&mut self, place: &str, cause: impl ToString) {
         let line = self.source.line_of(&format!("{}{place}", self.prefix)).unwrap_or(1);
-        self.mistakes.add(Mistake { file: self.source.path.clone(), line, cause: cause.to_string() });
+        self.mistakes.add(Mistake {
+            file: self.source.path.clone(),
+            line,
+            cause: cause.to_string(),
+        });
     }
 
     pub fn optional<T>(
@@ -77,14 +81,18 @@ impl<'a> Mapping<'a> {
         let known = listed(&self.keywords, ", ");
         for name in self.members.keys() {
             if !self.keywords.contains(&name.as_str()) {
-                self.report(name, format_args!("unknown keyword `{name}`; here you can use: {known}"));
+                self.report(
+                    name,
+                    format_args!("unknown keyword `{name}`; here you can use: {known}"),
+                );
             }
         }
     }
 }
 
 pub fn text(value: &Value) -> Result<&str, String> {
-    let text = value.as_str().ok_or("expected one value; quote a text that has a colon or brackets")?;
+    let text =
+        value.as_str().ok_or("expected one value; quote a text that has a colon or brackets")?;
     if text.trim().is_empty() { Err("it is empty; give a value".into()) } else { Ok(text) }
 }
 
@@ -94,11 +102,17 @@ pub fn parsed<T: FromStr<Err: Display>>(value: &Value) -> Result<T, String> {
 }
 
 pub fn members(value: &Value) -> Result<&Map<String, Value>, String> {
-    value.as_object().filter(|members| !members.is_empty()).ok_or_else(|| "expected {NAME: VALUE, …}".into())
+    value
+        .as_object()
+        .filter(|members| !members.is_empty())
+        .ok_or_else(|| "expected {NAME: VALUE, …}".into())
 }
 
 /// A single item needs no brackets.
-pub fn list<'a, T>(value: &'a Value, read: impl FnMut(&'a Value) -> Result<T, String>) -> Result<Vec<T>, String> {
+pub fn list<'a, T>(
+    value: &'a Value,
+    read: impl FnMut(&'a Value) -> Result<T, String>,
+) -> Result<Vec<T>, String> {
     match value.as_array().map_or(slice::from_ref(value), Vec::as_slice) {
         [] => Err("the list is empty; give at least one item".into()),
         items => items.iter().map(read).collect(),

@@ -42,12 +42,20 @@ struct Folder<'a> {
 pub fn read_all(path: &Path) -> Result<Vec<Scenario>, Mistakes> {
     let mut mistakes = Mistakes::default();
     let application = Application::read(path, &mut mistakes);
-    let mut folder = Folder { path, application: application.as_ref(), members: None, layout: None };
-    folder.members = folder.application.filter(|own| own.network.is_whole).and_then(|own| own.members(&mut mistakes));
+    let mut folder =
+        Folder { path, application: application.as_ref(), members: None, layout: None };
+    folder.members = folder
+        .application
+        .filter(|own| own.network.is_whole)
+        .and_then(|own| own.members(&mut mistakes));
     folder.layout = folder.layout_with(folder.application, &mut mistakes);
     let directory = path.join(SCENARIOS_FOLDER);
     let files = files_in(&directory).unwrap_or_else(|error| {
-        mistakes.add(Mistake { file: directory, line: 1, cause: format!("cannot be read: {error}") });
+        mistakes.add(Mistake {
+            file: directory,
+            line: 1,
+            cause: format!("cannot be read: {error}"),
+        });
         vec![]
     });
     if !files.is_empty() {
@@ -61,8 +69,11 @@ fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     if !directory.exists() {
         return Ok(vec![]);
     }
-    let mut files = fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
-    files.retain(|file| file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml"));
+    let mut files =
+        fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    files.retain(|file| {
+        file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml")
+    });
     files.retain(|file| !name_of(file).starts_with('.'));
     files.sort();
     Ok(files)
@@ -73,7 +84,11 @@ fn name_of(file: &Path) -> String {
 }
 
 impl Folder<'_> {
-    fn layout_with(&self, definitions: Option<&Application>, mistakes: &mut Mistakes) -> Option<Network> {
+    fn layout_with(
+        &self,
+        definitions: Option<&Application>,
+        mistakes: &mut Mistakes,
+    ) -> Option<Network> {
         let own = self.application?;
         let layout = own.layout_with(definitions?, mistakes)?;
         own.found_as(&layout, Timestamp::default(), mistakes).map(|_| layout)
@@ -84,22 +99,29 @@ impl Folder<'_> {
         let Some((own, members)) = self.application.zip(self.members.as_ref()) else { return };
         for name in &members.organisations {
             if members.nodes.iter().all(|node| node.organisation != *name) {
-                let cause = format!("scenarios need a node for each organisation; add one for {name}");
+                let cause =
+                    format!("scenarios need a node for each organisation; add one for {name}");
                 mistakes.add(own.network.source.mistake("nodes", cause));
             }
         }
     }
 
     fn read(&self, file: PathBuf, mistakes: &mut Mistakes) -> Option<Scenario> {
-        let unreadable =
-            |error: &ConfigError| Mistake { file: file.clone(), line: 1, cause: error.problem().to_string() };
-        let source = Source::read(file.clone()).inspect_err(|error| mistakes.add(unreadable(error))).ok()?;
+        let unreadable = |error: &ConfigError| Mistake {
+            file: file.clone(),
+            line: 1,
+            cause: error.problem().to_string(),
+        };
+        let source =
+            Source::read(file.clone()).inspect_err(|error| mistakes.add(unreadable(error))).ok()?;
         let document = verbatim::parse(&source.text);
-        let document = document.map_err(|error| ConfigError::file(&file, Problem::Syntax(error.to_string())));
+        let document =
+            document.map_err(|error| ConfigError::file(&file, Problem::Syntax(error.to_string())));
         let document = document.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()?;
 
         let empty = Map::new();
-        let mut top = Mapping::new(&source, String::new(), document.as_object().unwrap_or(&empty), mistakes);
+        let mut top =
+            Mapping::new(&source, String::new(), document.as_object().unwrap_or(&empty), mistakes);
         let start = top.optional("start", time);
         let items = top.required("steps", items_of).unwrap_or_default();
         let earlier = other_folder(&mut top, "begin_with", self.path);
@@ -118,7 +140,12 @@ impl Folder<'_> {
         let mut steps = Vec::new();
         for (at, item) in items.iter().enumerate() {
             let members = item.as_object().unwrap_or(&empty);
-            steps.push(reader.read(Mapping::new(&source, format!("steps.{at}."), members, mistakes)));
+            steps.push(reader.read(Mapping::new(
+                &source,
+                format!("steps.{at}."),
+                members,
+                mistakes,
+            )));
         }
         let steps = steps.into_iter().collect::<Option<_>>()?;
         Some(Scenario { name: name_of(&file), layout: layout?, start, source, steps })
@@ -127,5 +154,7 @@ impl Folder<'_> {
 
 fn items_of(steps: &Value) -> Result<Vec<Value>, String> {
     let items = steps.as_array().filter(|items| (1..=MAX_STEPS).contains(&items.len()));
-    items.cloned().ok_or_else(|| format!("expected a list of 1 to {MAX_STEPS} steps, each after a dash"))
+    items
+        .cloned()
+        .ok_or_else(|| format!("expected a list of 1 to {MAX_STEPS} steps, each after a dash"))
 }

@@ -37,23 +37,32 @@ impl<'a> Names<'a> {
         }
         for name in network.value.record_types.keys() {
             let file = types.get(name).filter(|file| file.is_whole);
-            self.types.entry(name.clone()).or_default().insert(0, file.map(|file| file.value.clone()));
+            self.types
+                .entry(name.clone())
+                .or_default()
+                .insert(0, file.map(|file| file.value.clone()));
         }
     }
 
     pub fn user(&self, text: &str) -> Result<Identity, String> {
         let users = self.members.map(|members| &members.users);
-        let name = known("user", text, users.map(|users| users.iter().map(|user| &user.name).collect()))?;
+        let name =
+            known("user", text, users.map(|users| users.iter().map(|user| &user.name).collect()))?;
         let user = users.into_iter().flatten().find(|user| user.name == name);
         Ok(Identity { organisation: user.map_or(&name, |user| &user.organisation).clone(), name })
     }
 
     pub fn organisation(&self, text: &str) -> Result<Name, String> {
-        known("organisation", text, self.members.map(|members| members.organisations.iter().collect()))
+        known(
+            "organisation",
+            text,
+            self.members.map(|members| members.organisations.iter().collect()),
+        )
     }
 
     pub fn account(&self, text: &str) -> Result<String, String> {
-        self.organisation(text.split_once('/').map_or(text, |(owner, _)| owner)).map(|_| text.into())
+        self.organisation(text.split_once('/').map_or(text, |(owner, _)| owner))
+            .map(|_| text.into())
     }
 
     pub fn book(&self, text: &str) -> Result<Name, String> {
@@ -77,7 +86,8 @@ impl<'a> Names<'a> {
     }
 
     pub fn record(&self, text: &str) -> Result<RecordName, String> {
-        let (record_type, key) = text.split_once(' ').ok_or("expected a type and a key, such as order O-1")?;
+        let (record_type, key) =
+            text.split_once(' ').ok_or("expected a type and a key, such as order O-1")?;
         Ok(RecordName { record_type: self.keyed_type(record_type)?, key: key.trim().into() })
     }
 
@@ -96,11 +106,16 @@ impl<'a> Names<'a> {
     }
 
     /// The error under the newest definition, unless any passes.
-    pub fn check<T, E>(&self, record_type: Option<&Name>, test: impl Fn(&Fields) -> Result<T, E>) -> Result<(), E> {
+    pub fn check<T, E>(
+        &self,
+        record_type: Option<&Name>,
+        test: impl Fn(&Fields) -> Result<T, E>,
+    ) -> Result<(), E> {
         let mut errors = Vec::new();
         for file in self.versions(record_type) {
             let key = file.keyed.as_ref().map(|rules| rules.key.clone()).unwrap_or_default();
-            match test(&Fields::of(&file.schema.plain.to_json().unwrap_or_default()).with_key(key)) {
+            match test(&Fields::of(&file.schema.plain.to_json().unwrap_or_default()).with_key(key))
+            {
                 Ok(_) => return Ok(()),
                 Err(error) => errors.push(error),
             }

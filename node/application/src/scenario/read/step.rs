@@ -1,4 +1,5 @@
-//! Reads one step. Each function reads all its keywords before it gives up, so that no mistake hides another.
+//! Reads one step. Each function reads all its keywords before it gives up, so that no mistake
+//! hides another.
 
 use std::{collections::BTreeSet, path::Path};
 
@@ -18,12 +19,15 @@ use crate::{
     mistake::Mistake,
     scenario::{
         rows::{Cells, RowSource, import},
-        steps::{Act, Action, BalanceExpectation, Outcome, Proposals, RecordExpectation, Selection, Step},
+        steps::{
+            Act, Action, BalanceExpectation, Outcome, Proposals, RecordExpectation, Selection, Step,
+        },
     },
 };
 
-const KINDS: [&str; 11] =
-    ["load", "set", "cancel", "step", "upgrade", "sign", "close", "apply", "record", "book", "time"];
+const KINDS: [&str; 11] = [
+    "load", "set", "cancel", "step", "upgrade", "sign", "close", "apply", "record", "book", "time",
+];
 
 pub struct StepReader<'a> {
     pub folder: &'a Path,
@@ -58,7 +62,9 @@ impl StepReader<'_> {
         let action = match kind {
             "load" => self.load(step),
             "set" => self.set(step),
-            "cancel" => step.required("cancel", |value| self.names.record(text(value)?)).map(Action::Cancel),
+            "cancel" => {
+                step.required("cancel", |value| self.names.record(text(value)?)).map(Action::Cancel)
+            }
             "step" => self.step(step),
             "upgrade" => self.upgrade(step),
             "sign" => step.required("sign", proposals).map(Action::Sign),
@@ -71,7 +77,10 @@ impl StepReader<'_> {
         step.exclude("refused", "waits_for");
         let (author, signers) = users.as_ref()?.split_first()?;
         if matches!(action, Some(Action::Step { .. })) && (wait.is_some() || !signers.is_empty()) {
-            step.report("step", "a step for many records cannot be proposed to others; name one record by its key");
+            step.report(
+                "step",
+                "a step for many records cannot be proposed to others; name one record by its key",
+            );
         }
         let expected = refusal.or(wait).unwrap_or(Outcome::Success);
         Some(Act { author: author.clone(), signers: signers.to_vec(), action: action?, expected })
@@ -88,7 +97,9 @@ impl StepReader<'_> {
             self.check_sheet(step, record_type.as_ref(), file);
         }
         for (at, mut row) in rows.iter().flatten().cloned().enumerate() {
-            if let Some(Err(cause)) = row.remove(OWNER).map(|owner| self.names.organisation(text(&owner)?)) {
+            if let Some(Err(cause)) =
+                row.remove(OWNER).map(|owner| self.names.organisation(text(&owner)?))
+            {
                 step.report(&format!("rows.{at}.{OWNER}"), cause);
             }
             self.check_cells(step, &format!("rows.{at}"), record_type.as_ref(), &row);
@@ -107,14 +118,21 @@ impl StepReader<'_> {
     fn step(&self, step: &mut Mapping<'_>) -> Option<Action> {
         let mut record = None;
         let record_type = step.required("step", |value| match text(value)? {
-            name if name.contains(' ') => Ok(record.insert(self.names.record(name)?).record_type.clone()),
+            name if name.contains(' ') => {
+                Ok(record.insert(self.names.record(name)?).record_type.clone())
+            }
             name => self.names.keyed_type(name),
         });
-        let state = step.required("to", |value| self.names.state(record_type.as_ref(), text(value)?));
+        let state =
+            step.required("to", |value| self.names.state(record_type.as_ref(), text(value)?));
         let fields = self.cells(step, "fields", record_type.as_ref());
         Some(match record {
             Some(record) => Action::Set { record, state, fields },
-            None => Action::Step { selection: self.selection(step, record_type)?, state: state?, fields },
+            None => Action::Step {
+                selection: self.selection(step, record_type)?,
+                state: state?,
+                fields,
+            },
         })
     }
 
@@ -139,7 +157,9 @@ impl StepReader<'_> {
     fn record(&self, step: &mut Mapping<'_>) -> Option<RecordExpectation> {
         let record = step.required("record", |value| self.names.record(text(value)?));
         let record_type = record.as_ref().map(|record| &record.record_type);
-        let visible_to = step.optional("visible_to", |value| list(value, |name| self.names.organisation(text(name)?)));
+        let visible_to = step.optional("visible_to", |value| {
+            list(value, |name| self.names.organisation(text(name)?))
+        });
         Some(RecordExpectation {
             state: step.optional("state", |value| self.names.state(record_type, text(value)?)),
             fields: self.cells(step, "fields", record_type),
@@ -158,8 +178,12 @@ impl StepReader<'_> {
         for undated in ["reserved", "available", "frozen"] {
             step.exclude("value_date", undated);
         }
-        if step.has("value_date") && book.as_ref().is_some_and(|book| self.names.lacks_dates(book)) {
-            step.report("value_date", "value_date: the book has no value dates; give it `dated: true`");
+        if step.has("value_date") && book.as_ref().is_some_and(|book| self.names.lacks_dates(book))
+        {
+            step.report(
+                "value_date",
+                "value_date: the book has no value dates; give it `dated: true`",
+            );
         }
         Some(BalanceExpectation {
             value_date: step.optional("value_date", parsed),
@@ -179,7 +203,10 @@ impl StepReader<'_> {
             match text(&value) {
                 // Only the index of a real node finds all its spellings.
                 _ if self.names.is_reference(record_type.as_ref(), &field) => {
-                    step.report("where", format_args!("where: {field} is a reference; select by another field"));
+                    step.report(
+                        "where",
+                        format_args!("where: {field} is a reference; select by another field"),
+                    );
                 }
                 Ok(value) => conditions.push(format!("{field}:eq:{value}")),
                 Err(cause) => step.report("where", format_args!("where: {field}: {cause}")),
@@ -188,15 +215,28 @@ impl StepReader<'_> {
         Some(Selection { record_type: record_type?, conditions })
     }
 
-    fn cells(&self, step: &mut Mapping<'_>, keyword: &'static str, record_type: Option<&Name>) -> Cells {
+    fn cells(
+        &self,
+        step: &mut Mapping<'_>,
+        keyword: &'static str,
+        record_type: Option<&Name>,
+    ) -> Cells {
         let cells = step.optional(keyword, members).cloned().unwrap_or_default();
         self.check_cells(step, keyword, record_type, &cells);
         cells
     }
 
-    fn check_cells(&self, step: &mut Mapping<'_>, place: &str, record_type: Option<&Name>, cells: &Cells) {
+    fn check_cells(
+        &self,
+        step: &mut Mapping<'_>,
+        place: &str,
+        record_type: Option<&Name>,
+        cells: &Cells,
+    ) {
         for (name, cell) in cells {
-            if let Err(cause) = self.names.check(record_type, |fields| fields.assign_cells(&mut json!({}), name, cell))
+            if let Err(cause) = self
+                .names
+                .check(record_type, |fields| fields.assign_cells(&mut json!({}), name, cell))
             {
                 step.report(&format!("{place}.{name}"), cause);
             }
@@ -204,10 +244,16 @@ impl StepReader<'_> {
     }
 
     fn check_sheet(&self, step: &mut Mapping<'_>, record_type: Option<&Name>, file: &Path) {
-        for error in self.names.check(record_type, |fields| import(file, fields)).err().unwrap_or_default() {
+        for error in
+            self.names.check(record_type, |fields| import(file, fields)).err().unwrap_or_default()
+        {
             match error {
                 RecordError::Invalid { place: Place::Line(line), what, .. } => {
-                    step.mistakes.add(Mistake { file: file.into(), line: line as usize, cause: what });
+                    step.mistakes.add(Mistake {
+                        file: file.into(),
+                        line: line as usize,
+                        cause: what,
+                    });
                 }
                 other => step.report("file", other),
             }
@@ -216,10 +262,16 @@ impl StepReader<'_> {
 }
 
 /// The application in the folder that a keyword names.
-pub fn other_folder(mapping: &mut Mapping<'_>, keyword: &'static str, own: &Path) -> Option<Application> {
+pub fn other_folder(
+    mapping: &mut Mapping<'_>,
+    keyword: &'static str,
+    own: &Path,
+) -> Option<Application> {
     let folder = mapping.optional(keyword, |value| match own.join(text(value)?) {
         folder if folder.join(NETWORK_FILE).is_file() => Ok(folder),
-        folder => Err(format!("{} has no {NETWORK_FILE}; name an application's folder", folder.display())),
+        folder => {
+            Err(format!("{} has no {NETWORK_FILE}; name an application's folder", folder.display()))
+        }
     });
     Application::read(&folder?, mapping.mistakes)
 }

@@ -1,14 +1,18 @@
-//! Reads YAML with each value as the text that was written: `12.50` and `007` must not become numbers on the way.
+//! Reads YAML with each value as the text that was written: `12.50` and `007` must not become
+//! numbers on the way.
 
 use std::fmt;
 
-use serde::de::{Deserialize as _, DeserializeSeed, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
+use serde::de::{
+    Deserialize as _, DeserializeSeed, Deserializer, Error as _, MapAccess, SeqAccess, Visitor,
+};
 use serde_json::{Map, Value};
 use yaml_serde::Value as Yaml;
 
 const MERGE_KEY: &str = "<<";
 
-/// The parser gives the text only if it is asked for one, so a first pass finds the lists and mappings.
+/// The parser gives the text only if it is asked for one, so a first pass finds the lists and
+/// mappings.
 pub fn parse(text: &str) -> Result<Value, yaml_serde::Error> {
     Shape(&yaml_serde::from_str(text)?).deserialize(yaml_serde::Deserializer::from_str(text))
 }

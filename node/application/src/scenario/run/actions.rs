@@ -1,4 +1,5 @@
-//! Turns each action into a task of the client core, or into a change. What needs other people is proposed.
+//! Turns each action into a task of the client core, or into a change. What needs other people is
+//! proposed.
 
 use minidlt_client_base::api::record_types::fields as fields_of;
 use minidlt_import::{OWNER, REVISION};
@@ -34,7 +35,12 @@ struct Author<'a, 'b> {
 }
 
 /// Returns the proposals that it has made or signed.
-pub fn perform(ledger: &mut Ledger<'_>, inbox: &Inbox, user: &Identity, action: &Action) -> Result<Vec<Hash>> {
+pub fn perform(
+    ledger: &mut Ledger<'_>,
+    inbox: &Inbox,
+    user: &Identity,
+    action: &Action,
+) -> Result<Vec<Hash>> {
     let mut author = Author { ledger, user };
     match action {
         Action::Load { record_type, rows, amend } => author.load(record_type, rows, *amend),
@@ -43,7 +49,9 @@ pub fn perform(ledger: &mut Ledger<'_>, inbox: &Inbox, user: &Identity, action: 
         Action::Step { selection, state, fields } => author.step(selection, state, fields),
         Action::Upgrade { selection, fields } => author.upgrade(selection, fields),
         Action::Sign(which) => author.sign(inbox.select(which)),
-        Action::Close { book, through } => author.change(Change::CloseBook(CloseBook::new(book.clone(), *through))),
+        Action::Close { book, through } => {
+            author.change(Change::CloseBook(CloseBook::new(book.clone(), *through)))
+        }
         Action::Apply(application) => author.apply(application),
     }
 }
@@ -61,16 +69,26 @@ impl Author<'_, '_> {
     }
 
     fn load_unkeyed(&mut self, name: &Name, records: Vec<Value>) -> Result<Vec<Hash>> {
-        let run = self.ledger.run(self.user, json!({"propose_all": {}}), json!({"type": name}), records)?;
+        let run = self.ledger.run(
+            self.user,
+            json!({"propose_all": {}}),
+            json!({"type": name}),
+            records,
+        )?;
         check_rows(&run)?;
         run.result.into_report()?;
         Ok(run.proposals)
     }
 
-    /// It is the load of a row with only the key and these fields, so the core computes what follows from them.
+    /// It is the load of a row with only the key and these fields, so the core computes what
+    /// follows from them.
     fn set(&mut self, name: &RecordName, state: Option<&str>, cells: &Cells) -> Result<Vec<Hash>> {
         let record = self.find(name)?;
-        let version = self.ledger.type_version(self.user, &name.record_type, terms_of(record.consent.as_deref()))?;
+        let version = self.ledger.type_version(
+            self.user,
+            &name.record_type,
+            terms_of(record.consent.as_deref()),
+        )?;
         let fields = fields_of(&version);
         let rules = version.keyed.unwrap_or_default();
         let mut cells = cells.clone();
@@ -79,27 +97,41 @@ impl Author<'_, '_> {
             cells.insert(states.field, state.into());
         }
         if let Some(field) = rules.key.iter().find(|field| cells.contains_key(*field)) {
-            return Err(StepError::refusal(format_args!("{field} is part of the key, which never changes")));
+            return Err(StepError::refusal(format_args!(
+                "{field} is part of the key, which never changes"
+            )));
         }
         let content = assign(&fields, json!(record.content), &cells)?;
-        let named = Vec::from_iter(rules.key.iter().chain(cells.keys()).map(|name| path_of(name, &fields)[0]));
-        let mut row = Value::from_iter(named.iter().filter_map(|field| Some((*field, content.get(field)?.clone()))));
+        let named = Vec::from_iter(
+            rules.key.iter().chain(cells.keys()).map(|name| path_of(name, &fields)[0]),
+        );
+        let mut row = Value::from_iter(
+            named.iter().filter_map(|field| Some((*field, content.get(field)?.clone()))),
+        );
         row[OWNER] = json!(record.owner);
         row[REVISION] = json!(record.revision);
-        let sheet = json!({"type": name.record_type, "fields": named, "amend": "all", "force": true});
+        let sheet =
+            json!({"type": name.record_type, "fields": named, "amend": "all", "force": true});
         self.run(json!({"load": {"propose": true}}), sheet, vec![row])
     }
 
     fn cancel(&mut self, name: &RecordName) -> Result<Vec<Hash>> {
         let Record { record_type, owner, revision, content, .. } = self.find(name)?;
         let sheet = json!({"type": record_type});
-        let mut edit = Edit { owner: Some(owner), replaces: Some(revision), ..Edit::create(record_type, content) };
+        let mut edit = Edit {
+            owner: Some(owner),
+            replaces: Some(revision),
+            ..Edit::create(record_type, content)
+        };
         edit.before = edit.content.take();
         let task = json!({"edit": {"edit": edit, "check": true, "propose": true}});
-        let mut transaction = self.ledger.run(self.user, task, sheet, vec![])?.result.into_report()?;
+        let mut transaction =
+            self.ledger.run(self.user, task, sheet, vec![])?.result.into_report()?;
         match serde_json::from_value(transaction["waiting"].take())? {
             Some(equal) => proposals::sign(self.ledger, self.user, &[equal]).map(|_| vec![equal]),
-            None => proposals::deliver(self.ledger, self.user, serde_json::from_value(transaction)?),
+            None => {
+                proposals::deliver(self.ledger, self.user, serde_json::from_value(transaction)?)
+            }
         }
     }
 
@@ -109,7 +141,8 @@ impl Author<'_, '_> {
         state: &str,
         cells: &Cells,
     ) -> Result<Vec<Hash>> {
-        let set = assign(&fields_of(&self.version_with_step(record_type, state)?), json!({}), cells)?;
+        let set =
+            assign(&fields_of(&self.version_with_step(record_type, state)?), json!({}), cells)?;
         let task = json!({"step": {"state": state, "where": conditions, "set": set}});
         self.run(task, json!({"type": record_type, "consent": true}), vec![])
     }
@@ -126,18 +159,27 @@ impl Author<'_, '_> {
         Ok(current)
     }
 
-    fn upgrade(&mut self, Selection { record_type, conditions }: &Selection, cells: &Cells) -> Result<Vec<Hash>> {
-        let (removed, given): (Cells, Cells) = cells.clone().into_iter().partition(|(_, cell)| cell == "");
+    fn upgrade(
+        &mut self,
+        Selection { record_type, conditions }: &Selection,
+        cells: &Cells,
+    ) -> Result<Vec<Hash>> {
+        let (removed, given): (Cells, Cells) =
+            cells.clone().into_iter().partition(|(_, cell)| cell == "");
         let set = assign(&fields_of(&self.ledger.record_type(record_type)?), json!({}), &given)?;
         let remove = Vec::from_iter(removed.keys());
-        let task = json!({"upgrade": {"where": conditions, "set": set, "remove": remove, "consent": true}});
+        let task = json!({
+            "upgrade": {"where": conditions, "set": set, "remove": remove, "consent": true},
+        });
         self.run(task, json!({"type": record_type}), vec![])
     }
 
     fn sign(&mut self, candidates: &[Hash]) -> Result<Vec<Hash>> {
         let signed = proposals::sign(self.ledger, self.user, candidates)?;
         if signed.is_empty() {
-            return Err(StepError::refusal("nothing to sign: it has ended, or does not ask for this user"));
+            return Err(StepError::refusal(
+                "nothing to sign: it has ended, or does not ask for this user",
+            ));
         }
         Ok(signed)
     }
@@ -168,7 +210,8 @@ impl Author<'_, '_> {
         check_rows(&run)?;
         let mut report = run.result.into_report()?;
         // They include equal ones that were waiting already.
-        let proposals = serde_json::from_value::<Option<Vec<Hash>>>(report["proposals"].take())?.unwrap_or_default();
+        let proposals = serde_json::from_value::<Option<Vec<Hash>>>(report["proposals"].take())?
+            .unwrap_or_default();
         if proposals.is_empty() && items(&report["transactions"]).is_empty() {
             return Err(StepError::refusal(NO_CHANGE));
         }
@@ -183,7 +226,9 @@ fn check_rows(TaskRun { result, .. }: &TaskRun) -> Result<()> {
         Err(failure) => (&failure["rows"], &failure["unsent"]),
     };
     let mut causes = Vec::from_iter(items(rows).iter().map(cause_of));
-    causes.extend(items(requests).iter().filter_map(|part| Some(result.refusal_of(part)?.detail.clone())));
+    causes.extend(
+        items(requests).iter().filter_map(|part| Some(result.refusal_of(part)?.detail.clone())),
+    );
     if causes.is_empty() { Ok(()) } else { Err(StepError::Refusal(causes)) }
 }
 

@@ -1,4 +1,5 @@
-//! Compares records and balances with what a scenario expects. What cannot be found is never taken for empty.
+//! Compares records and balances with what a scenario expects. What cannot be found is never taken
+//! for empty.
 
 use std::{collections::BTreeSet, fmt::Display};
 
@@ -28,19 +29,43 @@ impl Findings {
         self.0.push(Finding { place: place.into(), is_met, text });
     }
 
-    pub fn judge(&mut self, place: &str, subject: &str, is_met: bool, expected: &dyn Display, found: &dyn Display) {
-        let text = if is_met { found.to_string() } else { format!("expected {expected}, found {found}") };
+    pub fn judge(
+        &mut self,
+        place: &str,
+        subject: &str,
+        is_met: bool,
+        expected: &dyn Display,
+        found: &dyn Display,
+    ) {
+        let text =
+            if is_met { found.to_string() } else { format!("expected {expected}, found {found}") };
         self.add(place, is_met, format!("{subject}: {text}"));
     }
 
-    fn compare<T: PartialEq + Display>(&mut self, keyword: &str, subject: &dyn Display, expected: Option<T>, found: T) {
+    fn compare<T: PartialEq + Display>(
+        &mut self,
+        keyword: &str,
+        subject: &dyn Display,
+        expected: Option<T>,
+        found: T,
+    ) {
         if let Some(expected) = expected {
-            self.judge(keyword, &format!("{subject}: {keyword}"), expected == found, &expected, &found);
+            self.judge(
+                keyword,
+                &format!("{subject}: {keyword}"),
+                expected == found,
+                &expected,
+                &found,
+            );
         }
     }
 }
 
-pub fn record(ledger: &mut Ledger<'_>, expected: &RecordExpectation, findings: &mut Findings) -> Result<()> {
+pub fn record(
+    ledger: &mut Ledger<'_>,
+    expected: &RecordExpectation,
+    findings: &mut Findings,
+) -> Result<()> {
     let name = &expected.record;
     let mut revisions = Vec::new();
     let mut viewers = BTreeSet::new();
@@ -65,7 +90,13 @@ pub fn record(ledger: &mut Ledger<'_>, expected: &RecordExpectation, findings: &
     if let Some(wanted) = &expected.visible_to {
         let shown = |names| format!("[{}]", listed(names, ", "));
         let subject = format!("{name}: visible_to");
-        findings.judge("visible_to", &subject, *wanted == viewers, &shown(wanted), &shown(&viewers));
+        findings.judge(
+            "visible_to",
+            &subject,
+            *wanted == viewers,
+            &shown(wanted),
+            &shown(&viewers),
+        );
     }
     compare_fields(expected, &version, &content, findings)
 }
@@ -84,18 +115,35 @@ fn compare_fields(
         let field = path_of(name, &fields)[0];
         let shown = |record: &Value| record.get(field).map_or("no value".into(), Value::to_string);
         // A sheet gives an empty cell of a text field the empty text.
-        let is_met = formats.are_equal(field, &wanted[field], &content[field]) || (cell == "" && content[name] == "");
+        let is_met = formats.are_equal(field, &wanted[field], &content[field])
+            || (cell == "" && content[name] == "");
         let subject = format!("{}: {field}", expected.record);
-        findings.judge(&format!("fields.{name}"), &subject, is_met, &shown(&wanted), &shown(content));
+        findings.judge(
+            &format!("fields.{name}"),
+            &subject,
+            is_met,
+            &shown(&wanted),
+            &shown(content),
+        );
     }
     Ok(())
 }
 
-pub fn balance(ledger: &mut Ledger<'_>, expected: &BalanceExpectation, findings: &mut Findings) -> Result<()> {
+pub fn balance(
+    ledger: &mut Ledger<'_>,
+    expected: &BalanceExpectation,
+    findings: &mut Findings,
+) -> Result<()> {
     let BalanceExpectation { book, account, value_date, .. } = expected;
-    let keeper = &ledger.registry.books.get(book).ok_or(format!("the network has no book '{book}' yet"))?.keeper;
+    let keeper = &ledger
+        .registry
+        .books
+        .get(book)
+        .ok_or(format!("the network has no book '{book}' yet"))?
+        .keeper;
     let mut readers = ledger.readers().into_iter();
-    let reader = readers.find(|reader| keeper.as_ref().is_none_or(|keeper| *keeper == reader.organisation));
+    let reader =
+        readers.find(|reader| keeper.as_ref().is_none_or(|keeper| *keeper == reader.organisation));
     let reader = reader.ok_or(format!("the keeper of book '{book}' has no admin"))?;
     let path = format!("/v1/books/{book}/balances?zero=true");
     let mut rows: Vec<AccountBalance> = ledger.list(&reader, &path, "balances")?;
@@ -104,7 +152,9 @@ pub fn balance(ledger: &mut Ledger<'_>, expected: &BalanceExpectation, findings:
     // Each organisation has its main account from the start.
     if own.is_empty() && account.contains('/') {
         let accounts = listed(rows.iter().map(|row| &row.account), ", ");
-        return Err(format!("expected the account {account} in book {book}, found: {accounts}").into());
+        return Err(
+            format!("expected the account {account} in book {book}, found: {accounts}").into()
+        );
     }
     let subject = format!("{asset} of {account} in book {book}");
     findings.compare("frozen", &subject, expected.is_frozen, own.iter().any(|row| row.frozen));
@@ -113,19 +163,42 @@ pub fn balance(ledger: &mut Ledger<'_>, expected: &BalanceExpectation, findings:
         rows = ledger.list(&reader, &format!("{path}&value_date={day}"), "balances")?;
     }
     let row = rows.iter().find(|row| row.account == *account && row.asset == asset);
-    findings.compare("balance", &subject, expected.balance, row.map(|row| row.balance).unwrap_or_default());
-    findings.compare("reserved", &subject, expected.reserved, row.map(|row| row.reserved).unwrap_or_default());
-    findings.compare("available", &subject, expected.available, row.map(|row| row.available).unwrap_or_default());
+    findings.compare(
+        "balance",
+        &subject,
+        expected.balance,
+        row.map(|row| row.balance).unwrap_or_default(),
+    );
+    findings.compare(
+        "reserved",
+        &subject,
+        expected.reserved,
+        row.map(|row| row.reserved).unwrap_or_default(),
+    );
+    findings.compare(
+        "available",
+        &subject,
+        expected.available,
+        row.map(|row| row.available).unwrap_or_default(),
+    );
     Ok(())
 }
 
 /// The book must know it. A record's key needs no owner if it has only one.
-fn whole_asset(BalanceExpectation { book, asset, .. }: &BalanceExpectation, rows: &[AccountBalance]) -> Result<String> {
-    let assets = BTreeSet::from_iter(rows.iter().map(|row| &row.asset).filter(|asset| !asset.is_empty()));
+fn whole_asset(
+    BalanceExpectation { book, asset, .. }: &BalanceExpectation,
+    rows: &[AccountBalance],
+) -> Result<String> {
+    let assets =
+        BTreeSet::from_iter(rows.iter().map(|row| &row.asset).filter(|asset| !asset.is_empty()));
     let has_key = |name: &&String| name.rsplit_once('@').is_some_and(|(key, _)| key == asset);
     match Vec::from_iter(assets.iter().copied().filter(has_key))[..] {
         _ if assets.contains(asset) => Ok(asset.clone()),
         [only] => Ok(only.clone()),
-        _ => Err(format!("expected the asset {asset} in book {book}, found: {}", listed(assets, ", ")).into()),
+        _ => Err(format!(
+            "expected the asset {asset} in book {book}, found: {}",
+            listed(assets, ", ")
+        )
+        .into()),
     }
 }

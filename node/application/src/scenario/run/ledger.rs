@@ -48,16 +48,29 @@ impl<'a> Ledger<'a> {
     }
 
     /// `sheet` has the `type` and the options.
-    pub fn run(&mut self, user: &Identity, task: Value, mut sheet: Value, rows: Vec<Value>) -> Result<TaskRun> {
+    pub fn run(
+        &mut self,
+        user: &Identity,
+        task: Value,
+        mut sheet: Value,
+        rows: Vec<Value>,
+    ) -> Result<TaskRun> {
         sheet["author"] = json!(user);
         self.tasks += 1;
         // The network is discarded, so its secrets need not be random.
         let seed = leaf_hash(format!("task {}", self.tasks).as_bytes());
-        let start = json!({"task": task, "sheet": sheet, "rows": rows, "seed": seed, "now": self.backend.now()});
+        let start = json!({
+            "task": task,
+            "sheet": sheet,
+            "rows": rows,
+            "seed": seed,
+            "now": self.backend.now(),
+        });
         let mut proposals = Vec::new();
         let result = run_task(start, &mut |calls| {
-            let proposes =
-                Vec::from_iter(calls.iter().map(|call| matches!(call, Call::Propose(_) | Call::Sign { .. })));
+            let proposes = Vec::from_iter(
+                calls.iter().map(|call| matches!(call, Call::Propose(_) | Call::Sign { .. })),
+            );
             let replies = self.backend.perform(user, calls)?;
             for (reply, proposes) in replies.iter().zip(proposes) {
                 if proposes && let Reply::Text(id) = reply {
@@ -70,7 +83,12 @@ impl<'a> Ledger<'a> {
     }
 
     pub fn call(&mut self, user: &Identity, call: Call) -> minidlt_sandbox::Result<String> {
-        match self.backend.perform(user, vec![call])?.pop().ok_or_else(|| Error::fault("it gives no reply"))? {
+        match self
+            .backend
+            .perform(user, vec![call])?
+            .pop()
+            .ok_or_else(|| Error::fault("it gives no reply"))?
+        {
             Reply::Text(text) => Ok(text),
             Reply::Refusal(objection) | Reply::Failure(objection) => Err(Error::Refusal(objection)),
         }
@@ -86,11 +104,17 @@ impl<'a> Ledger<'a> {
     }
 
     /// The items of all pages. `path` has a query.
-    pub fn list<T: DeserializeOwned>(&mut self, user: &Identity, path: &str, member: &str) -> Result<Vec<T>> {
+    pub fn list<T: DeserializeOwned>(
+        &mut self,
+        user: &Identity,
+        path: &str,
+        member: &str,
+    ) -> Result<Vec<T>> {
         let mut items = Vec::new();
         let mut after = String::new();
         for _ in 0..MAX_PAGES {
-            let mut page: Value = self.get(user, format!("{path}{after}"))?.ok_or(format!("there is no {path}"))?;
+            let mut page: Value =
+                self.get(user, format!("{path}{after}"))?.ok_or(format!("there is no {path}"))?;
             items.extend(serde_json::from_value::<Vec<T>>(page[member].take())?);
             let Some(next) = page["next"].as_str() else { return Ok(items) };
             after = format!("&after={}", utf8_percent_encode(next, NON_ALPHANUMERIC));
@@ -101,8 +125,9 @@ impl<'a> Ledger<'a> {
     /// One user of each organisation, who sees all that it does.
     pub fn readers(&self) -> Vec<Identity> {
         let is_admin = |user: &&Identity| self.registry.users[*user].roles.contains(&Role::Admin);
-        let admin_of =
-            |name: &Name| self.registry.users.keys().filter(is_admin).find(|user| user.organisation == *name);
+        let admin_of = |name: &Name| {
+            self.registry.users.keys().filter(is_admin).find(|user| user.organisation == *name)
+        };
         self.registry.active_organisations().filter_map(admin_of).cloned().collect()
     }
 
@@ -120,12 +145,19 @@ impl<'a> Ledger<'a> {
         Ok(found.ok_or(format!("the network has no record type '{name}' yet"))?)
     }
 
-    pub fn type_version(&mut self, user: &Identity, name: &Name, version: u64) -> Result<RecordType> {
+    pub fn type_version(
+        &mut self,
+        user: &Identity,
+        name: &Name,
+        version: u64,
+    ) -> Result<RecordType> {
         let current = self.record_type(name)?;
         if version == current.terms {
             return Ok(current);
         }
-        Ok(self.get(user, format!("/v1/record-types/{name}/versions/{version}"))?.unwrap_or(current))
+        Ok(self
+            .get(user, format!("/v1/record-types/{name}/versions/{version}"))?
+            .unwrap_or(current))
     }
 }
 

@@ -30,7 +30,8 @@ struct Runner<'a> {
 }
 
 impl Scenario {
-    /// Stops after an action with another outcome, because later steps build on it. A wrong expectation stops nothing.
+    /// Stops after an action with another outcome, because later steps build on it. A wrong
+    /// expectation stops nothing.
     pub fn run(&self, backend: &mut dyn Backend) -> minidlt_sandbox::Result<Vec<StepReport>> {
         let mut runner = Runner { ledger: Ledger::new(backend)?, inbox: Inbox::default() };
         let mut reports = Vec::new();
@@ -70,7 +71,13 @@ impl Runner<'_> {
                     Err(StepError::Refusal(causes)) => Outcome::Refusal(causes),
                     outcome => outcome?,
                 };
-                findings.judge("", act.author.name.as_str(), found.meets(&act.expected), &act.expected, &found);
+                findings.judge(
+                    "",
+                    act.author.name.as_str(),
+                    found.meets(&act.expected),
+                    &act.expected,
+                    &found,
+                );
                 Ok(())
             }
         }
@@ -92,7 +99,11 @@ impl Runner<'_> {
     fn advance_to(&mut self, time: Timestamp) -> Result<()> {
         let now = self.ledger.backend.now();
         if time < now {
-            return Err(format!("the earlier steps took until {}; give a later time", rfc3339(now)).into());
+            return Err(format!(
+                "the earlier steps took until {}; give a later time",
+                rfc3339(now)
+            )
+            .into());
         }
         Ok(self.ledger.backend.advance_to(time)?)
     }

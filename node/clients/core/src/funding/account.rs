@@ -1,7 +1,7 @@
 //! One balance while rows are planned.
 //!
-//! A forced move cannot use credit, so rows differ in what they find available. All sums here are therefore changes since
-//! the comparison, and each row adds them to its own opening amount.
+//! A forced move cannot use credit, so rows differ in what they find available. All sums here are
+//! therefore changes since the comparison, and each row adds them to its own opening amount.
 
 use std::collections::BTreeMap;
 
@@ -59,7 +59,8 @@ impl Leg {
 impl Account {
     /// `account` is its own number.
     pub fn add_leg(&mut self, account: usize, funds: &Funds) -> Leg {
-        let is_alike = |view: &Funds| view.is_forced() == funds.is_forced() && view.limit() == funds.limit();
+        let is_alike =
+            |view: &Funds| view.is_forced() == funds.is_forced() && view.limit() == funds.limit();
         let view = self.views.iter().position(is_alike).unwrap_or(self.views.len());
         if view == self.views.len() {
             self.views.push(funds.clone());
@@ -85,7 +86,8 @@ impl Account {
     }
 
     pub fn shortfall(&self, leg: &Leg) -> EditRefusal {
-        Funds { change: leg.change, ..self.views[leg.view].clone() }.shortfall(plus(leg.opening, self.moved))
+        Funds { change: leg.change, ..self.views[leg.view].clone() }
+            .shortfall(plus(leg.opening, self.moved))
     }
 
     /// Returns the first wave in which the debit is covered.
@@ -97,7 +99,8 @@ impl Account {
             add(&mut self.usable, credit);
             self.wave = self.wave.max(wave);
         }
-        let uses_credit = self.views.iter().any(|view| view.is_forced() && view.available < -self.usable);
+        let uses_credit =
+            self.views.iter().any(|view| view.is_forced() && view.available < -self.usable);
         if uses_credit {
             self.wave = self.wave.max(self.credit_wave);
         }

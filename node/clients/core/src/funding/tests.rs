@@ -9,7 +9,13 @@ use crate::{batches::by_parties, sheet::Change};
 
 fn empty(account: &str, change: i64) -> Funds {
     let change = change.to_string();
-    let funds = json!({"book": "cash", "account": account, "asset": "EUR", "available": "0", "change": change});
+    let funds = json!({
+        "book": "cash",
+        "account": account,
+        "asset": "EUR",
+        "available": "0",
+        "change": change,
+    });
     serde_json::from_value(funds).unwrap()
 }
 
@@ -39,7 +45,10 @@ fn plan(rows: &[Funds]) -> Vec<String> {
 
 #[test]
 fn only_ordinary_rows_use_credit_and_only_after_forced_ones() {
-    assert_eq!(plan(&[forced(-60), ordinary(-40), ordinary(-50), ordinary(-1)]), ["0", "0", "1", "limit-exceeded"]);
+    assert_eq!(
+        plan(&[forced(-60), ordinary(-40), ordinary(-50), ordinary(-1)]),
+        ["0", "0", "1", "limit-exceeded"]
+    );
     assert_eq!(plan(&[ordinary(-40), forced(-61)]), ["0", "forced-shortfall"]);
     assert_eq!(plan(&[ordinary(-40), forced(-61), ordinary(1)]), ["0", "1", "0"]);
 }
@@ -54,9 +63,12 @@ fn account_beyond_its_limit_receives_and_pays_only_once_it_is_within() {
 #[test]
 fn forced_rows_share_no_transaction_with_rows_that_may_use_credit() {
     let edit = Edit::create("levy".parse().unwrap(), Content::from_json(&json!({})));
-    let change =
-        |(row, funds)| Change::new(row, edit.clone(), ComparedRow { funds: vec![funds], ..Default::default() });
-    let batches = by_parties([forced(-60), forced(-40), ordinary(-50)].into_iter().enumerate().map(change).collect());
+    let change = |(row, funds)| {
+        Change::new(row, edit.clone(), ComparedRow { funds: vec![funds], ..Default::default() })
+    };
+    let batches = by_parties(
+        [forced(-60), forced(-40), ordinary(-50)].into_iter().enumerate().map(change).collect(),
+    );
     assert_eq!(Vec::from_iter(batches.iter().map(Vec::len)), [2, 1]);
 }
 
@@ -69,7 +81,11 @@ fn ring_is_planned_only_if_a_keeper_nets_it() {
             let holders = [from.parse().unwrap(), to.parse().unwrap()];
             funding.add(row, &None, &[empty(&from, -7), empty(&to, 7)], &holders);
             let plain = Transfer::new("cash".parse().unwrap(), "EUR".to_owned(), 7_u64.into());
-            funding.allow_in_rings(row, &[Transfer { from: Some(from), to: Some(to), forced, ..plain }], &holders);
+            funding.allow_in_rings(
+                row,
+                &[Transfer { from: Some(from), to: Some(to), forced, ..plain }],
+                &holders,
+            );
         }
         funding.cover().shortfalls.len()
     };

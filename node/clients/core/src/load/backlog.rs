@@ -23,7 +23,8 @@ pub(super) struct Backlog<E> {
     pub secrets: BTreeMap<Vec<Name>, TagSecret>,
 }
 
-/// Rows that were set aside, because a holder did not take one of them, or their keeper refused them.
+/// Rows that were set aside, because a holder did not take one of them, or their keeper refused
+/// them.
 pub struct Unsent<E> {
     pub holders: Vec<Name>,
     /// With those that depend on them. Never empty.
@@ -35,7 +36,13 @@ pub struct Unsent<E> {
 impl<E> Backlog<E> {
     pub fn new(mut plan: Plan) -> Self {
         plan.counts = plan.skipped;
-        Self { plan, waiting: BTreeSet::new(), breaks: Vec::new(), unsent: Vec::new(), secrets: BTreeMap::new() }
+        Self {
+            plan,
+            waiting: BTreeSet::new(),
+            breaks: Vec::new(),
+            unsent: Vec::new(),
+            secrets: BTreeMap::new(),
+        }
     }
 
     /// `None` if the row must be compared again.
@@ -60,8 +67,13 @@ impl<E> Backlog<E> {
     }
 
     pub fn open_rows_of(&self, holders: &[Name]) -> BTreeSet<usize> {
-        let theirs = self.plan.audiences.0.iter().filter(|(audience, _)| audience.holders == holders);
-        theirs.flat_map(|(_, rows)| rows).copied().filter(|row| self.plan.open[*row].is_some()).collect()
+        let theirs =
+            self.plan.audiences.0.iter().filter(|(audience, _)| audience.holders == holders);
+        theirs
+            .flat_map(|(_, rows)| rows)
+            .copied()
+            .filter(|row| self.plan.open[*row].is_some())
+            .collect()
     }
 
     /// Whether a row that is to be proposed refers to one that is still to be committed.
@@ -87,7 +99,8 @@ impl<E> Backlog<E> {
     pub fn close_signed(&mut self, offer: &Offer) {
         offer.rows.iter().for_each(|row| self.plan.close(*row));
         self.plan.counts.signed += offer.rows.len() as u64;
-        // The checks of other rows may read these records, and a proposal that is out of date fails only late.
+        // The checks of other rows may read these records, and a proposal that is out of date fails
+        // only late.
         if !self.plan.links.is_empty() {
             self.plan.kept.clear();
         }
@@ -101,7 +114,9 @@ impl<E> Backlog<E> {
     }
 
     pub fn take_out_breaks(&mut self, changes: &mut Vec<Change>) {
-        for change in changes.extract_if(.., |change| waits_for_party(change.matching, &change.waits_for)) {
+        for change in
+            changes.extract_if(.., |change| waits_for_party(change.matching, &change.waits_for))
+        {
             self.take_out(&change);
             self.breaks.push(change);
         }

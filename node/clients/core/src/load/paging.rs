@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::{InputRows, backlog::Backlog};
 use crate::{error::Result, order::groups, sheet::InputRow};
 
-/// Limit: bytes of the rows that are in memory to be reordered. A longer file is read several times.
+/// Limit: bytes of the rows that are in memory to be reordered. A longer file is read several
+/// times.
 const REORDERED_BYTES: usize = 16 << 20;
 
 /// The rows that one reading of the file picks, in the order of sending.
@@ -43,7 +44,11 @@ fn order<E>(backlog: &Backlog<E>) -> Option<Vec<Vec<usize>>> {
         rows.sort_by_key(|row| holders[*row]);
         return Some(rows.into_iter().map(|row| vec![row]).collect());
     }
-    let looks_ahead = plan.links.iter().enumerate().any(|(row, targets)| targets.iter().any(|target| row < *target));
+    let looks_ahead = plan
+        .links
+        .iter()
+        .enumerate()
+        .any(|(row, targets)| targets.iter().any(|target| row < *target));
     looks_ahead.then(|| groups(&plan.links))
 }
 
@@ -60,7 +65,9 @@ impl Section {
         let mut picked = Vec::new();
         for group in &self.groups {
             let rows = group.iter().filter_map(|row| slots.remove(row).flatten());
-            picked.extend(rows.map(|row| Ok(InputRow { is_tied: group.last() != Some(&row.number), ..row })));
+            picked.extend(
+                rows.map(|row| Ok(InputRow { is_tied: group.last() != Some(&row.number), ..row })),
+            );
         }
         picked
     }

@@ -1,4 +1,5 @@
-//! One pass over the open rows of a load. While some pages wait for their commit, the next is read and signed.
+//! One pass over the open rows of a load. While some pages wait for their commit, the next is read
+//! and signed.
 
 use std::{
     cell::RefCell,
@@ -69,7 +70,8 @@ impl Schedule {
         let has_links = !plan.links.is_empty();
         let is_public = plan.audiences.0.is_empty();
         let is_serial = sending.in_order || is_public || (has_links && plan.waves.is_empty());
-        let blocked = sending.before_proposals.then(|| plan.with_dependents(backlog.waiting.clone()));
+        let blocked =
+            sending.before_proposals.then(|| plan.with_dependents(backlog.waiting.clone()));
         Self {
             rows_per_page: sending.most,
             in_order: sending.in_order || has_links,
@@ -84,7 +86,10 @@ impl<'p, 'a, H: Host, T> Pass<'p, 'a, H, T> {
         Self { load, schedule, state: State { report, failure: None, must_restart: false }.into() }
     }
 
-    pub async fn run(self, commit: &impl AsyncFn(&[Change]) -> Result<T, H::Error>) -> Ending<H::Error> {
+    pub async fn run(
+        self,
+        commit: &impl AsyncFn(&[Change]) -> Result<T, H::Error>,
+    ) -> Ending<H::Error> {
         let pages = self.load.pages(self.schedule.rows_per_page).take_while(|_| self.continues());
         let at_once = if self.schedule.in_order { 1 } else { PAGES_UNDER_WAY };
         stream::iter(pages).for_each_concurrent(at_once, |page| self.send_page(page, commit)).await;
@@ -97,8 +102,10 @@ impl<'p, 'a, H: Host, T> Pass<'p, 'a, H, T> {
 
     fn continues(&self) -> bool {
         let state = self.state.borrow();
-        // Without the rows that failed, a key in a later row could mean another organisation's record.
-        let spares_others = |failure: &Failure<H::Error>| failure.error.is_conflict() && !self.schedule.in_order;
+        // Without the rows that failed, a key in a later row could mean another organisation's
+        // record.
+        let spares_others =
+            |failure: &Failure<H::Error>| failure.error.is_conflict() && !self.schedule.in_order;
         !state.must_restart && state.failure.as_ref().is_none_or(spares_others)
     }
 
@@ -132,7 +139,10 @@ impl<'p, 'a, H: Host, T> Pass<'p, 'a, H, T> {
     }
 
     /// The changes of a page that are to be committed now. Each wave funds the later ones.
-    async fn waves_of(&self, page: Result<Vec<InputRow>, H::Error>) -> Result<Vec<Vec<Change>>, H::Error> {
+    async fn waves_of(
+        &self,
+        page: Result<Vec<InputRow>, H::Error>,
+    ) -> Result<Vec<Vec<Change>>, H::Error> {
         let mut changes = self.load.changes(page?).await?;
         let mut backlog = self.load.backlog.borrow_mut();
         backlog.take_out_breaks(&mut changes);

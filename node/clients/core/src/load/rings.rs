@@ -1,6 +1,8 @@
-//! Sends rings: rows that fund each other, and cannot share a transaction because their holders differ.
+//! Sends rings: rows that fund each other, and cannot share a transaction because their holders
+//! differ.
 //!
-//! Each set of holders gets a transaction. All are labelled as one group, which their keeper awaits and nets.
+//! Each set of holders gets a transaction. All are labelled as one group, which their keeper awaits
+//! and nets.
 
 use std::{array, collections::BTreeMap};
 
@@ -13,11 +15,13 @@ use crate::{error::Result, sheet::Change};
 
 /// Whether the changes that were cut for one transaction are rings instead.
 pub(super) fn has_rings(part: &[Change]) -> bool {
-    let mut holders = part.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
+    let mut holders =
+        part.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
     holders.next().is_some_and(|first| holders.any(|other| other != first))
 }
 
-/// A ring is sent whole even if it has more than `at_once` transactions, because each of them waits for the others.
+/// A ring is sent whole even if it has more than `at_once` transactions, because each of them waits
+/// for the others.
 pub(super) async fn send_rings<T, E>(
     parts: &[&[Change]],
     at_once: usize,

@@ -103,7 +103,10 @@ impl Page {
     }
 
     pub fn content(&mut self, content: &Content) -> Result<(), String> {
-        self.0 += &format!("<div>{}</div>\n", value(&content.to_json().map_err(|error| error.to_string())?));
+        self.0 += &format!(
+            "<div>{}</div>\n",
+            value(&content.to_json().map_err(|error| error.to_string())?)
+        );
         Ok(())
     }
 
@@ -115,12 +118,15 @@ impl Page {
         facts.add("Ledger as of", format_args!("block {}, {}", basis.height, time(basis.time)));
         self.facts(facts);
         self.paragraph(
-            "This file contains its proof. A printout does not, and opening the file checks nothing. Get the network's \
-             genesis file and its verification page from a member that you trust, and drop both files on that page. Or \
-             run: minidlt verify-receipt FILE --genesis genesis.yaml",
+            "This file contains its proof. A printout does not, and opening the file checks \
+             nothing. Get the network's genesis file and its verification page from a member that \
+             you trust, and drop both files on that page. Or run: minidlt verify-receipt FILE \
+             --genesis genesis.yaml",
         );
         self.paragraph(
-            &[limits, &["Later changes are not shown. Verification names any further limits."]].concat().join(" "),
+            &[limits, &["Later changes are not shown. Verification names any further limits."]]
+                .concat()
+                .join(" "),
         );
         self.0
     }
@@ -143,7 +149,8 @@ fn value(shown: &Value) -> String {
 /// With all its digits, and with at least two decimals if it has any.
 fn fraction(number: f64) -> String {
     let text = number.to_string();
-    text.split_once('.').map_or_else(|| text.clone(), |(whole, decimals)| format!("{whole}.{decimals:0<2}"))
+    text.split_once('.')
+        .map_or_else(|| text.clone(), |(whole, decimals)| format!("{whole}.{decimals:0<2}"))
 }
 
 /// Lists come last.
@@ -164,12 +171,18 @@ fn list(items: &[Value]) -> String {
             Vec::from_iter(items.iter().map(|item| format!("<li>{}</li>", value(item)))).concat()
         );
     }
-    let is_number = |name: &str| items.iter().filter_map(|item| item.get(name)).all(Value::is_number);
-    let mut columns =
-        Vec::from_iter(names.into_iter().map(|name| Column { heading: name, is_number: is_number(name) }));
+    let is_number =
+        |name: &str| items.iter().filter_map(|item| item.get(name)).all(Value::is_number);
+    let mut columns = Vec::from_iter(
+        names.into_iter().map(|name| Column { heading: name, is_number: is_number(name) }),
+    );
     columns.sort_by_key(|column| column.is_number);
-    let row =
-        |item: &Value| columns.iter().map(|column| item.get(column.heading).map(value).unwrap_or_default()).collect();
+    let row = |item: &Value| {
+        columns
+            .iter()
+            .map(|column| item.get(column.heading).map(value).unwrap_or_default())
+            .collect()
+    };
     table(&columns, items.iter().map(row))
 }
 
@@ -188,7 +201,8 @@ fn table(columns: &[Column<'_>], rows: impl Iterator<Item = Vec<String>>) -> Str
     format!("<table>\n<thead>{head}</thead>\n{body}</table>\n")
 }
 
-/// Also shows the characters that hide or reorder text. They are listed, because the tables of Unicode change.
+/// Also shows the characters that hide or reorder text. They are listed, because the tables of
+/// Unicode change.
 fn escape(text: &str) -> String {
     let mut html = String::new();
     for letter in text.chars() {
@@ -222,6 +236,9 @@ mod tests {
     #[test]
     fn names_and_values_stay_text() {
         let html = value(&json!({"<i>": ["<i>"], "lines": [{"<i>": "</td><i>\u{202e}001"}]}));
-        assert!(!html.contains("<i>") && html.contains("&lt;/td&gt;&lt;i&gt;[U+202E]001"), "{html}");
+        assert!(
+            !html.contains("<i>") && html.contains("&lt;/td&gt;&lt;i&gt;[U+202E]001"),
+            "{html}"
+        );
     }
 }

@@ -7,15 +7,18 @@ use minidlt_proofs::{
 
 use super::page::{Basis, Facts, Page, time};
 
-const PRIVATE: &str = "The record is private: only the chosen fields are in this file, and only its holders checked them. \
-                       Other holders may have a record with the same key.";
+const PRIVATE: &str = "The record is private: only the chosen fields are in this file, and only \
+                       its holders checked them. Other holders may have a record with the same \
+                       key.";
 
 pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
-    let proof = RecordProof::from_text(&String::from_utf8_lossy(proof)).map_err(|error| error.to_string())?;
+    let proof = RecordProof::from_text(&String::from_utf8_lossy(proof))
+        .map_err(|error| error.to_string())?;
     let ProvenRecord { height, until, revision, private, .. } =
         proof.verify(genesis).map_err(|error| error.to_string())?;
     let RecordProof { record_type, key, network, .. } = proof;
-    let absent = || format!("there is no {record_type} {key} to print; only a plain proof shows an absence");
+    let absent =
+        || format!("there is no {record_type} {key} to print; only a plain proof shows an absence");
     let revision = revision.ok_or_else(absent)?;
 
     let noun = if revision.cancelled { "Cancelled record" } else { "Record" };

@@ -9,9 +9,10 @@ use minidlt_rules::books::Control;
 
 use super::page::{Basis, Column, Facts, Page, time};
 
-const OF_BALANCE: &str = "The proof in this file can also reveal figures of this account from outside the period.";
-const OF_RECORDS: &str =
-    "Of private records, only the chosen fields are in this file, and only their holders checked them.";
+const OF_BALANCE: &str =
+    "The proof in this file can also reveal figures of this account from outside the period.";
+const OF_RECORDS: &str = "Of private records, only the chosen fields are in this file, and only \
+                          their holders checked them.";
 const OF_RECOVERIES: &str = "Anything that a recovery of the network lost is missing.";
 /// A private book names records by their ids, of which the end is enough.
 const OMITTED_DIGITS: usize = 56;
@@ -30,9 +31,13 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     let record_type = &summary.record_type;
     let title = match &summary.subject {
         Subject::Balance(balance) => {
-            return Ok(account(balance, &movements, &basis).finish(&basis, &[OF_RECOVERIES, OF_BALANCE]));
+            return Ok(
+                account(balance, &movements, &basis).finish(&basis, &[OF_RECOVERIES, OF_BALANCE])
+            );
         }
-        Subject::Record { name, holders, .. } if holders.is_empty() => format!("History: {record_type} {name}"),
+        Subject::Record { name, holders, .. } if holders.is_empty() => {
+            format!("History: {record_type} {name}")
+        }
         Subject::Record { owner, .. } => format!("History: a private {record_type} of {owner}"),
         Subject::Period { organisation, since, until, .. } => {
             format!(
@@ -45,10 +50,14 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     let mut page = Page::new(&title);
     page.paragraph(match summary.subject {
         Subject::Period { .. } => {
-            "These are all that the organisation submitted, owns, held or read, or for which the type's \
-            policies named it. A record does not count just because it mentions the organisation."
+            "These are all that the organisation submitted, owns, held or read, or for which the \
+             type's policies named it. A record does not count just because it mentions the \
+             organisation."
         }
-        _ => "These are all its revisions. Other owners or holders may have a record with the same key.",
+        _ => {
+            "These are all its revisions. Other owners or holders may have a record with the same \
+             key."
+        }
     });
     if entries.is_empty() {
         page.paragraph("There are none.");
@@ -82,7 +91,13 @@ fn add_entry(page: &mut Page, entry: &Entry) -> Result<(), String> {
             Action::Purge => "Purged",
         });
         text.extend(record.revision.map(|revision| format!(" in revision {revision}")));
-        text.extend(record.name.as_ref().filter(|_| entry.private.is_none()).map(|name| format!(": {name}")));
+        text.extend(
+            record
+                .name
+                .as_ref()
+                .filter(|_| entry.private.is_none())
+                .map(|name| format!(": {name}")),
+        );
         page.paragraph(&text);
         page.content(&record.content)?;
     }
@@ -122,18 +137,23 @@ fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &Basi
     page.facts(facts);
     if summary.control == Some(Control::Freeze) {
         page.paragraph(
-            "Only freezes that name this account are counted. An organisation's also stops its sub-accounts.",
+            "Only freezes that name this account are counted. An organisation's also stops its \
+             sub-accounts.",
         );
     } else if !span.account.is_empty() {
         page.paragraph("Sub-accounts and other accounts of the organisation are not included.");
     }
     if !summary.used {
         let [account, asset] = [&span.account, &span.asset].map(|name| name.escape_default());
-        page.paragraph(&format!("There never was an entry for \"{account}\" and \"{asset}\": check their spelling."));
+        page.paragraph(&format!(
+            "There never was an entry for \"{account}\" and \"{asset}\": check their spelling."
+        ));
     }
     if !movements.is_empty() {
-        let texts = ["Committed (UTC)", "Record", "Counterparty"].map(|heading| Column { heading, is_number: false });
-        let numbers = ["Reserved", "Change", "Afterwards"].map(|heading| Column { heading, is_number: true });
+        let texts = ["Committed (UTC)", "Record", "Counterparty"]
+            .map(|heading| Column { heading, is_number: false });
+        let numbers =
+            ["Reserved", "Change", "Afterwards"].map(|heading| Column { heading, is_number: true });
         page.heading("Movements");
         page.table(
             &Vec::from_iter(texts.into_iter().chain(numbers)),

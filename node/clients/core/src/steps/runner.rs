@@ -23,7 +23,8 @@ pub(super) struct Runner<'a, H, T> {
     host: &'a H,
     sheet: &'a Sheet,
     own: &'a Name,
-    /// The records and revisions whose payments the user has seen. A later round repeats those that were left.
+    /// The records and revisions whose payments the user has seen. A later round repeats those that
+    /// were left.
     announced: BTreeSet<(Option<String>, u64)>,
     stepped: u64,
     transactions: Vec<T>,
@@ -75,25 +76,34 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
             }
         };
         let mut errors = Vec::new();
-        let mut plan = survey((self.host, self.sheet), in_memory(rows), each, |error| errors.push(error)).await?;
+        let mut plan =
+            survey((self.host, self.sheet), in_memory(rows), each, |error| errors.push(error))
+                .await?;
         summed?;
         plan.skip_failed(&mut errors);
         Ok(Round { rows, plan, names, payments, errors })
     }
 
-    fn add_payments(&self, payments: &mut RowPayments, derived: &DerivedChange<'_>) -> Result<(), H::Error> {
+    fn add_payments(
+        &self,
+        payments: &mut RowPayments,
+        derived: &DerivedChange<'_>,
+    ) -> Result<(), H::Error> {
         if self.sheet.options.rules.moves.is_empty() {
             return Ok(());
         }
         let moves = derived.moves(self.own).map_err(Error::unfit)?;
-        payments.add(derived.change.row, &derived.change.edit, moves, self.own).map_err(Error::unfit)
+        payments
+            .add(derived.change.row, &derived.change.edit, moves, self.own)
+            .map_err(Error::unfit)
     }
 
     /// The payments of a round that no earlier one had.
     pub fn new_payments(&mut self, round: &Round<'_>) -> Result<Vec<Payment>, H::Error> {
         let mut is_new = Vec::new();
         for (open, name) in round.plan.open.iter().zip(&round.names) {
-            is_new.push(open.is_some_and(|revision| self.announced.insert((name.clone(), revision))));
+            is_new
+                .push(open.is_some_and(|revision| self.announced.insert((name.clone(), revision))));
         }
         let mut sums = PaymentSums::default();
         sums.add_rows(&round.payments, |row| is_new[row]).map_err(Error::unfit)?;
@@ -101,7 +111,10 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
     }
 
     /// Counts a round as if all of it were committed.
-    pub fn pretend(&mut self, Round { plan, payments, errors, .. }: Round<'_>) -> Result<Ending, H::Error> {
+    pub fn pretend(
+        &mut self,
+        Round { plan, payments, errors, .. }: Round<'_>,
+    ) -> Result<Ending, H::Error> {
         self.stepped += plan.open.iter().flatten().count() as u64;
         self.paid.add_rows(&payments, |row| plan.open[row].is_some()).map_err(Error::unfit)?;
         Ok(Ending::Done { errors })
@@ -129,10 +142,13 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
         self.idle_rounds = if is_committed.contains(&true) { 0 } else { self.idle_rounds + 1 };
 
         // Others have changed records or balances.
-        let is_overtaken = |error: &Error<H::Error>| error.is_conflict() || matches!(error, Error::Row(_));
+        let is_overtaken =
+            |error: &Error<H::Error>| error.is_conflict() || matches!(error, Error::Row(_));
         match ended {
             Ok(()) => self.conclude(load.take_unsent(), &names, errors),
-            Err(error) if is_overtaken(&error) && self.idle_rounds < IDLE_ROUNDS => Ok(Ending::Repeat),
+            Err(error) if is_overtaken(&error) && self.idle_rounds < IDLE_ROUNDS => {
+                Ok(Ending::Repeat)
+            }
             Err(error) => Err(error),
         }
     }
@@ -144,7 +160,8 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
         names: &[Option<String>],
         mut errors: Vec<RowError>,
     ) -> Result<Ending, H::Error> {
-        let (refused, mut not_held): (Vec<_>, Vec<_>) = unsent.into_iter().partition(|group| group.is_refused);
+        let (refused, mut not_held): (Vec<_>, Vec<_>) =
+            unsent.into_iter().partition(|group| group.is_refused);
         if let Some(Unsent { cause, .. }) = not_held.pop() {
             return Err(Error::Host { kind: String::new(), cause });
         }

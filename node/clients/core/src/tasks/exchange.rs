@@ -53,7 +53,11 @@ impl Exchange {
         self.count.replace(self.count.get() + 1)
     }
 
-    pub async fn request(&self, kind: &str, request: Value) -> Result<(RequestId, String), RequestId> {
+    pub async fn request(
+        &self,
+        kind: &str,
+        request: Value,
+    ) -> Result<(RequestId, String), RequestId> {
         let id = self.next_number();
         self.requests.borrow_mut().push(json!({ "id": id, kind: request }));
         let poll = |context: &mut Context| {
@@ -96,7 +100,9 @@ impl Machine {
     pub fn step(&mut self) -> Value {
         let (woken, mut step) = (Arc::new(Woken(true.into())), json!({}));
         while woken.0.swap(false, Relaxed) {
-            if let Poll::Ready(last) = self.task.as_mut().poll(&mut Context::from_waker(&woken.clone().into())) {
+            if let Poll::Ready(last) =
+                self.task.as_mut().poll(&mut Context::from_waker(&woken.clone().into()))
+            {
                 self.exchange.requests.take();
                 step = last;
             }

@@ -1,4 +1,5 @@
-//! The requests of a task. Transactions are complete except for their signatures, so front ends know no format of edits.
+//! The requests of a task. Transactions are complete except for their signatures, so front ends
+//! know no format of edits.
 
 use std::{rc::Rc, slice};
 
@@ -59,7 +60,12 @@ impl Host for Job {
         self.http("POST", &compare_path(record_type, is_keyed), Some(body)).await
     }
 
-    async fn compare_under(&self, record_type: &Name, version: u64, rows: &Rows) -> Result<ComparedRows, RequestId> {
+    async fn compare_under(
+        &self,
+        record_type: &Name,
+        version: u64,
+        rows: &Rows,
+    ) -> Result<ComparedRows, RequestId> {
         let body = serde_json::to_string(rows).map_err(Error::unfit)?;
         self.http("POST", &version_path(record_type, version), Some(body)).await
     }
@@ -78,7 +84,12 @@ impl Job {
         self.sheet.options.holders.as_deref().unwrap_or_default()
     }
 
-    async fn http<T: DeserializeOwned>(&self, method: &str, path: &str, body: Option<String>) -> Result<T, RequestId> {
+    async fn http<T: DeserializeOwned>(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<String>,
+    ) -> Result<T, RequestId> {
         // No other node may learn the keys and contents of private records.
         self.http_at(self.is_private.then_some(&self.author.organisation), method, path, body).await
     }
@@ -112,15 +123,21 @@ impl Job {
 
     /// The transaction of some records without a key.
     pub fn records(&self, part: &[Change], keep_for: Option<u64>) -> Result<Value, RequestId> {
-        let mut contents: Vec<_> = part.iter().filter_map(|change| change.edit.content.clone()).collect();
-        let (record_type, documents) = (Some(self.sheet.record_type.clone()), self.sheet.options.attachments.clone());
+        let mut contents: Vec<_> =
+            part.iter().filter_map(|change| change.edit.content.clone()).collect();
+        let (record_type, documents) =
+            (Some(self.sheet.record_type.clone()), self.sheet.options.attachments.clone());
         let Some(record) = contents.pop_if(|_| !self.holders().is_empty()) else {
-            return self.transaction(&Operation::Record { record_type, contents, documents }, vec![]);
+            return self
+                .transaction(&Operation::Record { record_type, contents, documents }, vec![]);
         };
         let content =
-            PrivateContent::new(self.author.clone(), *self.next_seed().as_bytes(), record).with_attachments(documents);
-        let until = keep_for.map(|millis| Timestamp::from_millis(self.exchange.now.get()).plus_millis(millis));
-        let record = PrivateRecord::new(content.root().map_err(Error::unfit)?, self.holders().to_vec());
+            PrivateContent::new(self.author.clone(), *self.next_seed().as_bytes(), record)
+                .with_attachments(documents);
+        let until = keep_for
+            .map(|millis| Timestamp::from_millis(self.exchange.now.get()).plus_millis(millis));
+        let record =
+            PrivateRecord::new(content.root().map_err(Error::unfit)?, self.holders().to_vec());
         let (needs, deadline) = (part[0].private.needs.clone(), deadline(&part[0].private, part));
         let record = PrivateRecord { record_type, until, needs, deadline, ..record };
         self.transaction(&Operation::Private(record.into()), vec![content])
@@ -136,8 +153,11 @@ impl Job {
     }
 
     pub async fn withdraw_outdated(&self, changes: &[Change]) -> Result<(), RequestId> {
-        for withdrawal in outdated_breaks((self, &self.sheet.types(), &self.author), changes).await? {
-            let mut transaction = self.transaction(&Operation::Withdraw(withdrawal.clone().into()), vec![])?;
+        for withdrawal in
+            outdated_breaks((self, &self.sheet.types(), &self.author), changes).await?
+        {
+            let mut transaction =
+                self.transaction(&Operation::Withdraw(withdrawal.clone().into()), vec![])?;
             transaction["attach"] = false.into();
             self.exchange
                 .request("submit", transaction)
@@ -151,7 +171,11 @@ impl Job {
         derived(&self.seed, self.exchange.next_number())
     }
 
-    fn transaction(&self, operation: &Operation, contents: Vec<PrivateContent>) -> Result<Value, RequestId> {
+    fn transaction(
+        &self,
+        operation: &Operation,
+        contents: Vec<PrivateContent>,
+    ) -> Result<Value, RequestId> {
         // This tells the user what a submission holds, if its outcome is unknown.
         let record = match (operation, &contents[..]) {
             (Operation::Record { contents, .. }, _) => to_value(contents.first()),
@@ -166,7 +190,10 @@ impl Job {
         let content = first.map(|_| STANDARD.encode(codec::encode(&PrivateContents(contents))));
         let attach = first.is_none_or(|first| first.keyed != Some(PrivateEdit::Secret));
         Ok(json!({
-            "operation": STANDARD.encode(codec::encode(operation)), "content": content, "record": record, "only": only,
+            "operation": STANDARD.encode(codec::encode(operation)),
+            "content": content,
+            "record": record,
+            "only": only,
             "endorse": false, "attach": attach, "audience": Audiences::of(operation).to_json(),
         }))
     }

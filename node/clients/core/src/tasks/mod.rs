@@ -1,4 +1,5 @@
-//! The core for other languages: whole tasks, driven by messages of JSON. The README describes the exchange.
+//! The core for other languages: whole tasks, driven by messages of JSON. The README describes the
+//! exchange.
 
 mod exchange;
 mod failure;

@@ -73,11 +73,13 @@ enum Task {
     Preview {},
     /// Groups any records by who must sign them.
     Parties {},
-    /// Commits or proposes records without a key. Returns the rows of each request, whatever its outcome.
+    /// Commits or proposes records without a key. Returns the rows of each request, whatever its
+    /// outcome.
     ProposeAll(Delivery),
     /// Returns the transaction of one edit. The node is asked if it is private, or with `check`.
     Edit { edit: Edit, check: Option<bool>, propose: Option<bool> },
-    /// Returns one transaction for edits of any types. With `propose`, `waiting` names an equal proposal.
+    /// Returns one transaction for edits of any types. With `propose`, `waiting` names an equal
+    /// proposal.
     Apply { edits: Vec<HeldEdit>, propose: Option<bool> },
     /// Takes a step for many records.
     Step(StepRun),
@@ -85,8 +87,8 @@ enum Task {
     Upgrade(UpgradeRun),
     /// Returns the breaks, and the conditions that find unmatched records.
     Breaks {},
-    /// Returns what the author's organisation pays and receives by a transaction, which is in base64 with its private
-    /// contents. The sheet's type does not matter.
+    /// Returns what the author's organisation pays and receives by a transaction, which is in
+    /// base64 with its private contents. The sheet's type does not matter.
     Payments { transaction: String, network: Hash },
 }
 
@@ -104,7 +106,11 @@ struct Delivery {
 
 impl Delivery {
     /// The changes of each proposal.
-    fn cut<'a>(&self, sheet: &Sheet, batches: &'a [Vec<Change>]) -> Result<Vec<&'a [Change]>, Failure> {
+    fn cut<'a>(
+        &self,
+        sheet: &Sheet,
+        batches: &'a [Vec<Change>],
+    ) -> Result<Vec<&'a [Change]>, Failure> {
         let parts = match self.per.as_deref() {
             None | Some("parties") => cut(batches, sheet.rows_per_transaction(COMPARED_ROWS)),
             Some("row") => cut(batches, 1),
@@ -122,21 +128,32 @@ impl Delivery {
 
 impl Start {
     pub fn machine(self) -> Machine {
-        let Self { sheet: GivenSheet { record_type, author, mut options }, task, rows, seed, now } = self;
+        let Self { sheet: GivenSheet { record_type, author, mut options }, task, rows, seed, now } =
+            self;
         options.holders = options.holders.map(|others| holders(&author.organisation, &others));
         options.fields = fields(&options.columns).or(options.fields);
         let exchange = Rc::new(Exchange::default());
         exchange.now.set(now);
         let is_private = options.holders.is_some();
-        let job = Job { exchange: exchange.clone(), sheet: Sheet { record_type, options }, author, seed, is_private };
-        let last =
-            |outcome: Result<_, _>| outcome.map_or_else(|why| json!({ "failed": why }), |done| json!({ "done": done }));
+        let job = Job {
+            exchange: exchange.clone(),
+            sheet: Sheet { record_type, options },
+            author,
+            seed,
+            is_private,
+        };
+        let last = |outcome: Result<_, _>| {
+            outcome.map_or_else(|why| json!({ "failed": why }), |done| json!({ "done": done }))
+        };
         Machine { exchange, task: run(job, task, rows).map(last).fuse().boxed_local() }
     }
 }
 
 async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Failure> {
-    if !job.sheet.options.attachments.is_empty() && rows.len() != 1 && !matches!(task, Task::Edit { .. }) {
+    if !job.sheet.options.attachments.is_empty()
+        && rows.len() != 1
+        && !matches!(task, Task::Edit { .. })
+    {
         return Err(Failure::Usage("attachments belong to a single record: give one row".into()));
     }
     if ![0, rows.len()].contains(&job.sheet.options.originals.len()) {
@@ -146,7 +163,8 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     job.sheet = Sheet::new(&job.sheet.record_type, &types, job.sheet.options);
     job.is_private = job.sheet.is_private();
     // A waiting proposal would lack the endorsers' signatures, and replace nothing.
-    let may_sign = !matches!(&task, Task::Load(it) | Task::ProposeAll(it) if it.endorsers || it.replaces);
+    let may_sign =
+        !matches!(&task, Task::Load(it) | Task::ProposeAll(it) if it.endorsers || it.replaces);
     job.sheet.options.only_commits = matches!(&task, Task::Load(it) if !it.propose);
     let may_sign = may_sign && (!job.sheet.options.only_commits || job.sheet.is_matching());
     job.sheet.options.signer = may_sign.then(|| job.author.organisation.clone());
@@ -154,35 +172,53 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     match task {
         Task::Step(run) => {
             let commit = async |part: &[Change]| job.commit(part).await.map(|(_, id)| id);
-            let progress = |stepped: u64, _| drop(job.exchange.progress.replace(json!({ "stepped": stepped })));
-            let report = run.run((&job, job.sheet.clone(), &job.author.organisation), commit, progress).await?;
+            let progress = |stepped: u64, _| {
+                drop(job.exchange.progress.replace(json!({ "stepped": stepped })))
+            };
+            let report = run
+                .run((&job, job.sheet.clone(), &job.author.organisation), commit, progress)
+                .await?;
             let StepReport { stepped, transactions, errors, payments } = report;
             Ok(json!(StepReport { stepped, transactions, errors: described(errors), payments }))
         }
         Task::Upgrade(run) => job.upgrade(&run).await,
         Task::Breaks {} => {
             let unmatched = BTreeSet::from_iter(job.sheet.all_rules().flat_map(unmatched));
-            Ok(json!({ "breaks": breaks(&job, &job.sheet.record_type, &types).await?, "unmatched": unmatched }))
+            Ok(json!({
+                "breaks": breaks(&job, &job.sheet.record_type, &types).await?,
+                "unmatched": unmatched,
+            }))
         }
         Task::Payments { transaction, network } => {
-            let draft = STANDARD.decode(transaction).ok().and_then(|bytes| Draft::of(bytes.into(), &network).ok());
-            let draft = draft.ok_or_else(|| Failure::Usage("this is no transaction of the network".into()))?;
+            let draft = STANDARD
+                .decode(transaction)
+                .ok()
+                .and_then(|bytes| Draft::of(bytes.into(), &network).ok());
+            let draft = draft
+                .ok_or_else(|| Failure::Usage("this is no transaction of the network".into()))?;
             job.is_private = true;
             let private = edits_of((&job, &types), &draft.body.operation, draft.contents()).await?;
-            let payments = types.payments_of(&draft, &private, &job.author.organisation).map_err(Failure::Usage)?;
+            let payments = types
+                .payments_of(&draft, &private, &job.author.organisation)
+                .map_err(Failure::Usage)?;
             Ok(json!({ "payments": payments }))
         }
         Task::Load(delivery) => load(&job, &keyed(rows)?, &delivery).await,
         Task::Compare {} => Ok(json!(compare(&job, &keyed(rows)?).await?)),
         Task::Preview {} => preview(&job, &keyed(rows)?).await,
-        Task::Parties {} => Ok(parties(&job, rows).await?.iter().map(|batch| summary(batch)).collect()),
+        Task::Parties {} => {
+            Ok(parties(&job, rows).await?.iter().map(|batch| summary(batch)).collect())
+        }
         Task::ProposeAll(delivery) => propose_all(&job, rows, &delivery).await,
         Task::Edit { edit, check, propose } => {
             let mut held = HeldEdit { edit, holders: job.holders().to_vec() };
             if job.is_private && held.edit.documents.is_empty() {
                 held.edit.documents.clone_from(&job.sheet.options.attachments);
             }
-            if check == Some(true) && !held.may_be_private(&types) && !types.computes(&held.edit.record_type) {
+            if check == Some(true)
+                && !held.may_be_private(&types)
+                && !types.computes(&held.edit.record_type)
+            {
                 held.check(&job, &types, true).await?;
             }
             apply(job, &types, vec![held], propose).await
@@ -201,7 +237,9 @@ async fn apply(
         one.holders = holders(&job.author.organisation, &one.holders);
     }
     job.is_private = edits.iter().any(|one| one.may_be_private(types));
-    let changes = prepare((&job, types), &edits, true, async |part: &[Change]| job.commit(part).await).await?;
+    let changes =
+        prepare((&job, types), &edits, true, async |part: &[Change]| job.commit(part).await)
+            .await?;
     let mut transaction = job.edits(&changes)?;
     transaction["endorse"] = true.into();
     if propose == Some(true)
@@ -213,7 +251,9 @@ async fn apply(
 }
 
 fn keyed(rows: Vec<Content>) -> Result<Vec<InputRow>, Failure> {
-    let read = |(at, row)| InputRow::keyed(at, row).map_err(|what| Failure::Usage(format!("rows[{at}]: {what}")));
+    let read = |(at, row)| {
+        InputRow::keyed(at, row).map_err(|what| Failure::Usage(format!("rows[{at}]: {what}")))
+    };
     rows.into_iter().enumerate().map(read).collect()
 }
 
@@ -252,15 +292,23 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
     changes.retain(|change| !errors.contains_key(&change.row));
     let (own, offered) = (&job.author.organisation, plan.offered());
     let matches: BTreeMap<_, _> = plan.offers.iter().flat_map(|offer| &offer.matches).collect();
-    let edits = changes.iter().map(|change| matches.get(&change.row).copied().unwrap_or(&change.edit));
+    let edits =
+        changes.iter().map(|change| matches.get(&change.row).copied().unwrap_or(&change.edit));
     let payments = job.sheet.types().payments(edits, own, own);
     let payments = payments.map_err(Error::<RequestId>::unfit)?;
     changes.retain(|change| !offered.contains(&change.row));
-    let waiting = by_parties(changes).into_iter().filter(|batch| waits_for(batch).is_some()).flatten().collect();
+    let waiting = by_parties(changes)
+        .into_iter()
+        .filter(|batch| waits_for(batch).is_some())
+        .flatten()
+        .collect();
     let parties: Value = by_parties(waiting).iter().map(|batch| summary(batch)).collect();
     Ok(json!({
         "rows": shown, "errors": described(errors.into_values()), "parties": parties,
-        "audience": plan.audiences.to_json(), "outsiders": plan.outsiders, "signs": plan.offers, "payments": payments,
+        "audience": plan.audiences.to_json(),
+        "outsiders": plan.outsiders,
+        "signs": plan.offers,
+        "payments": payments,
     }))
 }
 
@@ -269,8 +317,15 @@ async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value
     let mut errors = BTreeMap::new();
     let mut unsigned = Vec::new();
     let each = |row: &InputRow, verdict: &ComparedRow, _: &Finding<'_>| {
-        if !verdict.waits_for.is_empty() && !delivery.propose && !delivery.endorsers && !takes_step(verdict.matching) {
-            unsigned.push(Reason::NeedsSignatures { people: verdict.waits_for.clone() }.at(row.number, verdict));
+        if !verdict.waits_for.is_empty()
+            && !delivery.propose
+            && !delivery.endorsers
+            && !takes_step(verdict.matching)
+        {
+            unsigned.push(
+                Reason::NeedsSignatures { people: verdict.waits_for.clone() }
+                    .at(row.number, verdict),
+            );
         }
     };
     let plan = survey((job, sheet), in_memory(rows), each, keep(&mut errors)).await?;
@@ -290,7 +345,13 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
         (counts["proposed"], counts["declined"]) = (proposed.get().into(), declined.get().into());
         for list in ["transactions", "proposals"] {
             let new = new.iter().filter(|(of, _)| *of == list).map(|(_, id)| id.clone());
-            counts[list] = report[list].as_array_mut().into_iter().flatten().map(Value::take).chain(new).collect();
+            counts[list] = report[list]
+                .as_array_mut()
+                .into_iter()
+                .flatten()
+                .map(Value::take)
+                .chain(new)
+                .collect();
         }
         counts
     };
@@ -309,7 +370,9 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
             job.withdraw_outdated(&waiting).await?;
         }
         if skips && !waiting.is_empty() {
-            for (one, rows) in skip_proposed((job, &job.sheet), (&job.author, true), &mut waiting, Value::clone).await?
+            for (one, rows) in
+                skip_proposed((job, &job.sheet), (&job.author, true), &mut waiting, Value::clone)
+                    .await?
             {
                 match one["ended"].is_null() {
                     true => note("proposals", (rows[0], rows.len()), one["id"].clone()),
@@ -327,8 +390,11 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
     let batches = batches_of(waiting, !delivery.replaces && !delivery.endorsers).await?;
     let parts = delivery.cut(&job.sheet, &batches)?;
     let commit = async |part: &[Change]| job.commit(part).await;
-    let committed = |part: &[Change], (_, id): (_, String)| note("transactions", (part[0].row, part.len()), id.into());
-    let sending = |before_proposals| Sending { most: COMPARED_ROWS, in_order: false, before_proposals };
+    let committed = |part: &[Change], (_, id): (_, String)| {
+        note("transactions", (part[0].row, part.len()), id.into())
+    };
+    let sending =
+        |before_proposals| Sending { most: COMPARED_ROWS, in_order: false, before_proposals };
     load.run(sending(true), &commit, &committed).await?;
     let send = async |part: &[Change]| {
         let sent = job.exchange.request("propose", job.edits(part)?).await;
@@ -336,8 +402,10 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
     };
     propose(parts, delivery.replaces, &send).await?;
     if let Some(own) = &job.sheet.options.signer {
-        sign_crossed((job, &job.sheet.types(), own), &batches, async |offer: &Offer| job.sign(offer).await.map(drop))
-            .await?;
+        sign_crossed((job, &job.sheet.types(), own), &batches, async |offer: &Offer| {
+            job.sign(offer).await.map(drop)
+        })
+        .await?;
     }
     load.run(sending(false), &commit, &committed).await?;
     propose(cut(&batches_of(load.take_breaks(), true).await?, COMPARED_ROWS), false, &send).await?;
@@ -350,11 +418,14 @@ fn check_sent(load: &Load<'_, Job>) -> Result<(), Failure> {
     let failed = load.take_unsent();
     let deferred = load.deferred_by_cause();
     let mut unsent = Vec::new();
+    unsent.extend(failed.iter().map(
+        |group| json!({ "rows": group.rows, "holders": group.holders, "request": group.cause }),
+    ));
     unsent.extend(
-        failed.iter().map(|group| json!({ "rows": group.rows, "holders": group.holders, "request": group.cause })),
+        deferred
+            .iter()
+            .map(|(cause, rows)| json!({ "rows": rows, "holders": [], "refused": refusal(cause) })),
     );
-    unsent
-        .extend(deferred.iter().map(|(cause, rows)| json!({ "rows": rows, "holders": [], "refused": refusal(cause) })));
     match (failed.first(), deferred.keys().next()) {
         (Some(first), _) => Err(Failure::Unsent { request: first.cause, unsent }),
         (None, Some(cause)) => Err(Failure::Deferred { refused: refusal(cause), unsent }),
@@ -363,40 +434,69 @@ fn check_sent(load: &Load<'_, Job>) -> Result<(), Failure> {
 }
 
 async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>>, Failure> {
-    let rows: Vec<_> = records.into_iter().enumerate().map(|(at, record)| InputRow::whole(at, record)).collect();
+    let rows: Vec<_> =
+        records.into_iter().enumerate().map(|(at, record)| InputRow::whole(at, record)).collect();
     let name = &job.sheet.record_type;
-    let lists_it = |types: &Value| types.as_array().into_iter().flatten().any(|one| one["name"] == name.as_str());
+    let lists_it = |types: &Value| {
+        types.as_array().into_iter().flatten().any(|one| one["name"] == name.as_str())
+    };
     let verdicts = match compare(job, &rows).await {
         // An earlier node lacks this route. It refuses what needs others, and says why.
-        Err(error) if error.is("not-found") && lists_it(&job.get("/v1/record-types").await?["record_types"]) => {
+        Err(error)
+            if error.is("not-found")
+                && lists_it(&job.get("/v1/record-types").await?["record_types"]) =>
+        {
             vec![ComparedRow::default(); rows.len()]
         }
         compared => compared?,
     };
     refuse(
-        verdicts.iter().enumerate().filter_map(|(at, one)| Some(Reason::Refused(one.refusal.clone()?).at(at, one))),
+        verdicts
+            .iter()
+            .enumerate()
+            .filter_map(|(at, one)| Some(Reason::Refused(one.refusal.clone()?).at(at, one))),
     )?;
     let change = |(row, verdict): (InputRow, _)| {
-        Change::new(row.number, Edit::create(name.clone(), row.with_computed(&verdict).into_owned()), verdict)
+        Change::new(
+            row.number,
+            Edit::create(name.clone(), row.with_computed(&verdict).into_owned()),
+            verdict,
+        )
     };
-    Ok(by_parties(rows.into_iter().zip(verdicts).map(change).map(|one| Change { targets: vec![], ..one }).collect()))
+    Ok(by_parties(
+        rows.into_iter()
+            .zip(verdicts)
+            .map(change)
+            .map(|one| Change { targets: vec![], ..one })
+            .collect(),
+    ))
 }
 
-async fn propose_all(job: &Job, records: Vec<Content>, delivery: &Delivery) -> Result<Value, Failure> {
+async fn propose_all(
+    job: &Job,
+    records: Vec<Content>,
+    delivery: &Delivery,
+) -> Result<Value, Failure> {
     let (batches, name) = (parties(job, records).await?, &job.sheet.record_type);
     if batches.iter().flatten().any(|change| change.name.is_some()) {
-        return Err(Failure::Usage(format!("type {name} has a key: use records(type).load with propose")));
+        return Err(Failure::Usage(format!(
+            "type {name} has a key: use records(type).load with propose"
+        )));
     }
     let (mut changes, mut offers) = (Vec::from_iter(batches.into_iter().flatten()), Vec::new());
     if let Some(own) = &job.sheet.options.signer {
         offers = take_offered((job, &job.sheet, own), &mut changes, false).await?;
     }
-    let (waiting, direct): (Vec<_>, _) = by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
+    let (waiting, direct): (Vec<_>, _) =
+        by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
     let (proposed, submitted) = (delivery.cut(&job.sheet, &waiting)?, cut(&direct, 1));
     // Nothing is sent if a record cannot be encoded.
     proposed.iter().chain(&submitted).try_for_each(|part| job.records(part, None).map(drop))?;
-    let (total, results) = (proposed.len() + submitted.len() + offers.len(), RefCell::new(BTreeMap::new()));
-    let note = |first: usize, mut result: Value, outcome: Result<(RequestId, String), Error<RequestId>>| {
+    let (total, results) =
+        (proposed.len() + submitted.len() + offers.len(), RefCell::new(BTreeMap::new()));
+    let note = |first: usize,
+                mut result: Value,
+                outcome: Result<(RequestId, String), Error<RequestId>>| {
         let mut results = results.borrow_mut();
         if let Ok((request, _)) | Err(Error::Host { cause: request, .. }) = outcome {
             result["request"] = json!(request);
@@ -408,9 +508,14 @@ async fn propose_all(job: &Job, records: Vec<Content>, delivery: &Delivery) -> R
         note(offer.rows[0], json!({ "rows": offer.rows, "waits_for": "" }), job.sign(offer).await);
     }
     let report = |part: &[Change], outcome| note(part[0].row, summary(part), outcome);
-    for (parts, kind, at_once) in [(proposed, "propose", UNDER_WAY), (submitted, "submit", Job::PRIVATE_AT_ONCE)] {
-        let send = async |part: &[Change]| job.exchange.request(kind, job.records(part, delivery.keep_for)?).await;
-        send_all(parts, Pace { at_once, may_halve: !delivery.replaces }, || true, send, &report).await;
+    for (parts, kind, at_once) in
+        [(proposed, "propose", UNDER_WAY), (submitted, "submit", Job::PRIVATE_AT_ONCE)]
+    {
+        let send = async |part: &[Change]| {
+            job.exchange.request(kind, job.records(part, delivery.keep_for)?).await
+        };
+        send_all(parts, Pace { at_once, may_halve: !delivery.replaces }, || true, send, &report)
+            .await;
     }
     Ok(results.take().into_values().collect())
 }

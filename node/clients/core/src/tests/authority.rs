@@ -39,7 +39,16 @@ impl Host for Listing {
             ("freeze", json!({"control": "freeze", "to": "Firm", "amount": 1})),
             ("levy", json!({"forced": true, "asset": "EUR", "from": "Firm", "amount": "/sum"})),
             ("use", json!({"signed": true, "asset": "EUR", "from": "Firm", "amount": "/sum"})),
-            ("sale", json!({"signed": true, "asset": "EUR", "from": "Firm", "to": "Bank", "amount": "/sum"})),
+            (
+                "sale",
+                json!({
+                    "signed": true,
+                    "asset": "EUR",
+                    "from": "Firm",
+                    "to": "Bank",
+                    "amount": "/sum",
+                }),
+            ),
         ];
         let moves = moves.map(|(kind, mut stated)| {
             stated["book"] = "cash".into();
@@ -47,11 +56,20 @@ impl Host for Listing {
             stated
         });
         let steps = json!([{"from": "new", "to": "done"}, {"from": "held", "to": "done"}]);
-        let states =
-            json!({"field": "state", "first": ["new"], "pending": ["held"], "posted": ["done"], "steps": steps});
+        let states = json!({
+            "field": "state",
+            "first": ["new"],
+            "pending": ["held"],
+            "posted": ["done"],
+            "steps": steps,
+        });
         Ok(json!({
-            "books": [{"name": "cash", "authority": admin("Centre"), "issue": self.issuer.map(admin)}],
-            "record_types": [{"name": "act", "keyed": {"key": ["kind"], "states": states}, "moves": moves}],
+            "books": [
+                {"name": "cash", "authority": admin("Centre"), "issue": self.issuer.map(admin)},
+            ],
+            "record_types": [
+                {"name": "act", "keyed": {"key": ["kind"], "states": states}, "moves": moves},
+            ],
         }))
     }
 
@@ -112,8 +130,16 @@ fn run_signs_as_authority_or_issuer_only_what_it_knows() {
         let is_skipped = |kind: &&str| {
             let edit = step(kind, if *kind == "use" { -5 } else { 5 }, [state, "done"]);
             let record = read(&json!({
-                "type": "act", "key": kind, "name": kind, "owner": "Firm", "revision": 1, "cancelled": false,
-                "content": edit.before, "links": [], "author": {"name": "clerk", "organisation": author},
+                "type": "act",
+                "key": kind,
+                "name": kind,
+                "owner": "Firm",
+                "revision": 1,
+                "cancelled": false,
+                "content": edit.before, "links": [], "author": {
+                    "name": "clerk",
+                    "organisation": author,
+                },
                 "transaction": Hash::ZERO, "height": 1, "created": 0,
             }));
             guard.objection(&edit, &types.edit_moves(&edit, &name(own)).unwrap(), &record).is_some()
@@ -132,7 +158,10 @@ fn run_signs_as_authority_or_issuer_only_what_it_knows() {
 fn others_are_told_of_an_authority_once() {
     for (own, counts) in [("Firm", [1, 0]), ("Centre", [0, 0])] {
         let notices = AuthorityNotices::default();
-        let tell = || at_once(notices.of_books(&Listing { issuer: None }, ["cash"; 2].map(name), &name(own))).len();
+        let tell = || {
+            at_once(notices.of_books(&Listing { issuer: None }, ["cash"; 2].map(name), &name(own)))
+                .len()
+        };
         assert_eq!([tell(), tell()], counts);
     }
 }
@@ -140,7 +169,12 @@ fn others_are_told_of_an_authority_once() {
 #[test]
 fn error_points_past_returns_and_service_lines() {
     let rules: KeyRules = read(&json!({"key": ["id"], "moves": [{
-        "book": "stock", "asset": "nails", "from": "Firm", "to": "Bank", "amount": "/count", "date": "/day",
+        "book": "stock",
+        "asset": "nails",
+        "from": "Firm",
+        "to": "Bank",
+        "amount": "/count",
+        "date": "/day",
         "each": "/lines", "signed": true, "when": "self.class > 0",
     }]}));
     for (field, value, code) in [
@@ -155,10 +189,17 @@ fn error_points_past_returns_and_service_lines() {
         let mut wrong = returned.as_object().unwrap().clone();
         wrong.remove(field);
         wrong.extend(value.map(|value| (field.into(), value.into())));
-        let lines = json!([returned, {"class": 0}, {"class": 0, "count": "hours", "day": "May"}, wrong]);
+        let lines =
+            json!([returned, {"class": 0}, {"class": 0, "count": "hours", "day": "May"}, wrong]);
         let content = Content::from_json(&json!({"id": "1", "lines": lines}));
-        let error = Moves::of_edit(&rules, &Edit::create(name("bill"), content.clone()), &name("Firm")).unwrap_err();
-        let mut refusal = Objection { kind: error.kind().into(), detail: error.to_string(), errors: error.details() };
+        let error =
+            Moves::of_edit(&rules, &Edit::create(name("bill"), content.clone()), &name("Firm"))
+                .unwrap_err();
+        let mut refusal = Objection {
+            kind: error.kind().into(),
+            detail: error.to_string(),
+            errors: error.details(),
+        };
         locate(&rules, &content, &mut refusal);
 
         let pointer = format!("/lines/3/{field}");

@@ -15,7 +15,10 @@ use super::{author, decode, read, run};
 use crate::payments::payments;
 
 fn rules() -> Value {
-    let steps = json!([{"from": "reported", "to": "matched", "match": true}, {"from": "matched", "to": "settled", "fields": ["slip"]}]);
+    let steps = json!([
+        {"from": "reported", "to": "matched", "match": true},
+        {"from": "matched", "to": "settled", "fields": ["slip"]},
+    ]);
     json!({
         "key": ["id"], "common": true,
         "states": {"field": "state", "first": ["reported"], "steps": steps, "posted": ["settled"]},
@@ -32,13 +35,30 @@ fn trade(id: &str, sum: i64, state: &str) -> Value {
 }
 
 fn amendment(before: &Value, content: &Value) -> Value {
-    json!({"type": "lot", "owner": "Org01", "replaces": 1, "before": before, "content": content, "consent": consent()})
+    json!({
+        "type": "lot",
+        "owner": "Org01",
+        "replaces": 1,
+        "before": before,
+        "content": content,
+        "consent": consent(),
+    })
 }
 
 fn record(content: &Value) -> Value {
     json!({
-        "type": "lot", "key": content["id"], "name": content["id"], "owner": "Org01", "revision": 1, "cancelled": false,
-        "content": content, "links": [], "author": author(), "transaction": Hash::ZERO, "height": 1, "created": 0,
+        "type": "lot",
+        "key": content["id"],
+        "name": content["id"],
+        "owner": "Org01",
+        "revision": 1,
+        "cancelled": false,
+        "content": content,
+        "links": [],
+        "author": author(),
+        "transaction": Hash::ZERO,
+        "height": 1,
+        "created": 0,
     })
 }
 
@@ -71,11 +91,18 @@ impl Node {
     }
 
     fn propose(&mut self, organisation: &str, edits: &Value) -> Value {
-        let (by, operation) = (json!({"name": "trader", "organisation": organisation}), json!({"revise": edits}));
+        let (by, operation) =
+            (json!({"name": "trader", "organisation": organisation}), json!({"revise": edits}));
         let body: Body = read(&json!({
-            "network": Hash::ZERO, "author": by, "created": 1, "expires": 2, "nonce": 3, "operation": operation,
+            "network": Hash::ZERO,
+            "author": by,
+            "created": 1,
+            "expires": 2,
+            "nonce": 3,
+            "operation": operation,
         }));
-        let signed = SignedTransaction::new(codec::encode(&body), Signature::read(&[1; 64]).unwrap());
+        let signed =
+            SignedTransaction::new(codec::encode(&body), Signature::read(&[1; 64]).unwrap());
         let id = json!(Draft::of((&signed).into(), &Hash::ZERO).unwrap().id);
         let (body, signature) = (STANDARD.encode(&signed.body), STANDARD.encode([1_u8; 64]));
         self.proposals.push(json!({
@@ -88,7 +115,8 @@ impl Node {
     fn balance(&self, account: &Value) -> i64 {
         let sign = |it: &Value| i64::from(it["to"] == *account) - i64::from(it["from"] == *account);
         let settled = self.records.values().filter(|it| it["state"] == "settled");
-        100 * i64::from(account == "A") + settled.map(|it| sign(it) * it["sum"].as_i64().unwrap()).sum::<i64>()
+        100 * i64::from(account == "A")
+            + settled.map(|it| sign(it) * it["sum"].as_i64().unwrap()).sum::<i64>()
     }
 
     fn verdict(&self, row: &Value, asked: &Value) -> Value {
@@ -106,14 +134,23 @@ impl Node {
             match changes(before, &content).len() {
                 0 => return json!({"status": "unchanged", "name": content["id"]}),
                 1 if takes_step => verdict["matching"] = "match".into(),
-                _ if takes_step => (verdict["matching"], verdict["waits_for"]) = ("break".into(), "Org02".into()),
+                _ if takes_step => {
+                    (verdict["matching"], verdict["waits_for"]) = ("break".into(), "Org02".into())
+                }
                 _ => {}
             }
         }
         if content["state"] == "settled" {
             let funds = [(&content["from"], "-"), (&content["to"], "")].map(|(account, sign)| {
-                let (available, change) = (self.balance(account).to_string(), format!("{sign}{}", content["sum"]));
-                json!({"book": "cash", "account": account, "asset": "EUR", "available": available, "change": change})
+                let (available, change) =
+                    (self.balance(account).to_string(), format!("{sign}{}", content["sum"]));
+                json!({
+                    "book": "cash",
+                    "account": account,
+                    "asset": "EUR",
+                    "available": available,
+                    "change": change,
+                })
             });
             verdict["funds"] = json!(funds);
         }
@@ -123,11 +160,17 @@ impl Node {
     fn answer(&mut self, request: &Value) -> Result<Value, &'static str> {
         if let Some(body) = request["http"]["body"].as_str() {
             let asked: Value = body.parse().unwrap();
-            let rows: Value = asked["rows"].as_array().unwrap().iter().map(|row| self.verdict(row, &asked)).collect();
+            let rows: Value = asked["rows"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|row| self.verdict(row, &asked))
+                .collect();
             return Ok(json!({"height": 1, "rows": rows}));
         }
         if let Some(path) = request["http"]["path"].as_str() {
-            let whole = self.proposals.iter().find(|one| path.ends_with(one["id"].as_str().unwrap()));
+            let whole =
+                self.proposals.iter().find(|one| path.ends_with(one["id"].as_str().unwrap()));
             return Ok(whole.cloned().unwrap_or(json!({
                 "record_types": [{"name": "lot", "keyed": rules()}], "proposals": self.proposals,
                 "value": {"schema": {"properties": {"sum": {"format": "decimal"}}}},
@@ -135,7 +178,9 @@ impl Node {
             })));
         }
         self.signed.extend(request["sign"].get("proposal").cloned());
-        let Some(transaction) = request.get("submit").or(request.get("propose")) else { return Ok(Value::Null) };
+        let Some(transaction) = request.get("submit").or(request.get("propose")) else {
+            return Ok(Value::Null);
+        };
         self.proposals.retain(|one| one["id"] != transaction["record"]["withdraw"]["proposal"]);
         let edits = decode::<Operation>(&transaction["operation"]).edits().to_vec();
         assert!(edits.iter().all(|edit| json!(edit.consent) == consent()));
@@ -155,18 +200,37 @@ impl Node {
             return Err("oversized-transaction");
         }
         self.add(edits.iter().map(|edit| json!(edit.content)));
-        assert!(self.records.values().all(|it| self.balance(&it["from"]) >= 0), "sent before its funds");
+        assert!(
+            self.records.values().all(|it| self.balance(&it["from"]) >= 0),
+            "sent before its funds"
+        );
         Ok(Value::Null)
     }
 }
 
-/// A chain in reverse, a row that is too large, one that is too late, and a cycle with an older way out.
+/// A chain in reverse, a row that is too large, one that is too late, and a cycle with an older way
+/// out.
 fn transfers(state: &str) -> Vec<Value> {
-    let all =
-        [("B", "C", 60), ("A", "C", 900), ("A", "B", 60), ("A", "C", 50), ("X", "C", 7), ("X", "Y", 7), ("Y", "X", 7)];
+    let all = [
+        ("B", "C", 60),
+        ("A", "C", 900),
+        ("A", "B", 60),
+        ("A", "C", 50),
+        ("X", "C", 7),
+        ("X", "Y", 7),
+        ("Y", "X", 7),
+    ];
     let all = all.into_iter().enumerate();
-    all.map(|(at, (from, to, sum))| json!({"id": format!("t{at}"), "from": from, "to": to, "sum": sum, "state": state}))
-        .collect()
+    all.map(|(at, (from, to, sum))| {
+        json!({
+            "id": format!("t{at}"),
+            "from": from,
+            "to": to,
+            "sum": sum,
+            "state": state,
+        })
+    })
+    .collect()
 }
 
 fn names(errors: &Value) -> Value {
@@ -188,19 +252,31 @@ fn run_settles_chains_and_cycles_once() {
     let mut node = Node::default();
     node.add(transfers("matched"));
     for (check, stepped) in [(true, 4), (false, 4), (false, 0)] {
-        let done = &node.run(json!({"step": {"state": "settled", "check": check}}), &json!([]))["done"];
+        let done =
+            &node.run(json!({"step": {"state": "settled", "check": check}}), &json!([]))["done"];
         assert_eq!(done["stepped"], stepped);
         assert_eq!(names(&done["errors"]), json!(["t1", "t3", "t4"]));
     }
     for step in [json!({"state": "paid"}), json!({"state": "settled", "set": {"sum": 1}})] {
-        assert_eq!(node.run(json!({"step": step}), &json!([]))["failed"]["refused"]["kind"], "bad-request");
+        assert_eq!(
+            node.run(json!({"step": step}), &json!([]))["failed"]["refused"]["kind"],
+            "bad-request"
+        );
     }
 }
 
 #[test]
 fn older_row_does_not_keep_later_ones_from_netting() {
     let mut node = Node::default();
-    let row = |(id, from, to, sum)| json!({"id": id, "from": from, "to": to, "sum": sum, "state": "matched"});
+    let row = |(id, from, to, sum)| {
+        json!({
+            "id": id,
+            "from": from,
+            "to": to,
+            "sum": sum,
+            "state": "matched",
+        })
+    };
     node.add([("a", "X", "Y", 4), ("b", "X", "Y", 7), ("c", "Y", "X", 7)].map(row));
     let done = &node.run(json!({"step": {"state": "settled"}}), &json!([]))["done"];
     assert_eq!(json!([done["stepped"], names(&done["errors"])]), json!([2, ["a"]]));
@@ -208,30 +284,42 @@ fn older_row_does_not_keep_later_ones_from_netting() {
 
 #[test]
 fn single_edits_get_consent_and_fund_each_other() {
-    let edits = Vec::from_iter(transfers("settled").iter().map(|it| json!({"edit": {"type": "lot", "content": it}})));
-    let apply = |edits: &[Value]| Node::default().run(json!({"apply": {"edits": edits}}), &json!([]));
+    let edits = Vec::from_iter(
+        transfers("settled").iter().map(|it| json!({"edit": {"type": "lot", "content": it}})),
+    );
+    let apply =
+        |edits: &[Value]| Node::default().run(json!({"apply": {"edits": edits}}), &json!([]));
     assert_eq!(apply(&edits[6..])["failed"]["refused"]["kind"], "shortfall");
     assert_eq!(apply(&edits[5..])["done"]["record"]["revise"][1]["consent"], consent());
 }
 
 #[test]
 fn loser_of_a_race_matches_and_proposes_each_break_once() {
-    let mut node = Node { rivals: ["a", "b", "c"].map(|id| trade(id, 1, "reported")).into(), ..Node::default() };
-    let rows = json!([trade("a", 1, "reported"), trade("b", 2, "reported"), trade("c", 3, "reported")]);
+    let mut node = Node {
+        rivals: ["a", "b", "c"].map(|id| trade(id, 1, "reported")).into(),
+        ..Node::default()
+    };
+    let rows =
+        json!([trade("a", 1, "reported"), trade("b", 2, "reported"), trade("c", 3, "reported")]);
     for count in ["matched", "unchanged"] {
         let done = &node.load(&rows)["done"];
         assert_eq!(json!([done[count], done["breaks"], node.proposals.len()]), json!([1, 2, 2]));
     }
     assert_eq!(node.records["a"]["state"], "matched");
     let breaks: Vec<Value> = read(&node.run(json!({"breaks": {}}), &json!([]))["done"]["breaks"]);
-    assert!(breaks.iter().any(|one| one["changes"] == json!([{"field": "sum", "from": 1, "to": 2}])), "{breaks:?}");
+    assert!(
+        breaks.iter().any(|one| one["changes"] == json!([{"field": "sum", "from": 1, "to": 2}])),
+        "{breaks:?}"
+    );
 }
 
 #[test]
 fn refused_match_names_the_fields_to_add() {
     let mut node = Node::default();
     node.add([trade("a", 1, "reported")]);
-    let step = run(json!({"fields": ["id"]}), json!({"load": {}}), &json!([{"id": "a"}]), |it| node.answer(it));
+    let step = run(json!({"fields": ["id"]}), json!({"load": {}}), &json!([{"id": "a"}]), |it| {
+        node.answer(it)
+    });
     assert!(step["failed"]["rows"][0]["detail"].to_string().contains("'sum'"), "{step}");
 }
 
@@ -239,13 +327,16 @@ fn refused_match_names_the_fields_to_add() {
 fn row_without_the_amount_does_not_match() {
     let mut node = Node::default();
     node.add([trade("a", 1, "reported")]);
-    let step = run(json!({"fields": ["id"]}), json!({"load": {}}), &json!([{"id": "a"}]), |it| node.answer(it));
+    let step = run(json!({"fields": ["id"]}), json!({"load": {}}), &json!([{"id": "a"}]), |it| {
+        node.answer(it)
+    });
     assert_eq!(step["failed"]["rows"][0]["kind"], "bad-move");
 }
 
 #[test]
 fn corrected_row_signs_only_a_break_whose_bytes_are_equal() {
-    let (mut node, rows) = (Node { has_reported: true, ..Node::default() }, json!([trade("a", 2, "reported")]));
+    let (mut node, rows) =
+        (Node { has_reported: true, ..Node::default() }, json!([trade("a", 2, "reported")]));
     node.add([trade("a", 1, "reported")]);
     let edit = |id, sum| amendment(&trade(id, 1, "reported"), &trade(id, sum, "matched"));
     node.propose("Org02", &json!([edit("a", 2), edit("b", 2)]));
@@ -264,13 +355,24 @@ fn corrected_row_signs_only_a_break_whose_bytes_are_equal() {
 
 #[test]
 fn old_row_signs_an_amendment_only_with_propose_and_amend() {
-    let paid = |sum: i64, state: &str| json!({"id": "a", "from": "A", "to": "B", "sum": sum, "state": state});
+    let paid = |sum: i64, state: &str| {
+        json!({
+            "id": "a",
+            "from": "A",
+            "to": "B",
+            "sum": sum,
+            "state": state,
+        })
+    };
     for state in ["reported", "matched", "settled"] {
         let mut node = Node { has_reported: true, waits_for: "Org02", ..Node::default() };
         node.add([paid(7, state)]);
         node.propose("Org02", &json!([amendment(&paid(7, state), &paid(70, state))]));
-        for (amend, propose, signed) in [("none", false, 0), ("none", true, 0), ("all", false, 0), ("all", true, 1)] {
-            let (task, rows) = (json!({"load": {"propose": propose}}), json!([paid(70, "reported")]));
+        for (amend, propose, signed) in
+            [("none", false, 0), ("none", true, 0), ("all", false, 0), ("all", true, 1)]
+        {
+            let (task, rows) =
+                (json!({"load": {"propose": propose}}), json!([paid(70, "reported")]));
             run(json!({"amend": amend}), task, &rows, |request| node.answer(request));
             assert_eq!(node.signed.len(), signed, "{state}, {amend}, {propose}");
         }
@@ -294,23 +396,43 @@ fn signer_is_told_what_is_paid_and_when() {
         let all = payments([&edit, &edit], &own, &own, &read(&json!({"lot": rules()}))).unwrap();
         Vec::from_iter(all.into_iter().map(|payment| payment.text))
     };
-    assert_eq!(told("reported", "matched", "Org01"), ["Org01 pays 1,200 of EUR (book cash) upon 'settled'"]);
-    assert_eq!(told("matched", "settled", "Org02"), ["Org02 receives 1,200 of EUR (book cash) now"]);
+    assert_eq!(
+        told("reported", "matched", "Org01"),
+        ["Org01 pays 1,200 of EUR (book cash) upon 'settled'"]
+    );
+    assert_eq!(
+        told("matched", "settled", "Org02"),
+        ["Org02 receives 1,200 of EUR (book cash) now"]
+    );
     assert_eq!(told("settled", "void", "Org02"), ["Org02 pays 1,200 of EUR (book cash) now"]);
     assert!(told("matched", "settled", "Org03").is_empty());
 }
 
 #[test]
 fn type_without_matching_signs_only_with_propose_and_amend() {
-    let (mut node, row) =
-        (Node { has_reported: true, waits_for: "Org02", ..Node::default() }, trade("a", 2, "reported"));
+    let (mut node, row) = (
+        Node { has_reported: true, waits_for: "Org02", ..Node::default() },
+        trade("a", 2, "reported"),
+    );
     node.add([trade("a", 1, "reported")]);
     node.propose("Org02", &json!([amendment(&trade("a", 1, "reported"), &row)]));
-    let types = json!({"record_types": [{"name": "lot", "keyed": {"key": ["id"], "common": true}}]});
-    for (amend, propose, signed) in [("none", false, 0), ("none", true, 0), ("all", false, 0), ("all", true, 1)] {
-        run(json!({"amend": amend}), json!({"load": {"propose": propose}}), &json!([row]), |request| {
-            if request["http"]["path"] == "/v1/record-types" { Ok(types.clone()) } else { node.answer(request) }
-        });
+    let types =
+        json!({"record_types": [{"name": "lot", "keyed": {"key": ["id"], "common": true}}]});
+    for (amend, propose, signed) in
+        [("none", false, 0), ("none", true, 0), ("all", false, 0), ("all", true, 1)]
+    {
+        run(
+            json!({"amend": amend}),
+            json!({"load": {"propose": propose}}),
+            &json!([row]),
+            |request| {
+                if request["http"]["path"] == "/v1/record-types" {
+                    Ok(types.clone())
+                } else {
+                    node.answer(request)
+                }
+            },
+        );
         assert_eq!(node.signed.len(), signed, "{amend}, {propose}");
     }
 }
@@ -319,20 +441,26 @@ fn type_without_matching_signs_only_with_propose_and_amend() {
 fn node_cannot_keep_a_value_that_differs_from_the_row() {
     let mut node = Node { has_reported: true, ..Node::default() };
     node.add([trade("a", 9, "reported")]);
-    let step = run(json!({"amend": "all"}), json!({"load": {}}), &json!([trade("a", 1, "reported")]), |request| {
-        let mut answer = node.answer(request)?;
-        if let Some(verdict) = answer.pointer_mut("/rows/0") {
-            verdict["kept"] = json!(["sum"]);
-        }
-        Ok(answer)
-    });
+    let step = run(
+        json!({"amend": "all"}),
+        json!({"load": {}}),
+        &json!([trade("a", 1, "reported")]),
+        |request| {
+            let mut answer = node.answer(request)?;
+            if let Some(verdict) = answer.pointer_mut("/rows/0") {
+                verdict["kept"] = json!(["sum"]);
+            }
+            Ok(answer)
+        },
+    );
     assert!(step["failed"]["node"].is_string(), "{step}");
 }
 
 #[test]
 fn only_decimal_fields_are_equal_in_another_spelling() {
     for (field, signed) in [("sum", 1), ("article", 0)] {
-        let (mut node, mut row) = (Node { waits_for: "Org02", ..Node::default() }, trade("a", 1, "reported"));
+        let (mut node, mut row) =
+            (Node { waits_for: "Org02", ..Node::default() }, trade("a", 1, "reported"));
         row[field] = "1.0".into();
         node.propose("Org02", &json!([{"type": "lot", "content": row, "consent": consent()}]));
         row[field] = "1.00".into();
@@ -348,8 +476,11 @@ fn changed_break_withdraws_the_earlier_one() {
     for (id, sum) in [("b", 2), ("a", 3), ("a", 4), ("b", 2)] {
         assert_eq!(node.load(&json!([trade(id, sum, "reported")]))["done"]["breaks"], 1);
     }
-    let sums: Value =
-        node.proposals.iter().map(|one| one["operation"]["revise"][0]["content"]["sum"].clone()).collect();
+    let sums: Value = node
+        .proposals
+        .iter()
+        .map(|one| one["operation"]["revise"][0]["content"]["sum"].clone())
+        .collect();
     assert_eq!(sums, json!([2, 4]));
 }
 

@@ -33,26 +33,40 @@ use crate::{
 const TRADES: usize = 20;
 
 fn rules() -> KeyRules {
-    let steps = json!([{"from": "reported", "to": "matched", "match": true}, {"from": "matched", "to": "settled"}]);
+    let steps = json!([
+        {"from": "reported", "to": "matched", "match": true},
+        {"from": "matched", "to": "settled"},
+    ]);
     read(&json!({
         "key": ["id"], "common": true,
         "states": {"field": "state", "first": ["reported"], "steps": steps, "posted": ["settled"]},
-        "moves": [{"book": "cash", "asset": "EUR", "from": "Org01", "to": "Org02", "amount": "/sum"}],
+        "moves": [
+            {"book": "cash", "asset": "EUR", "from": "Org01", "to": "Org02", "amount": "/sum"},
+        ],
     }))
 }
 
 fn sheet(columns: &[&str]) -> Sheet {
     let columns = Vec::from_iter(columns.iter().map(|name| read(&json!({"path": [name]}))));
-    let options = Options { rules: rules(), fields: fields(&columns), columns, consent: true, ..Options::default() };
+    let options = Options {
+        rules: rules(),
+        fields: fields(&columns),
+        columns,
+        consent: true,
+        ..Options::default()
+    };
     Sheet { record_type: "trade".parse().unwrap(), options }
 }
 
 fn trades(sum: f64) -> Vec<InputRow> {
-    let trade = |at| InputRow::whole(at, Content::from_json(&json!({"id": format!("T{at:02}"), "sum": sum})));
+    let trade = |at| {
+        InputRow::whole(at, Content::from_json(&json!({"id": format!("T{at:02}"), "sum": sum})))
+    };
     (0..TRADES).map(trade).collect()
 }
 
-/// A node with one type of trades. It refuses changes whose private fields or version are not the current ones.
+/// A node with one type of trades. It refuses changes whose private fields or version are not the
+/// current ones.
 #[derive(Default)]
 struct Depository {
     records: RefCell<BTreeMap<String, Value>>,
@@ -71,7 +85,10 @@ impl Host for Depository {
 
     async fn compare(&self, _: &Name, asked: &Rows) -> Result<ComparedRows, ()> {
         self.compared.set(self.compared.get() + asked.rows.len());
-        Ok(read(&json!({"height": 1, "rows": Value::from_iter(asked.rows.iter().map(|row| self.verdict(row)))})))
+        Ok(read(&json!({
+            "height": 1,
+            "rows": Value::from_iter(asked.rows.iter().map(|row| self.verdict(row))),
+        })))
     }
 
     async fn pause(&self) {}
@@ -80,7 +97,9 @@ impl Host for Depository {
 impl Depository {
     fn private() -> Self {
         let fields = json!({
-            "keyed": {"create": {"tag": Hash::ZERO}}, "holders": ["Org01", "Org02"], "readers": ["Org03"],
+            "keyed": {
+                "create": {"tag": Hash::ZERO},
+            }, "holders": ["Org01", "Org02"], "readers": ["Org03"],
             "needs": {"organisation": "Org01", "role": "submitter"}, "deadline": 5,
         });
         Self { private: fields.into(), ..Self::default() }
@@ -92,9 +111,15 @@ impl Depository {
 
     fn verdict(&self, row: &SheetRow) -> Value {
         let given = json!(row.content);
-        let mut verdict =
-            json!({"status": "new", "name": given["id"], "consent": self.consent(), "private": self.private});
-        let Some(record) = self.records.borrow().get(given["id"].as_str().unwrap()).cloned() else { return verdict };
+        let mut verdict = json!({
+            "status": "new",
+            "name": given["id"],
+            "consent": self.consent(),
+            "private": self.private,
+        });
+        let Some(record) = self.records.borrow().get(given["id"].as_str().unwrap()).cloned() else {
+            return verdict;
+        };
         let before = &record["content"];
         let mut content = merged(Some(&[].into()), before, &given);
         if row.revision.is_none() {
@@ -122,8 +147,16 @@ impl Depository {
                 return Err(Error::Host { kind: "wrong-holders".into(), cause: () });
             }
             let record = json!({
-                "type": "trade", "key": name, "name": name, "owner": "Org01", "revision": edit.replaces.unwrap_or(0) + 1,
-                "cancelled": false, "content": edit.content, "links": [], "author": author(), "transaction": Hash::ZERO,
+                "type": "trade",
+                "key": name,
+                "name": name,
+                "owner": "Org01",
+                "revision": edit.replaces.unwrap_or(0) + 1,
+                "cancelled": false,
+                "content": edit.content,
+                "links": [],
+                "author": author(),
+                "transaction": Hash::ZERO,
                 "height": 1, "created": 0,
             });
             self.records.borrow_mut().insert(name.clone().unwrap(), record);
@@ -136,13 +169,17 @@ impl Depository {
         sheet.options.holders = read(&self.private.borrow()["holders"]);
         sheet.options.batch = true;
         let mut refuse = |error| panic!("{error:?}");
-        let plan = survey_into(kept, (self, &sheet), in_memory(rows), &mut |_, _, _| (), &mut refuse).now_or_never();
+        let plan =
+            survey_into(kept, (self, &sheet), in_memory(rows), &mut |_, _, _| (), &mut refuse)
+                .now_or_never();
         Load::new(self, sheet, || in_memory(rows), plan.unwrap().unwrap())
     }
 
     fn send(&self, load: &Load<'_, Self>) -> Result<Counts, ()> {
         let sending = Sending { most: 8, in_order: false, before_proposals: false };
-        load.run(sending, async |changes: &[Change]| self.commit(changes), |_, ()| ()).now_or_never().unwrap()?;
+        load.run(sending, async |changes: &[Change]| self.commit(changes), |_, ()| ())
+            .now_or_never()
+            .unwrap()?;
         Ok(load.counts())
     }
 
@@ -162,7 +199,8 @@ fn report_match_and_settlement_compare_each_row_once() {
         let own = "Org01".parse().unwrap();
         let run = StepRun { state: "settled".into(), ..StepRun::default() };
         let commit = async |changes: &[Change]| node.commit(changes);
-        let report = run.run((&node, sheet(&[]), &own), commit, |_, _| ()).now_or_never().unwrap().unwrap();
+        let report =
+            run.run((&node, sheet(&[]), &own), commit, |_, _| ()).now_or_never().unwrap().unwrap();
         assert_eq!(report.payments[0].text, "Org01 pays 30 of EUR (book cash) now");
         assert_eq!(node.compared.take(), TRADES);
     }
@@ -203,9 +241,14 @@ fn outdated_change_is_renewed_unless_the_user_must_see_the_difference() {
         event(&node);
         node.send(&load)
     };
-    assert_eq!(load_after(|node| node.private.borrow_mut()["deadline"] = 9.into()).unwrap().new, TRADES as u64);
+    assert_eq!(
+        load_after(|node| node.private.borrow_mut()["deadline"] = 9.into()).unwrap().new,
+        TRADES as u64
+    );
     let with_reader = load_after(|node| node.private.borrow_mut()["readers"] = json!(["Org04"]));
-    assert!(matches!(with_reader, Err(Error::Row(error)) if error.reason.kind() == "wrong-holders"));
+    assert!(
+        matches!(with_reader, Err(Error::Row(error)) if error.reason.kind() == "wrong-holders")
+    );
 }
 
 #[test]
@@ -215,7 +258,10 @@ fn load_consents_to_no_version_that_came_after_its_survey() {
         let rows = trades(1.5);
         let load = node.survey(&rows, kept);
         node.version.set(1);
-        assert!(matches!(node.send(&load), Err(Error::Row(error)) if error.reason.kind() == "stale-revision"));
+        assert!(matches!(
+            node.send(&load),
+            Err(Error::Row(error)) if error.reason.kind() == "stale-revision"
+        ));
         assert!(node.records.borrow().is_empty());
     }
 }
@@ -239,11 +285,14 @@ fn new_secret_has_one_row_compared_again_unless_another_came_first() {
         let mut compared = 0;
         let outcome = run(json!({}), json!({"load": {}}), &sales(30), |request| {
             let mut answer = node.answer(request)?;
-            for verdict in answer.get_mut("rows").and_then(Value::as_array_mut).into_iter().flatten() {
+            for verdict in
+                answer.get_mut("rows").and_then(Value::as_array_mut).into_iter().flatten()
+            {
                 compared += 1;
                 let key = verdict["name"].take();
                 verdict["name"] = format!("{}@Org01", key.as_str().unwrap()).into();
-                verdict["private"]["keyed"] = json!(tag_of(&node, &key, &verdict["private"]["holders"], has_rival));
+                verdict["private"]["keyed"] =
+                    json!(tag_of(&node, &key, &verdict["private"]["holders"], has_rival));
             }
             Ok(answer)
         });

@@ -44,7 +44,12 @@ impl Host for Gateway {
         if json!(asked.rows[0].content)["id"] == "old" {
             verdict["status"] = "changed".into();
             verdict["current"] = json!({
-                "type": "job", "key": "old", "name": "old", "owner": "Org01", "revision": 1, "cancelled": false,
+                "type": "job",
+                "key": "old",
+                "name": "old",
+                "owner": "Org01",
+                "revision": 1,
+                "cancelled": false,
                 "content": {"id": "old", "tariff": "A", "fee": 5}, "links": [], "author": author(),
                 "transaction": Hash::ZERO, "height": 1, "created": 0,
             });
@@ -67,7 +72,10 @@ fn node_can_neither_replace_a_given_value_nor_fill_another_field() {
     let rows = [InputRow::whole(0, Content::from_json(&json!({"fee": 1})))];
     for field in ["fee", "discount"] {
         let host = Gateway(json!({"field": field, "value": 9}).into());
-        assert!(matches!(sheet().compare(&host, &rows).now_or_never(), Some(Err(Error::Node(_)))), "{field}");
+        assert!(
+            matches!(sheet().compare(&host, &rows).now_or_never(), Some(Err(Error::Node(_)))),
+            "{field}"
+        );
     }
 }
 
@@ -75,7 +83,10 @@ fn node_can_neither_replace_a_given_value_nor_fill_another_field() {
 fn value_that_changes_after_the_survey_is_not_signed() {
     let rows = [InputRow::whole(0, Content::from_json(&json!({})))];
     let host = Gateway(json!({"field": "fee", "value": 9}).into());
-    let plan = survey((&host, &sheet()), in_memory(&rows), |_, _, _| (), drop).now_or_never().unwrap().unwrap();
+    let plan = survey((&host, &sheet()), in_memory(&rows), |_, _, _| (), drop)
+        .now_or_never()
+        .unwrap()
+        .unwrap();
     let load = Load::new(&host, sheet(), || in_memory(&rows), plan);
     load.forget_changes();
     let changes = || load.changes(rows.to_vec()).now_or_never().unwrap();
@@ -87,8 +98,15 @@ fn value_that_changes_after_the_survey_is_not_signed() {
 #[test]
 fn node_reprices_a_record_only_if_the_row_changes_an_input() {
     for (tariff, fee, is_signed) in [("A", 5, true), ("A", 9, false), ("B", 9, true)] {
-        let rows = [InputRow::whole(0, Content::from_json(&json!({"id": "old", "tariff": tariff, "note": "new"})))];
+        let rows = [InputRow::whole(
+            0,
+            Content::from_json(&json!({"id": "old", "tariff": tariff, "note": "new"})),
+        )];
         let host = Gateway(json!({"field": "fee", "value": fee}).into());
-        assert_eq!(sheet().compare(&host, &rows).now_or_never().unwrap().is_ok(), is_signed, "{tariff}, {fee}");
+        assert_eq!(
+            sheet().compare(&host, &rows).now_or_never().unwrap().is_ok(),
+            is_signed,
+            "{tariff}, {fee}"
+        );
     }
 }

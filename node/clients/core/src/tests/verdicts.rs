@@ -29,7 +29,10 @@ impl Host for Echo {
 
     async fn compare(&self, _: &Name, asked: &Rows) -> Result<ComparedRows, ()> {
         self.0.set(self.0.get() + asked.rows.len());
-        Ok(read(&json!({"height": 1, "rows": Vec::from_iter(asked.rows.iter().map(|row| &row.content))})))
+        Ok(read(&json!({
+            "height": 1,
+            "rows": Vec::from_iter(asked.rows.iter().map(|row| &row.content)),
+        })))
     }
 
     async fn pause(&self) {}
@@ -38,13 +41,21 @@ impl Host for Echo {
 #[test]
 fn new_row_is_compared_once_unless_it_has_changed_or_needs_more() {
     let row = |at, name, people| {
-        InputRow::whole(at, Content::from_json(&json!({"status": "new", "name": name, "waits_for": people})))
+        InputRow::whole(
+            at,
+            Content::from_json(&json!({"status": "new", "name": name, "waits_for": people})),
+        )
     };
     let (host, rows) = (Echo(0.into()), [row(0, "A", ""), row(1, "B", "an admin")]);
     let sheet = Sheet { record_type: "lot".parse().unwrap(), options: Options::default() };
-    let plan = survey((&host, &sheet), in_memory(&rows), |_, _, _| (), drop).now_or_never().unwrap().unwrap();
+    let plan = survey((&host, &sheet), in_memory(&rows), |_, _, _| (), drop)
+        .now_or_never()
+        .unwrap()
+        .unwrap();
     let load = Load::new(&host, sheet, || in_memory(&rows), plan);
-    for (row, name, compared) in [(rows[0].clone(), "A", 2), (rows[1].clone(), "B", 3), (row(0, "C", ""), "C", 4)] {
+    for (row, name, compared) in
+        [(rows[0].clone(), "A", 2), (rows[1].clone(), "B", 3), (row(0, "C", ""), "C", 4)]
+    {
         let changes = load.changes(vec![row]).now_or_never().unwrap().unwrap();
         assert_eq!((changes[0].name.as_deref(), host.0.get()), (Some(name), compared));
     }

@@ -8,9 +8,14 @@ use super::{read, run};
 use crate::catalog::TypeCatalog;
 
 fn rules(amount: &str) -> Value {
-    let states =
-        json!({"field": "state", "first": ["open"], "steps": [{"from": "open", "to": "paid"}], "posted": ["paid"]});
-    let moves = json!([{"book": "cash", "asset": "EUR", "from": "/from", "to": "Org02", "amount": amount}]);
+    let states = json!({
+        "field": "state",
+        "first": ["open"],
+        "steps": [{"from": "open", "to": "paid"}],
+        "posted": ["paid"],
+    });
+    let moves =
+        json!([{"book": "cash", "asset": "EUR", "from": "/from", "to": "Org02", "amount": amount}]);
     json!({"key": ["id"], "common": true, "states": states, "moves": moves})
 }
 
@@ -25,21 +30,37 @@ fn consent(terms: u64) -> Value {
 
 fn record(id: &str, from: &str, state: &str, consent: &Value) -> Value {
     json!({
-        "type": "lot", "key": id, "name": id, "owner": "Org02", "revision": 1, "cancelled": false, "consent": consent,
+        "type": "lot",
+        "key": id,
+        "name": id,
+        "owner": "Org02",
+        "revision": 1,
+        "cancelled": false,
+        "consent": consent,
         "content": {"id": id, "from": from, "state": state}, "links": [],
-        "author": {"name": "trader", "organisation": "Org02"}, "transaction": Hash::ZERO, "height": 1, "created": 0,
+        "author": {
+            "name": "trader",
+            "organisation": "Org02",
+        }, "transaction": Hash::ZERO, "height": 1, "created": 0,
     })
 }
 
 #[test]
 fn payments_follow_the_version_before_and_after_an_edit() {
-    let types = TypeCatalog::new(read(&json!({"lot": rules("12")})), read(&json!({"lot": versions()})));
+    let types =
+        TypeCatalog::new(read(&json!({"lot": rules("12")})), read(&json!({"lot": versions()})));
     let own = "Org01".parse().unwrap();
     let paid = |state: &str, before: u64, after: u64| {
-        let [old, new] = [state, "paid"].map(|state| json!({"id": "A", "from": "Org01", "state": state}));
+        let [old, new] =
+            [state, "paid"].map(|state| json!({"id": "A", "from": "Org01", "state": state}));
         let consent = json!({"before": consent(before), "after": consent(after)});
-        let edit: Edit =
-            read(&json!({"type": "lot", "replaces": 1, "before": old, "content": new, "consent": consent}));
+        let edit: Edit = read(&json!({
+            "type": "lot",
+            "replaces": 1,
+            "before": old,
+            "content": new,
+            "consent": consent,
+        }));
         types.payments([&edit], &own, &own).map(|all| all[0].amount.to_string())
     };
     assert_eq!(paid("open", 0, 1).unwrap(), "10");
@@ -62,16 +83,27 @@ fn upgrade_takes_open_records_to_which_the_user_has_agreed() {
     let verdict = |row: &Value| {
         let current = records.iter().find(|record| record["content"] == row["content"]).unwrap();
         let consent = json!({"before": current["consent"], "after": consent(3)});
-        json!({"status": "changed", "name": current["name"], "current": current, "consent": consent})
+        json!({
+            "status": "changed",
+            "name": current["name"],
+            "current": current,
+            "consent": consent,
+        })
     };
     let answer = |request: &Value| {
         Ok(match request["http"]["path"].as_str().expect("a check sends nothing") {
             "/v1/record-types" => {
-                json!({"record_types": [{"name": "lot", "keyed": rules("12"), "versions": versions()}]})
+                json!({
+                    "record_types": [{"name": "lot", "keyed": rules("12"), "versions": versions()}],
+                })
             }
             "/v1/record-types/lot/compare?check_keys=true&knows_versions=true&version=3" => {
-                let asked: Value = serde_json::from_str(request["http"]["body"].as_str().unwrap()).unwrap();
-                json!({"height": 1, "rows": Value::from_iter(asked["rows"].as_array().unwrap().iter().map(verdict))})
+                let asked: Value =
+                    serde_json::from_str(request["http"]["body"].as_str().unwrap()).unwrap();
+                json!({
+                    "height": 1,
+                    "rows": Value::from_iter(asked["rows"].as_array().unwrap().iter().map(verdict)),
+                })
             }
             _ => json!({"records": records, "proposals": []}),
         })
@@ -84,5 +116,9 @@ fn upgrade_takes_open_records_to_which_the_user_has_agreed() {
     assert_eq!(report["errors"][0]["name"], "planted");
     assert_eq!(report["errors"][0]["kind"], "consent-required");
     assert_eq!(upgrade(json!({"check": true, "consent": true}))["done"]["upgraded"], 2);
-    assert!(upgrade(json!({"set": {"id": "other"}}))["failed"].to_string().contains("belongs to the key"));
+    assert!(
+        upgrade(json!({"set": {"id": "other"}}))["failed"]
+            .to_string()
+            .contains("belongs to the key")
+    );
 }

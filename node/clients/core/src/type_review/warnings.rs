@@ -6,33 +6,48 @@ use minidlt_core::types::Name;
 use minidlt_rules::registry::{Check, KeyRules, Policy, RecordType, SignerRole};
 
 pub fn added_parties(name: &Name, before: &RecordType, after: &RecordType) -> Vec<String> {
-    let added = after.privacy().into_iter().flat_map(|given| given.replacing(before.privacy()).accepted);
+    let added =
+        after.privacy().into_iter().flat_map(|given| given.replacing(before.privacy()).accepted);
     let note = |(entry, by): (String, BTreeSet<Name>)| {
         let by: String = by.iter().map(|holder| format!("; {holder} has")).collect();
         format!(
-            "{entry} applies to a record only once its other holders have run: minidlt record-type accept {name}{by}"
+            "{entry} applies to a record only once its other holders have run: minidlt record-type \
+             accept {name}{by}"
         )
     };
     added.map(note).collect()
 }
 
 pub fn removed_checks(before: &RecordType, after: &RecordType) -> Vec<String> {
-    expressions(before).difference(&expressions(after)).map(|rule| format!("this removes the check `{rule}`")).collect()
+    expressions(before)
+        .difference(&expressions(after))
+        .map(|rule| format!("this removes the check `{rule}`"))
+        .collect()
 }
 
 fn expressions(record_type: &RecordType) -> BTreeSet<&str> {
     let steps = record_type.keyed.iter().flat_map(KeyRules::steps);
-    record_type.checks.iter().chain(steps.flat_map(|step| &step.checks)).map(Check::expression).collect()
+    record_type
+        .checks
+        .iter()
+        .chain(steps.flat_map(|step| &step.checks))
+        .map(Check::expression)
+        .collect()
 }
 
 /// Links are found when a revision is made, so a recall would miss older records without a sign.
 pub fn new_references(name: &Name, before: &RecordType, after: &RecordType) -> Vec<String> {
-    let Some((before, after)) = before.keyed.as_ref().zip(after.keyed.as_ref()) else { return Vec::new() };
-    let added = after.references.iter().filter(|(field, target)| before.references.get(*field) != Some(target));
+    let Some((before, after)) = before.keyed.as_ref().zip(after.keyed.as_ref()) else {
+        return Vec::new();
+    };
+    let added = after
+        .references
+        .iter()
+        .filter(|(field, target)| before.references.get(*field) != Some(target));
     let warning = |(field, _): (&String, &Name)| {
         format!(
-            "records that have '{field}' already get its links only when they are amended; until then, find them with \
-             minidlt record list {name} --where {field}:eq:KEY"
+            "records that have '{field}' already get its links only when they are amended; until \
+             then, find them with minidlt record list {name} --where {field}:eq:KEY"
         )
     };
     added.map(warning).collect()
@@ -43,30 +58,39 @@ pub fn removable_holders(after: &RecordType) -> Vec<String> {
     let mut warnings = Vec::new();
     let Some((rules, privacy)) = after.keyed.as_ref().zip(after.privacy()) else { return warnings };
     for pointer in privacy.pointers() {
-        let covers = |field: &String| format!("{pointer}/").starts_with(&format!("/{}/", field.replace('.', "/")));
+        let covers = |field: &String| {
+            format!("{pointer}/").starts_with(&format!("/{}/", field.replace('.', "/")))
+        };
         let steps = rules.states.iter().flat_map(|states| &states.steps);
-        let mut of_steps = steps.filter(|step| step.fields.iter().any(covers)).flat_map(|step| &step.policy);
-        let signs = rules.amend.as_ref().or(after.policy.as_ref()).is_some_and(|policy| requires(policy, pointer))
+        let mut of_steps =
+            steps.filter(|step| step.fields.iter().any(covers)).flat_map(|step| &step.policy);
+        let signs = rules
+            .amend
+            .as_ref()
+            .or(after.policy.as_ref())
+            .is_some_and(|policy| requires(policy, pointer))
             && of_steps.all(|policy| requires(policy, pointer));
         if !signs && !rules.key.iter().chain(&rules.fixed).any(covers) {
             warnings.push(format!(
-                "others can remove the holder in {pointer} without its signature, and then purge its copy; add the \
-                 field to `fixed`, require that holder in `amend` and in each step that changes the field, or adopt \
-                 version 5 of the rules"
+                "others can remove the holder in {pointer} without its signature, and then purge \
+                 its copy; add the field to `fixed`, require that holder in `amend` and in each \
+                 step that changes the field, or adopt version 5 of the rules"
             ));
         }
     }
     warnings
 }
 
-/// Whether a policy cannot be met without a user of the organisation in this field. Nodes sign unasked.
+/// Whether a policy cannot be met without a user of the organisation in this field. Nodes sign
+/// unasked.
 fn requires(policy: &Policy, pointer: &str) -> bool {
     let without = policy.parts().iter().filter(|part| !requires(part, pointer)).count();
     match policy {
         Policy::Any { .. } => without == 0,
         Policy::All { all } => without < all.len(),
         Policy::AtLeast { at_least, .. } => without < *at_least,
-        Policy::Named { organisation_in, role } | Policy::SeveralNamed { organisation_in, role, .. } => {
+        Policy::Named { organisation_in, role }
+        | Policy::SeveralNamed { organisation_in, role, .. } => {
             organisation_in == pointer && matches!(role, SignerRole::User(_))
         }
         _ => false,

@@ -15,8 +15,8 @@ use minidlt_protocol::{
     types::{Hash, Height, Name},
 };
 use minidlt_wire::{
-    Balances, BalancesQuery, FoundTransactions, Movements, MovementsQuery, OneRecordQuery, ProblemKind, Record,
-    TransactionsQuery,
+    Balances, BalancesQuery, FoundTransactions, Movements, MovementsQuery, OneRecordQuery,
+    ProblemKind, Record, TransactionsQuery,
 };
 use serde_json::Value;
 
@@ -46,8 +46,8 @@ const LIFETIME_MILLIS: u64 = 3_600_000;
 /// Time for the block after a transaction's, which its receipt needs.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A user's connection to a network. If a node fails, the next one in the user's settings is asked. Once it has
-/// handled a private type or edit, it uses only nodes of the user's organisation.
+/// A user's connection to a network. If a node fails, the next one in the user's settings is asked.
+/// Once it has handled a private type or edit, it uses only nodes of the user's organisation.
 pub struct Client {
     session: Session,
     node: NodeClient,
@@ -73,12 +73,20 @@ impl Client {
         Ok(Self { node: session.clone().into_node().await?, session })
     }
 
-    /// Signs and submits a record, and waits until it is committed. With a type, it must match that, and
-    /// the type has no key. Its empty computed fields are filled.
-    pub async fn submit(&self, record: &Value, record_type: Option<Name>) -> Result<Commit, ClientError> {
+    /// Signs and submits a record, and waits until it is committed. With a type, it must match
+    /// that, and the type has no key. Its empty computed fields are filled.
+    pub async fn submit(
+        &self,
+        record: &Value,
+        record_type: Option<Name>,
+    ) -> Result<Commit, ClientError> {
         let commit = |record: &Value| {
             let contents = vec![Content::from_json(record)];
-            self.commit(Operation::Record { record_type: record_type.clone(), contents, documents: vec![] })
+            self.commit(Operation::Record {
+                record_type: record_type.clone(),
+                contents,
+                documents: vec![],
+            })
         };
         // The type is read only after a refusal, so other records cost no further request.
         let outcome = commit(record).await;
@@ -87,7 +95,9 @@ impl Client {
             && let Ok(Some(calculator)) = self.session.calculator(name).await
         {
             let mut filled = record.clone();
-            calculator.fill(&mut filled).map_err(|misfit| ClientError::Usage(misfit.to_string()))?;
+            calculator
+                .fill(&mut filled)
+                .map_err(|misfit| ClientError::Usage(misfit.to_string()))?;
             if filled != *record {
                 return commit(&filled).await;
             }
@@ -95,30 +105,42 @@ impl Client {
         outcome
     }
 
-    /// The same for any operation, such as a call of a contract. After [`ClientError::Undecided`], look for the
-    /// transaction before you repeat this: each call signs a new one.
+    /// The same for any operation, such as a call of a contract. After [`ClientError::Undecided`],
+    /// look for the transaction before you repeat this: each call signs a new one.
     pub async fn commit(&self, operation: Operation) -> Result<Commit, ClientError> {
         self.commit_with(operation, &[]).await
     }
 
-    /// The same with documents for all members. They belong to the operation's records, or to its only edit.
-    pub async fn commit_with(&self, mut operation: Operation, files: &[AttachmentFile]) -> Result<Commit, ClientError> {
+    /// The same with documents for all members. They belong to the operation's records, or to its
+    /// only edit.
+    pub async fn commit_with(
+        &self,
+        mut operation: Operation,
+        files: &[AttachmentFile],
+    ) -> Result<Commit, ClientError> {
         attach(&mut operation, files)?;
-        let signed = Signer::new(&self.session.user, LIFETIME_MILLIS)?.sign_operation(operation, now());
-        let signed = signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
+        let signed =
+            Signer::new(&self.session.user, LIFETIME_MILLIS)?.sign_operation(operation, now());
+        let signed = signed.map_err(|refusal| {
+            ClientError::Usage(format!("it would not be accepted: {refusal}"))
+        })?;
         commit(&self.session, signed, files).await
     }
 
-    /// Creates, amends or cancels records with a key, all or none. `None` if they are all so already.
+    /// Creates, amends or cancels records with a key, all or none. `None` if they are all so
+    /// already.
     pub async fn revise(&self, requests: &[Request]) -> Result<Option<Commit>, ClientError> {
-        let (mut session, types) = (self.session.clone(), Vec::from_iter(requests.iter().map(|one| &one.record_type)));
+        let (mut session, types) =
+            (self.session.clone(), Vec::from_iter(requests.iter().map(|one| &one.record_type)));
         let node = session.node_for(self.node.clone(), &types).await?;
         let edits = Request::held_edits(requests, &node, Some(true)).await?;
         if edits.is_empty() {
             return Ok(None);
         }
         let (changes, node) = changes_of(&edits, (&mut session, node), true).await?;
-        let public = Vec::from_iter(changes.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()));
+        let public = Vec::from_iter(
+            changes.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()),
+        );
         if !public.is_empty() {
             // Any other error is left to the submission, which can try other nodes.
             node.check_edits(&public)
@@ -127,7 +149,9 @@ impl Client {
                 .filter(|it| it.is(ProblemKind::RecordDoesNotFit))
                 .map_or(Ok(()), Err)?;
         }
-        commit(&session, Signer::new(&session.user, LIFETIME_MILLIS)?.sign_changes(&changes)?, &[]).await.map(Some)
+        commit(&session, Signer::new(&session.user, LIFETIME_MILLIS)?.sign_changes(&changes)?, &[])
+            .await
+            .map(Some)
     }
 
     /// Takes a step for all selected records that balances cover, and lists the others.
@@ -146,52 +170,86 @@ impl Client {
     }
 
     /// Takes open records to the current version of their type, and proposes what others must sign.
-    pub async fn upgrade(&self, record_type: &Name, run: &UpgradeRun) -> Result<UpgradeReport, ClientError> {
+    pub async fn upgrade(
+        &self,
+        record_type: &Name,
+        run: &UpgradeRun,
+    ) -> Result<UpgradeReport, ClientError> {
         upgrade_all(&self.session, record_type, run, &()).await
     }
 
     /// Adds or changes a book, if the user's signature is enough for that.
     pub async fn set_book(&self, name: Name, book: Book) -> Result<Commit, ClientError> {
         let revision = self.node.revision(&EntryKey::Book(name.clone())).await?;
-        self.commit(Operation::Change(Change::SetBook(SetBook::new(name, revision, book)).into())).await
+        self.commit(Operation::Change(Change::SetBook(SetBook::new(name, revision, book)).into()))
+            .await
     }
 
-    /// Makes the balances of a dated book final up to a past day, if the user's signature meets its authority.
+    /// Makes the balances of a dated book final up to a past day, if the user's signature meets its
+    /// authority.
     #[cfg(feature = "unstable-types")]
-    pub async fn close_book(&self, name: Name, through: minidlt_protocol::day::Day) -> Result<Commit, ClientError> {
+    pub async fn close_book(
+        &self,
+        name: Name,
+        through: minidlt_protocol::day::Day,
+    ) -> Result<Commit, ClientError> {
         let close = minidlt_protocol::governance::CloseBook::new(name, through);
         self.commit(Operation::Change(Change::CloseBook(close).into())).await
     }
 
     /// A page of a book's balances, now, at a time or by value date.
-    pub async fn balances(&self, book: &Name, query: &BalancesQuery) -> Result<Balances, ClientError> {
+    pub async fn balances(
+        &self,
+        book: &Name,
+        query: &BalancesQuery,
+    ) -> Result<Balances, ClientError> {
         self.node.balances(book, query).await
     }
 
     /// A page of an account statement.
-    pub async fn movements(&self, book: &Name, query: &MovementsQuery) -> Result<Movements, ClientError> {
+    pub async fn movements(
+        &self,
+        book: &Name,
+        query: &MovementsQuery,
+    ) -> Result<Movements, ClientError> {
         self.node.movements(book, query).await
     }
 
     /// The current revision of a record. `key` may be `KEY@OWNER`.
     pub async fn record(&self, record_type: &Name, key: &str) -> Result<Record, ClientError> {
         let node = self.session.clone().node_for(self.node.clone(), &[record_type]).await?;
-        node.held_record(record_type, key, &OneRecordQuery { private: Some(true), ..Default::default() }).await
+        node.held_record(
+            record_type,
+            key,
+            &OneRecordQuery { private: Some(true), ..Default::default() },
+        )
+        .await
     }
 
-    /// A page of the transactions that match a query. Each can be read as a [`minidlt_wire::FoundTransaction`].
-    pub async fn find(&self, query: &TransactionsQuery) -> Result<FoundTransactions<Value>, ClientError> {
+    /// A page of the transactions that match a query. Each can be read as a
+    /// [`minidlt_wire::FoundTransaction`].
+    pub async fn find(
+        &self,
+        query: &TransactionsQuery,
+    ) -> Result<FoundTransactions<Value>, ClientError> {
         Ok(self.node.warn_of_gaps(self.node.find_with_gaps(query).await?))
     }
 
-    /// The receipt of a committed transaction, checked against the user's genesis. `minidlt verify-receipt` reads this text.
+    /// The receipt of a committed transaction, checked against the user's genesis.
+    /// `minidlt verify-receipt` reads this text.
     pub async fn receipt(&self, id: &Hash) -> Result<String, ClientError> {
         let genesis = &self.session.user.genesis;
         receipts::fetch_from_any(&self.session.nodes, id, genesis, RECEIPT_TIMEOUT).await
     }
 
-    /// Writes a statement to a file, if it verifies against the user's genesis. [`statements::verify`] reads its records.
-    pub async fn statement(&self, of: &Name, question: &Question, file: &Path) -> Result<Summary, ClientError> {
+    /// Writes a statement to a file, if it verifies against the user's genesis.
+    /// [`statements::verify`] reads its records.
+    pub async fn statement(
+        &self,
+        of: &Name,
+        question: &Question,
+        file: &Path,
+    ) -> Result<Summary, ClientError> {
         statements::fetch(self.session.clone(), of, question, file, &mut ()).await
     }
 
@@ -200,7 +258,8 @@ impl Client {
         self.session.documents(id).await
     }
 
-    /// Writes one of them to a new file in this directory, if it has that size and digest. Returns the file's path.
+    /// Writes one of them to a new file in this directory, if it has that size and digest. Returns
+    /// the file's path.
     pub async fn save_document(
         &self,
         id: &Hash,
@@ -210,8 +269,9 @@ impl Client {
         self.session.save_document(id, document, directory).await
     }
 
-    /// The blocks from a height on, or the new ones: each once and in order, also across broken connections and
-    /// recoveries. The first block after a recovery has a field `recovery`. See also [`Events::with_filter`].
+    /// The blocks from a height on, or the new ones: each once and in order, also across broken
+    /// connections and recoveries. The first block after a recovery has a field `recovery`. See
+    /// also [`Events::with_filter`].
     pub fn follow(&self, from: Option<Height>) -> Events {
         Events::new(self.session.nodes.clone(), View::Blocks, from)
     }
@@ -222,8 +282,14 @@ impl Client {
     }
 }
 
-async fn commit(session: &Session, signed: Envelope, files: &[AttachmentFile]) -> Result<Commit, ClientError> {
-    let (id, outcome) = (signed.id, decide_with(&session.nodes, &signed.id, &signed.bytes, files).await?);
-    let (height, result) = result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
+async fn commit(
+    session: &Session,
+    signed: Envelope,
+    files: &[AttachmentFile],
+) -> Result<Commit, ClientError> {
+    let (id, outcome) =
+        (signed.id, decide_with(&session.nodes, &signed.id, &signed.bytes, files).await?);
+    let (height, result) =
+        result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
     Ok(Commit { id, height, result })
 }

@@ -38,23 +38,33 @@ pub enum ClientError {
     #[error("{url} cannot be reached: {reason}")]
     Unreachable { url: String, reason: String },
     #[error(
-        "{url} is not trusted: its certificate, for {subject}, is refused: {reason}; nothing was sent to it; {remedy}"
+        "{url} is not trusted: its certificate, for {subject}, is refused: {reason}; nothing was \
+         sent to it; {remedy}"
     )]
     Certificate { url: String, subject: String, reason: String, remedy: Remedy },
     /// The node refused the connection with a TLS alert, so nothing can be asked.
     #[error(
-        "{url} refuses this user's certificate ({reason}); check --as and --node, and that your organisation is admitted"
+        "{url} refuses this user's certificate ({reason}); check --as and --node, and that your \
+         organisation is admitted"
     )]
     RefusesUs { url: String, reason: String },
     #[error("{url} refused: {problem}")]
     Refused { url: String, problem: Box<Problem>, retry_after: Option<Duration> },
     #[error("{url} answered in a way this version does not understand: {what}")]
     Unexpected { url: String, what: String },
-    #[error("{url} returned an invalid receipt for {id}: {reason}; it was discarded; try another --node")]
+    #[error(
+        "{url} returned an invalid receipt for {id}: {reason}; it was discarded; try another --node"
+    )]
     BadReceipt { url: String, id: Hash, reason: Box<ReceiptError> },
-    #[error("{url} returned an invalid state proof for {key}: {reason}; it was discarded; try another --node")]
+    #[error(
+        "{url} returned an invalid state proof for {key}: {reason}; it was discarded; try another \
+         --node"
+    )]
     BadStateProof { url: String, key: String, reason: Box<StateProofError> },
-    #[error("{url} returned an invalid proof for {record}: {reason}; it was discarded; try another --node")]
+    #[error(
+        "{url} returned an invalid proof for {record}: {reason}; it was discarded; try another \
+         --node"
+    )]
     BadRecordProof { url: String, record: String, reason: Box<RecordProofError> },
     #[error("{url} returned an invalid statement: {reason}; it was discarded; try another --node")]
     BadStatement { url: String, reason: Box<StatementError> },
@@ -62,12 +72,17 @@ pub enum ClientError {
     OtherRevision { record: String, named: u64, found: u64 },
     #[error("the record cannot be changed in this way: {0}")]
     Edit(String),
-    #[error("{url} returned an invalid membership proof: {reason}; it was discarded; try another --node")]
+    #[error(
+        "{url} returned an invalid membership proof: {reason}; it was discarded; try another --node"
+    )]
     BadIntroduction { url: String, reason: Box<MembershipProofError> },
     #[error("no transaction {id} on this ledger; is it the right --node and id? ({refusal})")]
     NoTransaction { id: Hash, refusal: Box<ClientError> },
     /// A node may have taken the transaction, and none says what became of it.
-    #[error("{error}; transaction {id} may still be committed: check with minidlt receipt {id} before you repeat this")]
+    #[error(
+        "{error}; transaction {id} may still be committed: check with minidlt receipt {id} before \
+         you repeat this"
+    )]
     Undecided { error: Box<ClientError>, id: Hash },
     /// It was rejected, or it expired.
     #[error("transaction {id} is not committed: {reason}")]
@@ -86,21 +101,29 @@ pub enum ClientError {
     #[error("{}: {reason}", path.display())]
     Draft { path: PathBuf, reason: Box<DraftError> },
     #[error(
-        "this machine's clock is {seconds} s ahead of the node's ({url}), which would refuse the transaction: correct \
-         the clock; nothing was signed"
+        "this machine's clock is {seconds} s ahead of the node's ({url}), which would refuse the \
+         transaction: correct the clock; nothing was signed"
     )]
     Clock { url: String, seconds: i64 },
-    #[error("{url} belongs to network {theirs}, the user's directory to {ours}; use another --node or --as")]
+    #[error(
+        "{url} belongs to network {theirs}, the user's directory to {ours}; use another --node or \
+         --as"
+    )]
     OtherNetwork { url: String, theirs: String, ours: String },
     #[error(
-        "{url} says that the network was recovered after block {height}, and the user's genesis file is outdated: \
-         replace it with the recovery genesis"
+        "{url} says that the network was recovered after block {height}, and the user's genesis \
+         file is outdated: replace it with the recovery genesis"
     )]
     OutdatedGenesis { url: String, height: Height },
-    #[error("{url} still has the genesis file from before the network's recovery; try another --node")]
+    #[error(
+        "{url} still has the genesis file from before the network's recovery; try another --node"
+    )]
     OutdatedNode { url: String },
     /// A stream cannot go on.
-    #[error("{url}: {why}; data read earlier may no longer be on the ledger: rebuild the copy from block 1")]
+    #[error(
+        "{url}: {why}; data read earlier may no longer be on the ledger: rebuild the copy from \
+         block 1"
+    )]
     ChainReplaced { url: String, why: String },
     #[error("none of {tried} nodes answers; the last: {last}")]
     NoneAnswers { tried: usize, last: Box<ClientError> },
@@ -134,15 +157,16 @@ impl ClientError {
         if tried <= 1 { last } else { Self::NoneAnswers { tried, last: Box::new(last) } }
     }
 
-    /// Whether the fault may be this node's alone, so that another node should be asked. This excludes errors that
-    /// every node would give.
+    /// Whether the fault may be this node's alone, so that another node should be asked. This
+    /// excludes errors that every node would give.
     pub fn may_be_this_nodes(&self) -> bool {
         match self {
             // Also a node that did not answer in time. An untrusted one got nothing.
             Self::Unreachable { .. } | Self::Unexpected { .. } | Self::Certificate { .. } => true,
             Self::OutdatedNode { .. } => true,
             Self::Refused { problem, .. } => {
-                let is_of_some = problem.is(ProblemKind::NotIndexed) || is_for_another_node(problem);
+                let is_of_some =
+                    problem.is(ProblemKind::NotIndexed) || is_for_another_node(problem);
                 problem.status >= 500 || matches!(problem.status, 408 | 429) || is_of_some
             }
             _ => false,
@@ -195,16 +219,20 @@ impl fmt::Display for Remedy {
         f.write_str(match self {
             Self::Renewal => "the node's operator must renew its certificate",
             Self::OtherHost => {
-                "use an address that its certificate names, or have the node's operator make one that names this address"
+                "use an address that its certificate names, or have the node's operator make one \
+                 that names this address"
             }
             Self::LaterNode => {
-                "if it was added later, name the ca.crt of its organisation as `ca` in your user.yaml, or give it with --ca"
+                "if it was added later, name the ca.crt of its organisation as `ca` in your \
+                 user.yaml, or give it with --ca"
             }
             Self::LaterCa => {
-                "check the address and --as; if its organisation joined later or changed its CA, trust that as \
-                 `ca` in your user.yaml, or with --ca"
+                "check the address and --as; if its organisation joined later or changed its CA, \
+                 trust that as `ca` in your user.yaml, or with --ca"
             }
-            Self::Report => "an unexpected server answers at this address: tell the node's operator",
+            Self::Report => {
+                "an unexpected server answers at this address: tell the node's operator"
+            }
             Self::OtherNode => "name a node of a holder with --node",
         })
     }
@@ -217,7 +245,10 @@ pub enum HidingError {
     Fields(String),
     #[error("{place} has no field {field:?} to hide; it was not sent. Check --hash")]
     NoField { place: Place, field: String },
-    #[error("{}: the salts and values cannot be saved: {reason}. Nothing is sent without them", path.display())]
+    #[error(
+        "{}: the salts and values cannot be saved: {reason}. Nothing is sent without them",
+        path.display()
+    )]
     Openings { path: PathBuf, reason: io::Error },
     #[error("cannot generate a random salt: {0}")]
     Random(#[from] ErrorStack),
@@ -251,20 +282,30 @@ mod tests {
         for status in [400, 401, 403, 404, 409, 422] {
             assert!(!refused(status).may_be_this_nodes(), "{status} is the same everywhere");
         }
-        assert!(ClientError::Unreachable { url: url(), reason: "timeout".into() }.may_be_this_nodes());
+        assert!(
+            ClientError::Unreachable { url: url(), reason: "timeout".into() }.may_be_this_nodes()
+        );
         assert!(ClientError::Unexpected { url: url(), what: "<html>".into() }.may_be_this_nodes());
         let other = ClientError::OtherNetwork { url: url(), theirs: "a".into(), ours: "b".into() };
         assert!(!other.may_be_this_nodes());
         let (subject, reason) = ("CN=x".into(), "expired".into());
-        let suspect = ClientError::Certificate { url: url(), subject, reason, remedy: Remedy::Renewal };
+        let suspect =
+            ClientError::Certificate { url: url(), subject, reason, remedy: Remedy::Renewal };
         assert!(suspect.may_be_this_nodes() && !suspect.is_transient());
     }
 
     #[test]
     fn error_of_the_last_node_is_shown_if_none_answers() {
-        let last = || ClientError::Unreachable { url: "https://h:1".into(), reason: "refused".into() };
-        assert_eq!(ClientError::none_answers(1, last()).to_string(), "https://h:1 cannot be reached: refused");
+        let last =
+            || ClientError::Unreachable { url: "https://h:1".into(), reason: "refused".into() };
+        assert_eq!(
+            ClientError::none_answers(1, last()).to_string(),
+            "https://h:1 cannot be reached: refused"
+        );
         let said = ClientError::none_answers(4, last()).to_string();
-        assert_eq!(said, "none of 4 nodes answers; the last: https://h:1 cannot be reached: refused");
+        assert_eq!(
+            said,
+            "none of 4 nodes answers; the last: https://h:1 cannot be reached: refused"
+        );
     }
 }

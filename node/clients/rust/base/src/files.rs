@@ -24,14 +24,19 @@ pub fn read(path: &Path, limit: usize) -> Result<Vec<u8>, ClientError> {
     let failed = |reason| ClientError::Unreadable { path: path.into(), reason };
     let mut bytes = Vec::new();
     let file = fs::File::open(path).map_err(failed)?;
-    io::Read::read_to_end(&mut io::Read::take(file, limit as u64 + 1), &mut bytes).map_err(failed)?;
+    io::Read::read_to_end(&mut io::Read::take(file, limit as u64 + 1), &mut bytes)
+        .map_err(failed)?;
     if bytes.len() > limit {
-        return Err(ClientError::Content { path: path.into(), what: format!("more than {limit} bytes") });
+        return Err(ClientError::Content {
+            path: path.into(),
+            what: format!("more than {limit} bytes"),
+        });
     }
     Ok(bytes)
 }
 
-/// Reads a text file of at most `limit` bytes. Some editors save UTF-16, or begin with a byte order mark.
+/// Reads a text file of at most `limit` bytes. Some editors save UTF-16, or begin with a byte order
+/// mark.
 pub fn read_text(path: &Path, limit: usize) -> Result<String, ClientError> {
     String::from_utf8(as_utf_8(&read(path, limit)?).into_owned())
         .map_err(|_| ClientError::Content { path: path.into(), what: "not UTF-8 text".into() })
@@ -41,19 +46,23 @@ pub fn read_text(path: &Path, limit: usize) -> Result<String, ClientError> {
 pub fn read_module(path: &Path) -> Result<ModuleBytes, ClientError> {
     let content = |what: String| ClientError::Content { path: path.into(), what };
     let bytes = read(path, MAX_MODULE_BYTES).map_err(|error| match error {
-        ClientError::Content { what, .. } => content(format!("{what}; build the contract with --release")),
+        ClientError::Content { what, .. } => {
+            content(format!("{what}; build the contract with --release"))
+        }
         other => other,
     })?;
     if !bytes.starts_with(MAGIC) {
         return Err(content(
-            "not a WebAssembly module; build the contract with --target wasm32-unknown-unknown".into(),
+            "not a WebAssembly module; build the contract with --target wasm32-unknown-unknown"
+                .into(),
         ));
     }
     contract::accept(&bytes).map_err(|error| content(error.to_string()))?;
     Ok(bytes.into())
 }
 
-/// Writes to what must not be replaced: anything but a regular file, such as `/dev/stdout` or a link.
+/// Writes to what must not be replaced: anything but a regular file, such as `/dev/stdout` or a
+/// link.
 pub type InPlace = fn(&Path, &[u8]) -> io::Result<()>;
 
 /// The usual [`InPlace`].
@@ -61,18 +70,32 @@ pub fn in_place(path: &Path, content: &[u8]) -> io::Result<()> {
     fs::write(path, content)
 }
 
-/// Writes a file atomically: if the program is interrupted, the file is as before. One that exists keeps its mode.
-pub fn write_atomic(path: &Path, content: impl AsRef<[u8]>, in_place: InPlace) -> Result<(), ClientError> {
+/// Writes a file atomically: if the program is interrupted, the file is as before. One that exists
+/// keeps its mode.
+pub fn write_atomic(
+    path: &Path,
+    content: impl AsRef<[u8]>,
+    in_place: InPlace,
+) -> Result<(), ClientError> {
     let mode = path.metadata().ok().map(|found| found.mode() & MODE_BITS);
     write_as(mode, path, content.as_ref(), in_place)
 }
 
 /// Does the same for a file that only its owner may read.
-pub fn write_private(path: &Path, content: impl AsRef<[u8]>, in_place: InPlace) -> Result<(), ClientError> {
+pub fn write_private(
+    path: &Path,
+    content: impl AsRef<[u8]>,
+    in_place: InPlace,
+) -> Result<(), ClientError> {
     write_as(Some(0o600), path, content.as_ref(), in_place)
 }
 
-fn write_as(mode: Option<u32>, path: &Path, content: &[u8], in_place: InPlace) -> Result<(), ClientError> {
+fn write_as(
+    mode: Option<u32>,
+    path: &Path,
+    content: &[u8],
+    in_place: InPlace,
+) -> Result<(), ClientError> {
     let is_special = path.symlink_metadata().is_ok_and(|found| !found.is_file());
     let written = if is_special { in_place(path, content) } else { replace(path, mode, content) };
     written.map_err(|reason| ClientError::File { path: path.into(), action: "be written", reason })
@@ -107,11 +130,14 @@ fn write_synced(path: &Path, mode: Option<u32>, content: &[u8]) -> io::Result<()
 #[doc(hidden)]
 pub fn persist_new(file: NamedTempFile, path: &Path) -> io::Result<()> {
     // Closed first: a mount of an object store uploads a file only then.
-    file.into_temp_path().persist_noclobber(path).or_else(|failed| rename_if_free(&failed.path, path))
+    file.into_temp_path()
+        .persist_noclobber(path)
+        .or_else(|failed| rename_if_free(&failed.path, path))
 }
 
-/// For file systems with neither hard links nor `RENAME_NOREPLACE`, such as mounts of rclone. They refuse those with
-/// various errors. This is not atomic: a file that appears between the check and the rename is replaced.
+/// For file systems with neither hard links nor `RENAME_NOREPLACE`, such as mounts of rclone. They
+/// refuse those with various errors. This is not atomic: a file that appears between the check and
+/// the rename is replaced.
 #[doc(hidden)]
 pub fn rename_if_free(file: &Path, path: &Path) -> io::Result<()> {
     match path.symlink_metadata() {
@@ -155,11 +181,18 @@ mod tests {
         fs::write(&path, vec![0; MAX_MODULE_BYTES + 1]).unwrap();
         let said = read_module(&path).unwrap_err().to_string();
         assert!(
-            said.ends_with(&format!("more than {MAX_MODULE_BYTES} bytes; build the contract with --release")),
+            said.ends_with(&format!(
+                "more than {MAX_MODULE_BYTES} bytes; build the contract with --release"
+            )),
             "{said}"
         );
         fs::write(&path, b"\x7fELF").unwrap();
-        assert!(read_module(&path).unwrap_err().to_string().ends_with("with --target wasm32-unknown-unknown"));
+        assert!(
+            read_module(&path)
+                .unwrap_err()
+                .to_string()
+                .ends_with("with --target wasm32-unknown-unknown")
+        );
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! A test network of four nodes, a block with three transactions, their receipts, and a node's status. The
-//! program's tests use it, too.
+//! A test network of four nodes, a block with three transactions, their receipts, and a node's
+//! status. The program's tests use it, too.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -38,7 +38,12 @@ pub fn genesis() -> Genesis {
     let node = |seed: u8| {
         let identity = Identity::new(name(&format!("node{seed}")), name("Org01"));
         let roles = BTreeSet::from([NodeRole::Peer, NodeRole::Orderer]);
-        Node::new(identity, key(seed).public_key(), roles, format!("localhost:{}", 3402 + u16::from(seed) * 10))
+        Node::new(
+            identity,
+            key(seed).public_key(),
+            roles,
+            format!("localhost:{}", 3402 + u16::from(seed) * 10),
+        )
     };
     let trader = Identity::new(name("trader"), name("Org01"));
     let roles = BTreeSet::from([Role::Submitter, Role::Admin]);
@@ -108,7 +113,8 @@ pub fn receipt(genesis: &Genesis, at: usize) -> Receipt {
     };
     let registry = Arc::new(genesis.registry());
     let (none, engine) = (Arc::new(Empty), Engine::default());
-    let execution = execute(&none, &registry, &head, &header, transactions.iter(), &engine).unwrap();
+    let execution =
+        execute(&none, &registry, &head, &header, transactions.iter(), &engine).unwrap();
     let next = Header {
         height: Height::new(2),
         previous: header.hash(&network),
@@ -116,9 +122,12 @@ pub fn receipt(genesis: &Genesis, at: usize) -> Receipt {
         results_root: execution.results_root,
         ..header.clone()
     };
-    let results = transactions.iter().zip(&execution.outcomes).zip(0..).map(|((transaction, outcome), position)| {
-        ResultLeaf { transaction: transaction.id, position, count: 3, outcome: outcome.clone() }.hash()
-    });
+    let results = transactions.iter().zip(&execution.outcomes).zip(0..).map(
+        |((transaction, outcome), position)| {
+            ResultLeaf { transaction: transaction.id, position, count: 3, outcome: outcome.clone() }
+                .hash()
+        },
+    );
     let results: Vec<Hash> = results.collect();
     Receipt {
         minidlt_receipt: RECEIPT_VERSION,
@@ -144,19 +153,33 @@ pub fn pinned() -> (Genesis, [String; 2]) {
     let text = include_str!("../../../../../protocol/tests/vectors.json");
     let mut vectors: BTreeMap<String, String> = serde_json::from_str(text).unwrap();
     let genesis = serde_json::from_str(&vectors["genesis bft, as JSON"]).unwrap();
-    let names = ["state proof of presence, policy/orderers", "state proof of absence, user/nobody@Org01"];
+    let names =
+        ["state proof of presence, policy/orderers", "state proof of absence, user/nobody@Org01"];
     (genesis, names.map(|name| vectors.remove(name).unwrap()))
 }
 
-/// The status of `node1`, idle at height 5, whose peers `node2`, `node3` and so on have these states.
+/// The status of `node1`, idle at height 5, whose peers `node2`, `node3` and so on have these
+/// states.
 pub fn status(peers: &[PeerState]) -> Status {
     let peers = peers.iter().zip(2..).map(|(state, number)| {
-        json!({ "name": format!("node{number}"), "organisation": "Org01", "address": "h:1", "state": state })
+        json!({
+            "name": format!("node{number}"),
+            "organisation": "Org01",
+            "address": "h:1",
+            "state": state,
+        })
     });
     let status = json!({
         "node": { "name": "node1", "organisation": "Org01" },
         "network": { "name": "made-up", "id": Hash::ZERO },
-        "consensus": { "mode": "full-consent", "active": false, "height": 6, "round": 0, "accepted_by": [], "missing": [] },
+        "consensus": {
+            "mode": "full-consent",
+            "active": false,
+            "height": 6,
+            "round": 0,
+            "accepted_by": [],
+            "missing": [],
+        },
         "voting": { "state": "voting" },
         "height": 5, "head": Hash::ZERO, "created": 0,
         "peers": peers.collect::<Vec<_>>(),

@@ -1,4 +1,5 @@
-//! Connects to a network, signs, submits and verifies. Applications use it through the crate `minidlt-client`.
+//! Connects to a network, signs, submits and verifies. Applications use it through the crate
+//! `minidlt-client`.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]

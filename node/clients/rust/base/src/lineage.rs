@@ -1,4 +1,5 @@
-//! Whether a node serves the user's network. A recovery gives a chain another id, and either of them may be from before it.
+//! Whether a node serves the user's network. A recovery gives a chain another id, and either of
+//! them may be from before it.
 
 use minidlt_protocol::{
     genesis::Genesis,
@@ -17,18 +18,23 @@ pub fn networks(genesis: &Genesis) -> Vec<Hash> {
 /// Checks that a node serves the last of these [`networks`].
 pub fn check(node: &NodeClient, status: &Status, networks: &[Hash]) -> Result<(), ClientError> {
     let (url, theirs) = (node.url().to_string(), status.network.id);
-    let Some((ours, former)) = networks.split_last().filter(|(ours, _)| **ours != theirs) else { return Ok(()) };
+    let Some((ours, former)) = networks.split_last().filter(|(ours, _)| **ours != theirs) else {
+        return Ok(());
+    };
     Err(match status.recoveries.iter().find(|recovery| recovery.before == *ours) {
         Some(recovery) => ClientError::OutdatedGenesis { url, height: recovery.height },
         None if former.contains(&theirs) => ClientError::OutdatedNode { url },
-        None => ClientError::OtherNetwork { url, theirs: theirs.to_string(), ours: ours.to_string() },
+        None => {
+            ClientError::OtherNetwork { url, theirs: theirs.to_string(), ours: ours.to_string() }
+        }
     })
 }
 
 /// The network that a stream reads. It follows the chain across recoveries.
 pub(crate) struct StreamNetwork {
     networks: Vec<Hash>,
-    /// Whether a node has served the last of them. Only then is the stream's height known to be one of that network.
+    /// Whether a node has served the last of them. Only then is the stream's height known to be one
+    /// of that network.
     was_served: bool,
 }
 
@@ -38,11 +44,20 @@ impl StreamNetwork {
     }
 
     /// Checks that a node has the chain of the blocks before `next`. Warns once of each recovery.
-    pub fn check(&mut self, node: &NodeClient, status: &Status, next: Height) -> Result<(), ClientError> {
+    pub fn check(
+        &mut self,
+        node: &NodeClient,
+        status: &Status,
+        next: Height,
+    ) -> Result<(), ClientError> {
         let replaced = |why| Err(ClientError::ChainReplaced { url: node.url().to_string(), why });
         match check(node, status, &self.networks) {
-            Err(ClientError::OutdatedGenesis { height, .. }) if self.was_served && next > height.next() => {
-                return replaced(format!("the network was recovered after block {height}, without the later ones"));
+            Err(ClientError::OutdatedGenesis { height, .. })
+                if self.was_served && next > height.next() =>
+            {
+                return replaced(format!(
+                    "the network was recovered after block {height}, without the later ones"
+                ));
             }
             Err(outdated @ ClientError::OutdatedGenesis { .. }) => {
                 node.notices.warn(format_args!("{outdated}; this stream continues"));
@@ -89,9 +104,15 @@ mod tests {
         };
         assert!(said(recovered(&[5]), &[0, 1]).is_ok());
         let file = said(recovered(&[5, 9]), &[0, 1]).unwrap_err();
-        assert!(file.to_string().contains("recovered after block 9, ") && !file.may_be_this_nodes(), "{file}");
+        assert!(
+            file.to_string().contains("recovered after block 9, ") && !file.may_be_this_nodes(),
+            "{file}"
+        );
         let node = said(recovered(&[]), &[0, 1]).unwrap_err();
-        assert!(matches!(node, ClientError::OutdatedNode { .. }) && node.may_be_this_nodes(), "{node}");
+        assert!(
+            matches!(node, ClientError::OutdatedNode { .. }) && node.may_be_this_nodes(),
+            "{node}"
+        );
         assert!(matches!(said(recovered(&[5]), &[7]), Err(ClientError::OtherNetwork { .. })));
     }
 
@@ -100,7 +121,9 @@ mod tests {
         let node = node_at(1);
         let after = |first: u8, steps: &[(&[u64], u64)]| {
             let mut stream = StreamNetwork { networks: vec![id(first)], was_served: false };
-            steps.iter().try_for_each(|(heights, next)| stream.check(&node, &recovered(heights), Height::new(*next)))
+            steps.iter().try_for_each(|(heights, next)| {
+                stream.check(&node, &recovered(heights), Height::new(*next))
+            })
         };
         let is_replaced = |checked| matches!(checked, Err(ClientError::ChainReplaced { .. }));
         assert!(after(0, &[(&[], 1), (&[5], 6), (&[5], 9), (&[5, 9], 10)]).is_ok());

@@ -1,4 +1,5 @@
-//! What the client's tests need: TLS for mock nodes, a client that accepts any, and a user's directory.
+//! What the client's tests need: TLS for mock nodes, a client that accepts any, and a user's
+//! directory.
 
 use std::{
     fs::{self, Permissions},
@@ -21,7 +22,10 @@ use crate::fixture::genesis;
 /// TLS as `node1@Org01`.
 pub fn acceptor() -> SslAcceptorBuilder {
     let (node, organisation) = ("node1@Org01".parse().unwrap(), "Org01".parse().unwrap());
-    let issued = Authority::new(&organisation).unwrap().issue(&node, &Purpose::Node { host: "localhost" }).unwrap();
+    let issued = Authority::new(&organisation)
+        .unwrap()
+        .issue(&node, &Purpose::Node { host: "localhost" })
+        .unwrap();
     acceptor_of(&issued)
 }
 
@@ -29,7 +33,9 @@ pub fn acceptor() -> SslAcceptorBuilder {
 pub fn node_at(port: u16) -> NodeClient {
     let mut connector = TlsConnector::builder().unwrap();
     connector.set_verify(SslVerifyMode::NONE);
-    NodeClient::new(format!("https://127.0.0.1:{port}").parse().unwrap(), move || Ok(http_client(connector.build())))
+    NodeClient::new(format!("https://127.0.0.1:{port}").parse().unwrap(), move || {
+        Ok(http_client(connector.build()))
+    })
 }
 
 /// `node1@Org01` and `node2@Org02` are nodes, `trader@Org01` is the user.
@@ -42,7 +48,8 @@ pub struct World {
 
 impl World {
     pub fn new() -> Self {
-        let [one, two] = ["Org01", "Org02"].map(|name| Authority::new(&name.parse().unwrap()).unwrap());
+        let [one, two] =
+            ["Org01", "Org02"].map(|name| Authority::new(&name.parse().unwrap()).unwrap());
         let (mut genesis, key) = (genesis(), generate_key().unwrap());
         genesis.organisations = vec![organisation(&one), organisation(&two)];
         genesis.nodes[1].organisation = two.organisation().clone();

@@ -7,7 +7,8 @@ use std::{
 
 use minidlt_wire::BlockIds;
 
-/// Something that is no error and no result. The texts quote what nodes say, so escape them for a terminal.
+/// Something that is no error and no result. The texts quote what nodes say, so escape them for a
+/// terminal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Notice {
     /// What is being done, or was decided for the user.
@@ -16,7 +17,8 @@ pub enum Notice {
     Warning(String),
     /// What a request waits for, once it has waited for three seconds.
     Wait(String),
-    /// The node at this URL is used although it is connected with no other node. It may be suspended or cut off.
+    /// The node at this URL is used although it is connected with no other node. It may be
+    /// suspended or cut off.
     Isolation(String),
 }
 
@@ -26,7 +28,10 @@ impl Display for Notice {
             Self::Note(text) | Self::Warning(text) => f.write_str(text),
             Self::Wait(what) => write!(f, "waiting for {what}"),
             Self::Isolation(url) => {
-                write!(f, "{url} is not connected to any other node, so it may not have the latest blocks")
+                write!(
+                    f,
+                    "{url} is not connected to any other node, so it may not have the latest blocks"
+                )
             }
         }
     }
@@ -56,7 +61,8 @@ impl Notices {
     }
 }
 
-/// Follows long work: a submission, an export, or the fetching of many receipts. `()` ignores all of it.
+/// Follows long work: a submission, an export, or the fetching of many receipts. `()` ignores all
+/// of it.
 pub trait Progress {
     /// So many things are done, of those that are known so far.
     fn update(&mut self, _done: u64, _known: u64, _message: &str) {}

@@ -33,7 +33,8 @@ use crate::{
 
 const TRUSTED_WITHIN: Duration = Duration::from_secs(1);
 
-/// A transaction from a clock that is ahead is sent again until nodes accept it. Beyond this time, nothing is signed.
+/// A transaction from a clock that is ahead is sent again until nodes accept it. Beyond this time,
+/// nothing is signed.
 const WORTH_WAITING_S: i64 = 60;
 /// How far the time of a transaction may be ahead of the clock of the node that accepts it.
 const CLOCK_WINDOW_S: i64 = (CLOCK_WINDOW_MILLIS / 1_000).cast_signed();
@@ -46,7 +47,8 @@ pub struct Session {
     pub notices: Notices,
 }
 
-/// A node trusts a CA a moment after it has the block that brings it. So a refused certificate is shown once more.
+/// A node trusts a CA a moment after it has the block that brings it. So a refused certificate is
+/// shown once more.
 async fn status_once_trusted(node: &NodeClient) -> Result<Status, ClientError> {
     match node.status().await {
         Err(ClientError::RefusesUs { .. }) => {
@@ -58,15 +60,24 @@ async fn status_once_trusted(node: &NodeClient) -> Result<Status, ClientError> {
 }
 
 impl Session {
-    /// Opens a session as the user of a directory, with the nodes at `urls` or, if there are none, with the user's own. `ca`
-    /// is a PEM file of CAs to trust in place of those that the user's files name. No node is asked yet.
-    pub fn open(directory: &Path, ca: Option<&Path>, urls: &[String], notices: Notices) -> Result<Self, ClientError> {
+    /// Opens a session as the user of a directory, with the nodes at `urls` or, if there are none,
+    /// with the user's own. `ca` is a PEM file of CAs to trust in place of those that the user's
+    /// files name. No node is asked yet.
+    pub fn open(
+        directory: &Path,
+        ca: Option<&Path>,
+        urls: &[String],
+        notices: Notices,
+    ) -> Result<Self, ClientError> {
         let user = user::load(directory)?;
         user.warnings.iter().for_each(|warning| notices.warn(warning));
         let urls = if urls.is_empty() { &user.nodes } else { urls };
         let urls: Vec<NodeUrl> = urls.iter().map(|url| url.parse()).collect::<Result<_, _>>()?;
         let tls = Rc::new(Tls::new(&user, ca)?);
-        let asker = Rc::new(UserOrganisation { organisation: user.home().clone(), genesis: user.genesis.clone() });
+        let asker = Rc::new(UserOrganisation {
+            organisation: user.home().clone(),
+            genesis: user.genesis.clone(),
+        });
         let nodes = urls
             .into_iter()
             .map(|url| connect(&tls, url).map(|node| node.asked_by(asker.clone(), notices.clone())))
@@ -90,7 +101,8 @@ impl Session {
         }))
     }
 
-    /// The first node that answers, and its status. One that is connected with no other node comes last.
+    /// The first node that answers, and its status. One that is connected with no other node comes
+    /// last.
     pub async fn first_alive(&self) -> Result<(NodeClient, Status), ClientError> {
         self.first(|status| !is_apart(status)).await
     }
@@ -100,10 +112,14 @@ impl Session {
         self.first(|_| true).await
     }
 
-    /// The first node that answers and is good, else the first that answers, and its status. After an error that may be
-    /// one node's fault, the next node is asked. Any other error ends the search. A node that is not trusted is always
-    /// named, because somebody may answer at its address who should not.
-    async fn first(&self, is_good: fn(&Status) -> bool) -> Result<(NodeClient, Status), ClientError> {
+    /// The first node that answers and is good, else the first that answers, and its status. After
+    /// an error that may be one node's fault, the next node is asked. Any other error ends the
+    /// search. A node that is not trusted is always named, because somebody may answer at its
+    /// address who should not.
+    async fn first(
+        &self,
+        is_good: fn(&Status) -> bool,
+    ) -> Result<(NodeClient, Status), ClientError> {
         let mut last = ClientError::no_node();
         let (mut distrusted, mut second) = (Vec::new(), None);
         for node in &self.nodes {
@@ -138,8 +154,9 @@ impl Session {
         Err(untrusted.unwrap_or_else(|| ClientError::none_answers(self.nodes.len(), last)))
     }
 
-    /// The version of the rules in force. No node is asked if the network began with the newest. If none answers
-    /// and it began with version 3 or later, that version is assumed: transactions can be signed offline.
+    /// The version of the rules in force. No node is asked if the network began with the newest. If
+    /// none answers and it began with version 3 or later, that version is assumed: transactions can
+    /// be signed offline.
     pub async fn rules(&self) -> Result<RulesVersion, ClientError> {
         let initial = self.user.genesis.rules;
         match self.rules_up_to(RulesVersion::LATEST).await {
@@ -148,7 +165,8 @@ impl Session {
         }
     }
 
-    /// The version of the rules in force, or `needed` if that is older. No node is asked if the genesis settles it.
+    /// The version of the rules in force, or `needed` if that is older. No node is asked if the
+    /// genesis settles it.
     pub async fn rules_up_to(&self, needed: RulesVersion) -> Result<RulesVersion, ClientError> {
         if self.user.genesis.rules >= needed {
             return Ok(needed);
@@ -166,12 +184,13 @@ impl Session {
         lineage::check(node, status, &lineage::networks(&self.user.genesis))
     }
 
-    /// Keeps only the nodes of these organisations, because others must not see what is sent. Each node is asked for its
-    /// status: only its certificate says whose it is.
+    /// Keeps only the nodes of these organisations, because others must not see what is sent. Each
+    /// node is asked for its status: only its certificate says whose it is.
     pub async fn only_of(&mut self, organisations: &[Name]) -> Result<(), ClientError> {
         let (own, home) = (&self.user.identity.organisation, self.user.home());
-        let organisations =
-            &Vec::from_iter(organisations.iter().map(|one| if one == own { home } else { one }).cloned());
+        let organisations = &Vec::from_iter(
+            organisations.iter().map(|one| if one == own { home } else { one }).cloned(),
+        );
         let answers = join_all(self.nodes.iter().map(status_once_trusted)).await;
         let unproven = self.prove(organisations, &answers).await;
         let failed = answers.into_iter().find_map(Result::err).or(unproven);
@@ -184,13 +203,15 @@ impl Session {
         let of = organisations.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let because = match failed {
             // It may be theirs, and only not answer now.
-            Some(error) if !self.nodes.is_empty() => return Err(ClientError::none_answers(self.nodes.len(), error)),
+            Some(error) if !self.nodes.is_empty() => {
+                return Err(ClientError::none_answers(self.nodes.len(), error));
+            }
             failed => failed.map(|error| format!("; {error}")).unwrap_or_default(),
         };
         Err(ClientError::Usage(format!(
-            "only nodes of {of} may have this private record, and none of the nodes tried has a certificate from such \
-             an organisation's own CA, according to the genesis or a ledger proof; specify another with \
-             --node{because}"
+            "only nodes of {of} may have this private record, and none of the nodes tried has a \
+             certificate from such an organisation's own CA, according to the genesis or a ledger \
+             proof; specify another with --node{because}"
         )))
     }
 
@@ -201,28 +222,51 @@ impl Session {
         self.clone().into_node().await
     }
 
-    /// Computes the fields of a type, if it has any. Another organisation's node could invent formulas, so none is asked.
+    /// Computes the fields of a type, if it has any. Another organisation's node could invent
+    /// formulas, so none is asked.
     pub async fn calculator(&self, record_type: &Name) -> Result<Option<Calculator>, ClientError> {
         Ok(Calculator::new(&existing_type(&self.clone().own_node().await?, record_type).await?))
     }
 
-    /// A node that may learn keys of these types: this one or, if a type is private, [`Self::own_node`].
-    pub async fn node_for(&mut self, node: NodeClient, types: &[&Name]) -> Result<NodeClient, ClientError> {
-        if is_any_private(&node, types, &self.user.genesis).await? { self.own_node().await } else { Ok(node) }
+    /// A node that may learn keys of these types: this one or, if a type is private,
+    /// [`Self::own_node`].
+    pub async fn node_for(
+        &mut self,
+        node: NodeClient,
+        types: &[&Name],
+    ) -> Result<NodeClient, ClientError> {
+        if is_any_private(&node, types, &self.user.genesis).await? {
+            self.own_node().await
+        } else {
+            Ok(node)
+        }
     }
 
-    /// Keeps only the nodes that show the user this book. For a private one, those are of the user's organisation.
+    /// Keeps only the nodes that show the user this book. For a private one, those are of the
+    /// user's organisation.
     pub async fn for_book(mut self, book: &Name) -> Result<Self, ClientError> {
         // The request that follows explains why a book cannot be read.
-        if self.first_alive().await?.0.book(book).await.is_ok_and(|found| found.value.keeper.is_some()) {
+        if self
+            .first_alive()
+            .await?
+            .0
+            .book(book)
+            .await
+            .is_ok_and(|found| found.value.keeper.is_some())
+        {
             self.own_node().await?;
         }
         Ok(self)
     }
 
-    /// Asks the nodes that have answered for the CAs of these organisations, where a node's certificate leaves a doubt or is
-    /// not known yet. Returns an error that kept one from proving them.
-    async fn prove(&self, organisations: &[Name], answers: &[Result<Status, ClientError>]) -> Option<ClientError> {
+    /// Asks the nodes that have answered for the CAs of these organisations, where a node's
+    /// certificate leaves a doubt or is not known yet. Returns an error that kept one from proving
+    /// them.
+    async fn prove(
+        &self,
+        organisations: &[Name],
+        answers: &[Result<Status, ClientError>],
+    ) -> Option<ClientError> {
         let mut failed = None;
         for organisation in organisations {
             let mut is_wanted = answers.iter().any(Result::is_err);
@@ -233,7 +277,9 @@ impl Session {
                 match proven(node, organisation, &self.user.genesis).await {
                     Ok(claims) => {
                         is_wanted &= claims.is_empty();
-                        self.nodes.iter().for_each(|node| node.verdict().believe(claims.iter().cloned()));
+                        self.nodes
+                            .iter()
+                            .for_each(|node| node.verdict().believe(claims.iter().cloned()));
                     }
                     Err(error) => failed = Some(error),
                 }
@@ -242,8 +288,8 @@ impl Session {
         failed
     }
 
-    /// The first node that answers, for a caller that will sign. A transaction carries the time of this machine, so
-    /// its clock is compared with the node's.
+    /// The first node that answers, for a caller that will sign. A transaction carries the time of
+    /// this machine, so its clock is compared with the node's.
     pub async fn first_to_sign_for(&self) -> Result<(NodeClient, Status), ClientError> {
         let (node, status) = self.first_alive().await?;
         let (seconds, url) = (node.clock_ahead(), node.url().to_string());
@@ -253,15 +299,15 @@ impl Session {
         if seconds > CLOCK_WINDOW_S {
             let late = seconds - CLOCK_WINDOW_S;
             self.notices.warn(format_args!(
-                "this machine's clock is {seconds} s ahead of the node's ({url}), which will accept transactions only \
-                 {late} s after signing"
+                "this machine's clock is {seconds} s ahead of the node's ({url}), which will \
+                 accept transactions only {late} s after signing"
             ));
         }
         if seconds < -CLOCK_WINDOW_S {
             let behind = -seconds;
             self.notices.warn(format_args!(
-                "this machine's clock is {behind} s behind the node's ({url}): transactions will expire that much \
-                 earlier"
+                "this machine's clock is {behind} s behind the node's ({url}): transactions will \
+                 expire that much earlier"
             ));
         }
         Ok((node, status))
@@ -273,7 +319,8 @@ fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
     url.check_proxy()?;
     let verdict = Verdict::default();
     let (tls, at, seen) = (tls.clone(), url.clone(), verdict.clone());
-    Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(http_client)).with_verdict(verdict))
+    Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(http_client))
+        .with_verdict(verdict))
 }
 
 #[cfg(test)]

@@ -15,7 +15,9 @@ use minidlt_protocol::{
     record_type::RecordType,
     registry::Book,
     tagged::needs,
-    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    transaction::{
+        Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+    },
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_wire::PrivateFields;
@@ -56,8 +58,8 @@ pub struct Private {
     pub attachments: Vec<Attachment>,
 }
 
-/// Stands in a file for the signature of an author whose key is in a token. It holds for no key, so programs that do not know
-/// it read the file, too.
+/// Stands in a file for the signature of an author whose key is in a token. It holds for no key, so
+/// programs that do not know it read the file, too.
 pub const UNSIGNED: Signature = Signature::from_bytes([0; 64]);
 
 /// Signs as one user.
@@ -74,12 +76,18 @@ pub struct Signer {
 
 impl Signer {
     pub fn new(user: &UserSettings, lifetime_millis: u64) -> Result<Self, ClientError> {
-        // Nodes judge what it signs, so a doubt about the key is worth a word only if they refuse it.
+        // Nodes judge what it signs, so a doubt about the key is worth a word only if they refuse
+        // it.
         Self::with(Some(user.signing_key()?.0), user, lifetime_millis)
     }
 
-    /// For a transaction that is written to a file: a token can sign it there, if the user has no key.
-    pub fn to_file(user: &UserSettings, lifetime_millis: u64, notices: &Notices) -> Result<Self, ClientError> {
+    /// For a transaction that is written to a file: a token can sign it there, if the user has no
+    /// key.
+    pub fn to_file(
+        user: &UserSettings,
+        lifetime_millis: u64,
+        notices: &Notices,
+    ) -> Result<Self, ClientError> {
         let key = match user.signing_key() {
             Err(error) if matches!(error.problem(), Problem::NoKey(_)) => None,
             found => {
@@ -91,7 +99,11 @@ impl Signer {
         Self::with(key, user, lifetime_millis)
     }
 
-    fn with(key: Option<SecretKey>, user: &UserSettings, lifetime_millis: u64) -> Result<Self, ClientError> {
+    fn with(
+        key: Option<SecretKey>,
+        user: &UserSettings,
+        lifetime_millis: u64,
+    ) -> Result<Self, ClientError> {
         // A random start keeps apart the transactions of two runs in the same millisecond.
         let mut nonce = [0; 8];
         openssl::rand::rand_bytes(&mut nonce)?;
@@ -110,8 +122,8 @@ impl Signer {
         self.key.as_ref().map(SecretKey::public_key)
     }
 
-    /// Signs records. Also checks what a node checks without its registry, so that a record that is too large or too
-    /// deeply nested is reported before anything is sent.
+    /// Signs records. Also checks what a node checks without its registry, so that a record that is
+    /// too large or too deeply nested is reported before anything is sent.
     pub fn sign(
         &mut self,
         record_type: Option<Name>,
@@ -135,14 +147,23 @@ impl Signer {
         now: Timestamp,
     ) -> Result<Envelope, ClientError> {
         let of_type = |(name, definition): (&Name, &RecordType)| {
-            needs(name, definition.policy_for_private(&record), &private.holders, &self.author.organisation)
+            needs(
+                name,
+                definition.policy_for_private(&record),
+                &private.holders,
+                &self.author.organisation,
+            )
         };
         let needs = record_type.as_ref().zip(self.definition.as_ref()).map_or(Ok(None), of_type);
-        let needs = needs.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
+        let needs = needs.map_err(|refusal| {
+            ClientError::Usage(format!("it would not be accepted: {refusal}"))
+        })?;
         let checked = self.definition.as_ref().filter(|definition| definition.has_checks());
-        let deadline = checked.and_then(|definition| definition.check_content(None, &record, now).ok());
+        let deadline =
+            checked.and_then(|definition| definition.check_content(None, &record, now).ok());
         // All members see it, so it is signed only if the lifetime is too long.
-        let deadline = deadline.filter(|deadline| *deadline < now.plus_millis(self.lifetime_millis));
+        let deadline =
+            deadline.filter(|deadline| *deadline < now.plus_millis(self.lifetime_millis));
         self.sign_private_with(
             record_type,
             (private, PrivateFields { needs, deadline, ..Default::default() }),
@@ -162,10 +183,19 @@ impl Signer {
         record: Content,
         now: Timestamp,
     ) -> Result<Envelope, ClientError> {
-        let content = PrivateContent::new(self.author.clone(), random_seed()?, record).with_attachments(attachments);
+        let content = PrivateContent::new(self.author.clone(), random_seed()?, record)
+            .with_attachments(attachments);
         let root = content.root().map_err(|error| refused(&error))?;
-        let until = keep_for.map(|time| now.plus_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)));
-        let record = PrivateRecord { record_type, until, keyed, needs, deadline, ..PrivateRecord::new(root, holders) };
+        let until = keep_for
+            .map(|time| now.plus_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)));
+        let record = PrivateRecord {
+            record_type,
+            until,
+            keyed,
+            needs,
+            deadline,
+            ..PrivateRecord::new(root, holders)
+        };
         self.sign_with_contents(Operation::Private(record.into()), vec![content], now)
     }
 
@@ -179,9 +209,14 @@ impl Signer {
     }
 
     /// Signs the restatement that a worksheet describes.
-    pub fn sign_restatement(&mut self, sheet: &Worksheet, book: &Book) -> Result<Envelope, ClientError> {
+    pub fn sign_restatement(
+        &mut self,
+        sheet: &Worksheet,
+        book: &Book,
+    ) -> Result<Envelope, ClientError> {
         let sealed = sheet.seal(book, &self.author, &Hash::from_bytes(random_seed()?));
-        let (decision, contents) = sealed.map_err(|what| ClientError::Usage(format!("the worksheet: {what}")))?;
+        let (decision, contents) =
+            sealed.map_err(|what| ClientError::Usage(format!("the worksheet: {what}")))?;
         self.sign_with_contents(Operation::Decide(decision.into()), contents, time::now())
     }
 
@@ -195,10 +230,15 @@ impl Signer {
         if contents.is_empty() {
             return Ok(prepared);
         }
-        let item = codec::encode(&WithContent { transaction: prepared.bytes, content: PrivateContents(contents) });
+        let item = codec::encode(&WithContent {
+            transaction: prepared.bytes,
+            content: PrivateContents(contents),
+        });
         if item.len() > MAX_BULK_TRANSACTION_BYTES {
             let size = item.len();
-            return Err(refused(&format_args!("it has {size} bytes, and the limit is {MAX_BULK_TRANSACTION_BYTES}")));
+            return Err(refused(&format_args!(
+                "it has {size} bytes, and the limit is {MAX_BULK_TRANSACTION_BYTES}"
+            )));
         }
         Ok(Envelope { bytes: item.into(), ..prepared })
     }
@@ -209,7 +249,11 @@ impl Signer {
     }
 
     /// The same for any operation.
-    pub fn sign_operation(&mut self, operation: Operation, now: Timestamp) -> Result<Envelope, Refusal> {
+    pub fn sign_operation(
+        &mut self,
+        operation: Operation,
+        now: Timestamp,
+    ) -> Result<Envelope, Refusal> {
         self.nonce = self.nonce.wrapping_add(1);
         let body = Body {
             network: self.network,
@@ -256,7 +300,10 @@ mod tests {
             Envelope { id, bytes, records, expires, place }.whereabouts()
         };
         assert_eq!(prepared(Some(Place::Line(3)), 1), " (line 3)");
-        assert_eq!(prepared(Some(Place::Element(3)), 50), " (50 records, counted from 0 at record 3)");
+        assert_eq!(
+            prepared(Some(Place::Element(3)), 50),
+            " (50 records, counted from 0 at record 3)"
+        );
         assert_eq!(prepared(None, 1), "");
     }
 }

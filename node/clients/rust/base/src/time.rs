@@ -12,8 +12,8 @@ pub fn now() -> Timestamp {
     Timestamp::from_millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// How many seconds this machine's clock is ahead of the `Date` in an HTTP answer (RFC 9110, 6.6.1), which has whole
-/// seconds.
+/// How many seconds this machine's clock is ahead of the `Date` in an HTTP answer (RFC 9110,
+/// 6.6.1), which has whole seconds.
 pub fn seconds_ahead(date: &str) -> Option<i64> {
     let theirs: SystemTime = date.parse::<HttpDate>().ok()?.into();
     let theirs = theirs.duration_since(UNIX_EPOCH).ok()?.as_secs();
@@ -23,7 +23,9 @@ pub fn seconds_ahead(date: &str) -> Option<i64> {
 /// Parses `250ms`, `15s`, `5m`, `2h`, `90d`, or a number of seconds.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let number: u64 = digits.parse().map_err(|_| format!("{text:?} is not a duration such as 15s, 250ms, 5m or 2h"))?;
+    let number: u64 = digits
+        .parse()
+        .map_err(|_| format!("{text:?} is not a duration such as 15s, 250ms, 5m or 2h"))?;
     let millis = match &text[digits.len()..] {
         "ms" => Some(number),
         "" | "s" => number.checked_mul(1000),
@@ -41,7 +43,8 @@ mod tests {
 
     #[test]
     fn clock_difference_is_read_from_an_http_date() {
-        let date = |ahead: u64| HttpDate::from(SystemTime::now() - Duration::from_secs(ahead)).to_string();
+        let date =
+            |ahead: u64| HttpDate::from(SystemTime::now() - Duration::from_secs(ahead)).to_string();
         let second = || (now().millis() / 1_000).cast_signed();
         let began = second();
         let ahead = seconds_ahead(&date(3_600)).unwrap();
@@ -56,7 +59,8 @@ mod tests {
         assert_eq!(parse_duration("250ms"), Ok(Duration::from_millis(250)));
         assert_eq!(parse_duration("7"), Ok(Duration::from_secs(7)));
         assert_eq!(parse_duration("2d"), Ok(Duration::from_secs(172_800)));
-        for bad in ["", "s", "-1s", "1.5s", "1w", "99999999999999999999s", "18446744073709551615h"] {
+        for bad in ["", "s", "-1s", "1.5s", "1w", "99999999999999999999s", "18446744073709551615h"]
+        {
             assert!(parse_duration(bad).is_err(), "{bad}");
         }
     }

@@ -1,4 +1,5 @@
-//! Reads files of records for the console, by the code of `minidlt submit`. The page loads this as WebAssembly.
+//! Reads files of records for the console, by the code of `minidlt submit`. The page loads this as
+//! WebAssembly.
 //!
 //! ```text
 //! page                                this module
@@ -7,8 +8,8 @@
 //!   writes a question there; answer()   → place: 4 bytes with the size, little-endian; then the answer, JSON
 //! ```
 //!
-//! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": …}`. A large file is read in steps, so
-//! that the page stays alive: the open file is kept between questions.
+//! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": …}`. A large file is
+//! read in steps, so that the page stays alive: the open file is kept between questions.
 
 mod options;
 mod questions;
@@ -46,7 +47,8 @@ pub extern "C" fn keep() {
 #[unsafe(no_mangle)]
 pub extern "C" fn answer() -> *const u8 {
     let mut room = locked(&ROOM);
-    let question = serde_json::from_slice::<Question>(&room).map_err(|error| format!("not a question: {error}").into());
+    let question = serde_json::from_slice::<Question>(&room)
+        .map_err(|error| format!("not a question: {error}").into());
     let answer = match question.and_then(|question| locked(&READER).answer(question)) {
         Ok(answer) => json!({ "ok": answer }),
         Err(refused) => json!({ "error": refused }),
@@ -57,10 +59,14 @@ pub extern "C" fn answer() -> *const u8 {
     room.as_ptr()
 }
 
-/// Gives the crate `getrandom` random bytes from the page. The hash maps of the engine for schemas begin with them.
+/// Gives the crate `getrandom` random bytes from the page. The hash maps of the engine for schemas
+/// begin with them.
 #[cfg(target_arch = "wasm32")]
 #[unsafe(no_mangle)]
-unsafe extern "Rust" fn __getrandom_v03_custom(place: *mut u8, size: usize) -> Result<(), getrandom::Error> {
+unsafe extern "Rust" fn __getrandom_v03_custom(
+    place: *mut u8,
+    size: usize,
+) -> Result<(), getrandom::Error> {
     #[link(wasm_import_module = "page")]
     unsafe extern "C" {
         fn random(place: *mut u8, size: usize);

@@ -35,9 +35,12 @@ impl ReadOptions {
     /// The options, with the fields of the record type.
     pub fn options(self, schema: Option<Fields>, allows_private: bool) -> Result<Options, String> {
         let of = |names: Vec<String>, kind| names.into_iter().map(move |name| (name, kind));
-        let encoding = self.encoding.map(|name| text::encoding(&name).ok_or(format!("no encoding is named {name:?}")));
-        let separator =
-            self.separator.map(|sign| u8::try_from(sign).map_err(|_| format!("{sign:?} separates no cells")));
+        let encoding = self
+            .encoding
+            .map(|name| text::encoding(&name).ok_or(format!("no encoding is named {name:?}")));
+        let separator = self
+            .separator
+            .map(|sign| u8::try_from(sign).map_err(|_| format!("{sign:?} separates no cells")));
         Ok(Options {
             encoding: encoding.transpose()?,
             separator: separator.transpose()?,
@@ -59,5 +62,7 @@ impl ReadOptions {
 pub fn format_of(file: &str) -> Result<Format, String> {
     let extension = Path::new(file).extension().and_then(|extension| extension.to_str());
     let format = extension.and_then(Format::of_extension);
-    format.ok_or_else(|| "its name must end in .csv, .tsv, .xlsx, .ods, .json, .jsonl or .ndjson".into())
+    format.ok_or_else(|| {
+        "its name must end in .csv, .tsv, .xlsx, .ods, .json, .jsonl or .ndjson".into()
+    })
 }

@@ -10,8 +10,8 @@ use minidlt_core::{
     types::Timestamp,
 };
 use minidlt_import::{
-    Faults, Fields, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError, RefusedCell, SiftedRecords,
-    exact, look,
+    Faults, Fields, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError,
+    RefusedCell, SiftedRecords, exact, look,
 };
 use minidlt_rules::{
     detail::ErrorDetail,
@@ -105,8 +105,13 @@ pub struct Definition {
 
 impl Definition {
     fn compile(self) -> Result<RecordType, String> {
-        let schema = Schema::compile(&Content::from_json(&self.schema)).map_err(|error| error.to_string())?;
-        let of = RecordType { checks: self.checks.unwrap_or_default(), keyed: self.keyed, ..RecordType::new(schema) };
+        let schema = Schema::compile(&Content::from_json(&self.schema))
+            .map_err(|error| error.to_string())?;
+        let of = RecordType {
+            checks: self.checks.unwrap_or_default(),
+            keyed: self.keyed,
+            ..RecordType::new(schema)
+        };
         of.compiled_checks().map_err(|error| error.to_string())?;
         Ok(of)
     }
@@ -131,8 +136,14 @@ impl From<String> for Refusal {
 impl From<RecordError> for Refusal {
     fn from(error: RecordError) -> Self {
         let reason = error.to_string();
-        let RecordError::Several { faults: Faults { listed, more }, .. } = error else { return reason.into() };
-        Self { reason, faults: listed.into_iter().map(|(place, what)| (place.to_string(), what)).collect(), more }
+        let RecordError::Several { faults: Faults { listed, more }, .. } = error else {
+            return reason.into();
+        };
+        Self {
+            reason,
+            faults: listed.into_iter().map(|(place, what)| (place.to_string(), what)).collect(),
+            more,
+        }
     }
 }
 
@@ -158,8 +169,12 @@ pub struct Reader {
 impl Reader {
     #[expect(clippy::new_without_default, reason = "a static needs a constant function")]
     pub const fn new() -> Self {
-        let wanted =
-            Requirements { record_type: None, calculator: None, now: Timestamp::from_millis(0), private: None };
+        let wanted = Requirements {
+            record_type: None,
+            calculator: None,
+            now: Timestamp::from_millis(0),
+            private: None,
+        };
         Self { file: None, records: None, is_typed: false, wanted, workbook: None, impact: None }
     }
 
@@ -170,10 +185,18 @@ impl Reader {
     pub fn answer(&mut self, question: Question) -> Result<Value, Refusal> {
         match question {
             Question::Want { schema, checks, keyed, now, private } => {
-                let compile = |schema| Definition { schema, checks, keyed: keyed.map(|rules| *rules) }.compile();
+                let compile = |schema| {
+                    Definition { schema, checks, keyed: keyed.map(|rules| *rules) }.compile()
+                };
                 let record_type = schema.map(compile).transpose()?;
-                let calculator = record_type.as_ref().filter(|of| of.keyed.is_none()).and_then(Calculator::new);
-                self.wanted = Requirements { record_type, calculator, now: now.unwrap_or(self.wanted.now), private };
+                let calculator =
+                    record_type.as_ref().filter(|of| of.keyed.is_none()).and_then(Calculator::new);
+                self.wanted = Requirements {
+                    record_type,
+                    calculator,
+                    now: now.unwrap_or(self.wanted.now),
+                    private,
+                };
                 Ok(Value::Null)
             }
             Question::Ambiguities {} => {
@@ -188,7 +211,9 @@ impl Reader {
                 let workbook = self.workbook.as_mut().ok_or(NO_WORKBOOK.to_owned())?;
                 Ok(rows.iter().try_for_each(|row| workbook.add(row))?.into())
             }
-            Question::EndWorkbook {} => Ok(self.workbook.take().ok_or(NO_WORKBOOK.to_owned())?.finish()?.into()),
+            Question::EndWorkbook {} => {
+                Ok(self.workbook.take().ok_or(NO_WORKBOOK.to_owned())?.finish()?.into())
+            }
             Question::Open { name, reading } => self.open(&name, *reading),
             Question::Next { count } => self.next(count),
             Question::Check { text, before } => {
@@ -198,11 +223,13 @@ impl Reader {
             Question::ReviewTypes { current, change } => Ok(json!(current.review(&change))),
             Question::BeginImpact { types, is_new_version, now } => {
                 let [before, after] = *types;
-                self.impact = Impact::of_change(&before.compile()?, &after.compile()?, is_new_version, now)?;
+                self.impact =
+                    Impact::of_change(&before.compile()?, &after.compile()?, is_new_version, now)?;
                 Ok(self.impact.is_some().into())
             }
             Question::AddPage { records, has_next, lacking, now } => {
-                let impact = self.impact.as_mut().ok_or("no change is being assessed".to_owned())?;
+                let impact =
+                    self.impact.as_mut().ok_or("no change is being assessed".to_owned())?;
                 let has_more = impact.add(&records, has_next, lacking, now);
                 Ok(json!([has_more, impact.report()]))
             }
@@ -211,21 +238,29 @@ impl Reader {
 
     fn open(&mut self, name: &str, reading: ReadOptions) -> Result<Value, Refusal> {
         let file = self.file.clone().ok_or_else(|| "there is no file".to_owned())?;
-        let schema = self.wanted.record_type.as_ref().and_then(|of| of.schema.content().to_json().ok());
-        let options = reading.options(schema.as_ref().map(Fields::of), self.wanted.private.is_some())?;
-        let (looked, notes) = look(&mut Cursor::new(file.clone()), name, format_of(name)?, &options)?;
+        let schema =
+            self.wanted.record_type.as_ref().and_then(|of| of.schema.content().to_json().ok());
+        let options =
+            reading.options(schema.as_ref().map(Fields::of), self.wanted.private.is_some())?;
+        let (looked, notes) =
+            look(&mut Cursor::new(file.clone()), name, format_of(name)?, &options)?;
         self.is_typed = options.schema.is_some() && looked.fields().is_some();
         self.records = Some(looked.sifted(Cursor::new(file)));
-        let columns =
-            looked.columns().into_iter().map(|ReadColumn { heading, path, kind, has_empty_nulls, is_line }| {
+        let columns = looked.columns().into_iter().map(
+            |ReadColumn { heading, path, kind, has_empty_nulls, is_line }| {
                 json!({
                     "name": path.join("."), "path": path, "heading": heading, "kind": named(kind),
                     "hasEmptyNulls": has_empty_nulls, "isLine": is_line,
                 })
-            });
+            },
+        );
         let codes: Vec<_> = notes.iter().map(|note| json!(note)["code"].take()).collect();
         let notes = notes.iter().map(ToString::to_string);
-        Ok(json!({ "columns": columns.collect::<Vec<_>>(), "notes": notes.collect::<Vec<_>>(), "noteCodes": codes }))
+        Ok(json!({
+            "columns": columns.collect::<Vec<_>>(),
+            "notes": notes.collect::<Vec<_>>(),
+            "noteCodes": codes,
+        }))
     }
 
     /// Fewer records than asked for are the last ones.
@@ -238,8 +273,10 @@ impl Reader {
                     let is_exported = self.wanted.record_type.is_some()
                         && record.value[REVISION].is_u64()
                         && record.value[OWNER].is_string();
-                    let mut members = record.value.as_object_mut().filter(|_| self.is_typed || is_exported);
-                    let own = [REVISION, OWNER].map(|name| Some((name, members.as_mut()?.remove(name)?)));
+                    let mut members =
+                        record.value.as_object_mut().filter(|_| self.is_typed || is_exported);
+                    let own =
+                        [REVISION, OWNER].map(|name| Some((name, members.as_mut()?.remove(name)?)));
                     let mut checked = self.wanted.checked(record.value, None, refused);
                     own.into_iter().flatten().for_each(|(name, value)| checked[name] = value);
                     checked["place"] = record.place.to_string().into();
@@ -257,7 +294,12 @@ impl Reader {
 }
 
 fn unreadable(place: Place, what: &str) -> Value {
-    json!({ "place": place.to_string(), "value": null, "fault": what, "errors": [ErrorDetail::new("unreadable-row", &what)] })
+    json!({
+        "place": place.to_string(),
+        "value": null,
+        "fault": what,
+        "errors": [ErrorDetail::new("unreadable-row", &what)],
+    })
 }
 
 fn named(kind: Kind) -> &'static str {
@@ -272,7 +314,8 @@ fn named(kind: Kind) -> &'static str {
 impl Requirements {
     fn check(&self, value: &Value, before: Option<&Value>) -> Result<(), Unfit> {
         let (content, before) = (Content::from_json(value), before.map(Content::from_json));
-        let bytes = if self.private.is_none() { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
+        let bytes =
+            if self.private.is_none() { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
         Fit { schema: None, bytes, private: self.private.as_deref() }.check(content.clone())?;
         Ok(self
             .record_type
@@ -281,27 +324,42 @@ impl Requirements {
     }
 
     /// The record as it would be signed, with its fault if it has one.
-    fn checked(&self, mut value: Value, before: Option<&Value>, refused: Vec<RefusedCell>) -> Value {
+    fn checked(
+        &self,
+        mut value: Value,
+        before: Option<&Value>,
+        refused: Vec<RefusedCell>,
+    ) -> Value {
         as_in_pages(&mut value);
-        let computed = self.calculator.as_ref().map(|calculator| calculator.fill(&mut value)).transpose();
+        let computed =
+            self.calculator.as_ref().map(|calculator| calculator.fill(&mut value)).transpose();
         let bad_cell = |RefusedCell { column, text, line, is_conflict, reason }: &RefusedCell| {
             let code = if *is_conflict { "conflicting-cell" } else { "bad-cell" };
-            ErrorDetail::new(code, reason).with("column", column).with("text", text).with("line", line)
+            ErrorDetail::new(code, reason)
+                .with("column", column)
+                .with("text", text)
+                .with("line", line)
         };
         let found = match refused.first() {
             Some(cell) => Some((cell.reason.clone(), refused.iter().map(bad_cell).collect())),
             None if value.get("minidlt_transaction").is_some() => {
-                let message = "a transaction that minidlt wrote, not a record; submit it with: minidlt send";
+                let message =
+                    "a transaction that minidlt wrote, not a record; submit it with: minidlt send";
                 Some((message.into(), vec![ErrorDetail::new("unfit-record", &message)]))
             }
             None => match &computed {
-                Ok(_) => self.check(&value, before).err().map(|unfit| (unfit.to_string(), unfit.details())),
+                Ok(_) => self
+                    .check(&value, before)
+                    .err()
+                    .map(|unfit| (unfit.to_string(), unfit.details())),
                 Err(misfit) => Some((misfit.to_string(), misfit.details())),
             },
         };
-        let (fault, errors) = found.map_or((None, Vec::new()), |(fault, errors)| (Some(fault), errors));
+        let (fault, errors) =
+            found.map_or((None, Vec::new()), |(fault, errors)| (Some(fault), errors));
         let cells: Vec<_> = refused.into_iter().map(|cell| (cell.column, cell.text)).collect();
-        let mut answer = json!({ "value": value, "cells": cells, "fault": fault, "errors": errors });
+        let mut answer =
+            json!({ "value": value, "cells": cells, "fault": fault, "errors": errors });
         if let Some(values) = computed.transpose() {
             answer["computed"] = values.into_iter().flatten().map(|value| value.field).collect();
         }
@@ -309,7 +367,8 @@ impl Requirements {
     }
 }
 
-/// Turns `27.0` into `27`. JavaScript has one kind of numbers, so this is what the page signs, and what must be checked.
+/// Turns `27.0` into `27`. JavaScript has one kind of numbers, so this is what the page signs, and
+/// what must be checked.
 fn as_in_pages(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(as_in_pages),

@@ -27,18 +27,31 @@ pub struct Workbook {
 }
 
 impl Workbook {
-    pub fn new(schema: &Value, wanted: &[WantedColumn], lines: Option<&str>) -> Result<Self, String> {
+    pub fn new(
+        schema: &Value,
+        wanted: &[WantedColumn],
+        lines: Option<&str>,
+    ) -> Result<Self, String> {
         let fields = lines.into_iter().try_fold(Fields::of(schema), Fields::with_lines)?;
-        let writer = RowWriter::new(&fields, &Vec::from_iter(wanted.iter().map(|column| column.field.clone())));
+        let writer = RowWriter::new(
+            &fields,
+            &Vec::from_iter(wanted.iter().map(|column| column.field.clone())),
+        );
         let (mut columns, mut headings, mut rows) = (Vec::new(), Vec::new(), Vec::new());
         for cells in &writer.columns {
             let name = fields.lines().filter(|_| cells.is_line()).unwrap_or(&cells.field.name);
-            let Some(WantedColumn { heading, time, .. }) = wanted.iter().find(|one| one.field == name) else {
+            let Some(WantedColumn { heading, time, .. }) =
+                wanted.iter().find(|one| one.field == name)
+            else {
                 continue;
             };
             let title = cells.is_line().then(|| format!("{heading} / {}", title(cells, &writer)));
             headings.push(Value::from(title.unwrap_or_else(|| heading.clone())));
-            columns.push(if *time { Column { style: Style::Time, ..Column::of(cells) } } else { Column::of(cells) });
+            columns.push(if *time {
+                Column { style: Style::Time, ..Column::of(cells) }
+            } else {
+                Column::of(cells)
+            });
         }
         put_row(&mut rows, headings).map_err(code)?;
         Ok(Self { columns, writer, rows, count: 0 })
@@ -60,9 +73,16 @@ impl Workbook {
 
 /// The title of a field of lines, or its name if the title could mean another one.
 fn title<'a>(cells: &'a CellWriter, writer: &RowWriter) -> &'a str {
-    let others = writer.columns.iter().filter(|other| other.is_line() && other.field.name != cells.field.name);
+    let others = writer
+        .columns
+        .iter()
+        .filter(|other| other.is_line() && other.field.name != cells.field.name);
     let mut taken = others.flat_map(|other| other.field.title.iter().chain([&other.field.name]));
-    let title = cells.field.title.as_ref().filter(|title| !taken.any(|other| other.eq_ignore_ascii_case(title)));
+    let title = cells
+        .field
+        .title
+        .as_ref()
+        .filter(|title| !taken.any(|other| other.eq_ignore_ascii_case(title)));
     title.unwrap_or(&cells.field.name)
 }
 

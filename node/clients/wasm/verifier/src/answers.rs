@@ -44,7 +44,8 @@ use crate::{
 pub enum Question {
     /// Which network does this genesis file begin?
     Network { genesis: String },
-    /// Is this type private, although another organisation's node denies it? Null asks for a state proof.
+    /// Is this type private, although another organisation's node denies it? Null asks for a state
+    /// proof.
     Privacy { genesis: String, name: String, proof: Option<String> },
     /// What does this receipt, disclosure or state proof prove?
     Verify { genesis: String, proof: String },
@@ -52,7 +53,8 @@ pub enum Question {
     VerifyRecord { genesis: String, proof: String, about: Option<RecordName> },
     /// Begins to read a statement, in place of any other.
     BeginStatement { genesis: String },
-    /// Its next bytes, in base64. With `entries`, the answer lists those in them, which are proven only by a good end.
+    /// Its next bytes, in base64. With `entries`, the answer lists those in them, which are proven
+    /// only by a good end.
     ReadStatement { bytes: String, entries: bool },
     /// What does it prove?
     EndStatement {},
@@ -76,7 +78,8 @@ pub enum Question {
     ReadDraft { network: Hash, text: String },
     /// The file with more endorsements.
     Endorse { network: Hash, text: String, endorsements: Vec<GivenEndorsement>, now: Timestamp },
-    /// What differs between two signed transactions? Both are in base64, with their private contents.
+    /// What differs between two signed transactions? Both are in base64, with their private
+    /// contents.
     Changes { network: Hash, before: String, after: String, keys: Option<KeyFields> },
     /// Who sees, joins and leaves the private records of a signed transaction?
     Audience { network: Hash, transaction: String },
@@ -102,7 +105,8 @@ thread_local! {
 }
 
 fn read(genesis: &str) -> Result<Genesis, String> {
-    let genesis: Genesis = yaml_serde::from_str(genesis).map_err(|error| format!("not a genesis file: {error}"))?;
+    let genesis: Genesis =
+        yaml_serde::from_str(genesis).map_err(|error| format!("not a genesis file: {error}"))?;
     genesis.check_members().map_err(text)?;
     Ok(genesis)
 }
@@ -126,13 +130,16 @@ impl Question {
                 Ok(state_proof(&read(&genesis)?, &proof)?)
             }
             Self::Verify { proof, .. } if proof.contains("\"minidlt_record_proof\":") => {
-                Err("it is the proof of a record with a key: check it with verify_record, or verifyRecord".into())
+                Err("it is the proof of a record with a key: check it with verify_record, or \
+                     verifyRecord"
+                    .into())
             }
             Self::VerifyRecord { genesis, proof, about } => {
                 Ok(records::verify(&read(&genesis)?, &proof, about.as_ref())?)
             }
             Self::Verify { genesis, proof } => {
-                let (genesis, receipt) = (read(&genesis)?, Receipt::from_text(&proof).map_err(text)?);
+                let (genesis, receipt) =
+                    (read(&genesis)?, Receipt::from_text(&proof).map_err(text)?);
                 receipt.verify(&genesis)?;
                 proven("receipt", &receipt)
             }
@@ -144,32 +151,42 @@ impl Question {
                 Ok(Disclosure::new(receipt, &content, &fields).map_err(text)?.to_text().into())
             }
             Self::Printable { genesis, proof } => {
-                printable::render(&STANDARD.decode(proof).map_err(text)?, &read(&genesis)?).map(Value::from)
+                printable::render(&STANDARD.decode(proof).map_err(text)?, &read(&genesis)?)
+                    .map(Value::from)
             }
-            Self::VerifyPrintable { genesis, html } => {
-                printable::verify(&html, &read(&genesis)?).map(|proof| STANDARD.encode(proof).into())
-            }
+            Self::VerifyPrintable { genesis, html } => printable::verify(&html, &read(&genesis)?)
+                .map(|proof| STANDARD.encode(proof).into()),
             Self::MapDocument(document) => document.answer(),
             Self::ReadParties { table } => read_parties(&table),
             Self::Hide(hide) => hide.answer(),
             Self::Open { opening, record } => open_field(&opening, &record),
             Self::Draft { network, transaction } => drafts::of(&transaction, &network),
             Self::ReadDraft { network, text } => drafts::read(&text, &network),
-            Self::Endorse { network, text, endorsements, now } => drafts::endorse(&text, &network, endorsements, now),
+            Self::Endorse { network, text, endorsements, now } => {
+                drafts::endorse(&text, &network, endorsements, now)
+            }
             Self::Changes { network, before, after, keys } => {
                 drafts::changes([before, after], &network, &keys.unwrap_or_default())
             }
             Self::Audience { network, transaction } => drafts::audience(&transaction, &network),
             Self::Payments { network, transaction, organisation, types, versions } => {
-                drafts::payments_of(&transaction, &network, &organisation, &TypeCatalog::new(types, versions))
+                drafts::payments_of(
+                    &transaction,
+                    &network,
+                    &organisation,
+                    &TypeCatalog::new(types, versions),
+                )
             }
-            Self::Inventory { organisation, transactions } => {
-                Ok(transactions.iter().map(|transaction| json!(entitlement(transaction, &organisation))).collect())
+            Self::Inventory { organisation, transactions } => Ok(transactions
+                .iter()
+                .map(|transaction| json!(entitlement(transaction, &organisation)))
+                .collect()),
+            Self::Start(start) => {
+                Ok(TASK.with_borrow_mut(|task| task.insert(start.machine()).step()))
             }
-            Self::Start(start) => Ok(TASK.with_borrow_mut(|task| task.insert(start.machine()).step())),
-            Self::Resume(replies) => {
-                TASK.with_borrow_mut(|task| Ok(task.as_mut().ok_or("no task is running")?.resume(replies)))
-            }
+            Self::Resume(replies) => TASK.with_borrow_mut(|task| {
+                Ok(task.as_mut().ok_or("no task is running")?.resume(replies))
+            }),
         };
         Ok(answer?)
     }
@@ -182,7 +199,12 @@ fn proven(kind: &str, receipt: &Receipt) -> Result<Value, String> {
     let Receipt { network, id, height, result, .. } = receipt;
     let (created, result) = (receipt.block.header.created, result.clone().readable());
     Ok(json!({
-        "kind": kind, "network": network, "id": id, "height": height, "created": created, "result": result,
+        "kind": kind,
+        "network": network,
+        "id": id,
+        "height": height,
+        "created": created,
+        "result": result,
         "transaction": body,
     }))
 }
@@ -201,7 +223,8 @@ fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, Refusal> {
     answer["fields"] = fields.into();
     answer["attachments"] = attachments.into();
     if let Some(id) = disclosure.private_id {
-        (answer["private_id"], answer["private"]) = (json!(id), json!(disclosure.record(&transaction).map_err(text)?));
+        (answer["private_id"], answer["private"]) =
+            (json!(id), json!(disclosure.record(&transaction).map_err(text)?));
     }
     Ok(answer)
 }
@@ -212,7 +235,11 @@ fn state_proof(genesis: &Genesis, proof: &str) -> Result<Value, Refusal> {
     let (network, created) = (&proof.network, proof.header.header.created);
     let value = proof.proven.value.as_ref().map(|value| STANDARD.encode(&value.0));
     Ok(json!({
-        "kind": "state_proof", "network": network, "height": height, "created": created, "key": proof.proven.key,
+        "kind": "state_proof",
+        "network": network,
+        "height": height,
+        "created": created,
+        "key": proof.proven.key,
         "value": value,
     }))
 }

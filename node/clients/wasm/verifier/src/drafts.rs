@@ -42,20 +42,35 @@ pub fn read(file: &str, network: &Hash) -> Result<Value, String> {
 }
 
 pub fn audience(transaction: &str, network: &Hash) -> Result<Value, String> {
-    let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
+    let draft =
+        Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
     Ok(Audiences::of(&draft.body.operation).to_json())
 }
 
-pub fn payments_of(transaction: &str, network: &Hash, own: &Name, types: &TypeCatalog) -> Result<Value, String> {
-    let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
+pub fn payments_of(
+    transaction: &str,
+    network: &Hash,
+    own: &Name,
+    types: &TypeCatalog,
+) -> Result<Value, String> {
+    let draft =
+        Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
     Ok(json!({ "payments": types.payments_of(&draft, &[], own)? }))
 }
 
-pub fn changes(transactions: [String; 2], network: &Hash, keys: &KeyFields) -> Result<Value, String> {
+pub fn changes(
+    transactions: [String; 2],
+    network: &Hash,
+    keys: &KeyFields,
+) -> Result<Value, String> {
     let [before, after] = transactions.map(|transaction| {
-        let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
+        let draft =
+            Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
         if draft.contents().len() < draft.body.operation.private_records().len() {
-            return Err(format!("the content of proposal {} is destroyed, so nothing can be compared", draft.id));
+            return Err(format!(
+                "the content of proposal {} is destroyed, so nothing can be compared",
+                draft.id
+            ));
         }
         Ok(draft)
     });
@@ -72,7 +87,8 @@ pub fn endorse(
     check_ca(&draft.body.operation).map_err(text)?;
     draft.check_date(now).map_err(text)?;
     for GivenEndorsement { endorser, signature } in endorsements {
-        let signature = Signature::read(&STANDARD.decode(signature).map_err(text)?).map_err(text)?;
+        let signature =
+            Signature::read(&STANDARD.decode(signature).map_err(text)?).map_err(text)?;
         draft.endorse(Endorsement { endorser, signature }).map_err(text)?;
     }
     shown(&draft)
@@ -94,15 +110,20 @@ fn shown(draft: &Draft) -> Result<Value, String> {
     }))
 }
 
-/// Checks the CA that an organisation would get, by the rule of blocks. The program and the nodes also check it with
-/// OpenSSL, which is not here.
+/// Checks the CA that an organisation would get, by the rule of blocks. The program and the nodes
+/// also check it with OpenSSL, which is not here.
 fn check_ca(operation: &Operation) -> Result<(), ChangeRefused> {
     let Operation::Change(change) = operation else { return Ok(()) };
     let (organisation, ca) = match &**change {
         Change::AddOrganisation(AddOrganisation { organisation, ca, .. })
-        | Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: Some(ca), .. }) => (organisation, ca),
-        Change::Join(join) if let Some(node) = &join.request.first_node => (&join.request.organisation, &node.ca),
+        | Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: Some(ca), .. }) => {
+            (organisation, ca)
+        }
+        Change::Join(join) if let Some(node) = &join.request.first_node => {
+            (&join.request.organisation, &node.ca)
+        }
         _ => return Ok(()),
     };
-    ca::check(ca).map_err(|reason| ChangeRefused::BadCa { organisation: organisation.clone(), reason })
+    ca::check(ca)
+        .map_err(|reason| ChangeRefused::BadCa { organisation: organisation.clone(), reason })
 }

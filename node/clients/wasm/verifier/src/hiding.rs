@@ -15,7 +15,8 @@ use crate::text;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Hide {
-    /// The record as the ledger would have it, CBOR in base64. In the JSON of other languages, `27.0` may be `27`.
+    /// The record as the ledger would have it, CBOR in base64. In the JSON of other languages,
+    /// `27.0` may be `27`.
     record: String,
     /// Which record it is. This stands in the openings.
     place: String,
@@ -36,10 +37,12 @@ impl Hide {
         }
         let (mut hashes, mut openings) = (Map::new(), Vec::new());
         for (field, salt) in self.fields.iter().zip(&self.salts) {
-            let salt = STANDARD.decode(salt).ok().and_then(|salt| <[u8; SALT_BYTES]>::try_from(salt).ok());
+            let salt =
+                STANDARD.decode(salt).ok().and_then(|salt| <[u8; SALT_BYTES]>::try_from(salt).ok());
             let salt = salt.ok_or_else(|| format!("a salt has {SALT_BYTES} bytes"))?;
             let opening = hide(&mut record, field, salt, &self.place);
-            let opening = opening.ok_or_else(|| format!("the record has no field {field:?} to hide"))?;
+            let opening =
+                opening.ok_or_else(|| format!("the record has no field {field:?} to hide"))?;
             hashes.insert(field.clone(), opening.hash.clone().into());
             openings.push(serde_json::to_string(&opening).map_err(text)?);
         }
@@ -49,9 +52,13 @@ impl Hide {
 
 /// The opening, if it opens a field of this record of the ledger.
 pub fn open_field(opening: &str, record: &Value) -> Result<Value, String> {
-    let opening: Opening = serde_json::from_str(opening).map_err(|error| format!("not an opening: {error}"))?;
+    let opening: Opening =
+        serde_json::from_str(opening).map_err(|error| format!("not an opening: {error}"))?;
     if !opening.opens(record) {
-        return Err(format!("the record does not have the hash of this value in the field {:?}", opening.field));
+        return Err(format!(
+            "the record does not have the hash of this value in the field {:?}",
+            opening.field
+        ));
     }
     serde_json::to_value(opening).map_err(text)
 }

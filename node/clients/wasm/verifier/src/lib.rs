@@ -1,6 +1,6 @@
-//! Checks proofs for clients in other languages, and does what they must do exactly as the program does: it hides
-//! fields, loads sheets, and reads and writes files of transactions. They load this as WebAssembly, so there is one
-//! implementation of all rules, also in browsers.
+//! Checks proofs for clients in other languages, and does what they must do exactly as the program
+//! does: it hides fields, loads sheets, and reads and writes files of transactions. They load this
+//! as WebAssembly, so there is one implementation of all rules, also in browsers.
 //!
 //! ```text
 //! client                              this module
@@ -9,8 +9,9 @@
 //!   answer() → place                  4 bytes: the size, little-endian; then the answer, JSON
 //! ```
 //!
-//! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": text, "errors": […]}`. Nothing is kept
-//! between questions, except a statement or a task of the client core, from its beginning to its end.
+//! A question is one of [`Question`]. The answer is `{"ok": …}` or
+//! `{"error": text, "errors": […]}`. Nothing is kept between questions, except a statement or a
+//! task of the client core, from its beginning to its end.
 
 pub mod answers;
 mod drafts;
@@ -44,7 +45,8 @@ pub extern "C" fn question(size: usize) -> *mut u8 {
 #[unsafe(no_mangle)]
 pub extern "C" fn answer() -> *const u8 {
     let mut text = buffer();
-    let question = serde_json::from_slice::<Question>(&text).map_err(|error| format!("not a question: {error}"));
+    let question = serde_json::from_slice::<Question>(&text)
+        .map_err(|error| format!("not a question: {error}"));
     let answer = match question.map_err(Into::into).and_then(Question::answer) {
         Ok(answer) => json!({ "ok": answer }),
         Err(refusal) => json!(refusal),

@@ -31,7 +31,8 @@ impl MapDocument {
             parties.add(identifier, member).map_err(|what| format!("parties: {what}"))?;
         }
         let mapping = self.mapping.as_deref().map(|given| shipped(given).unwrap_or(given));
-        let mapper = Mapper::new(mapping, &self.schema, parties).map_err(|what| format!("mapping: {what}"))?;
+        let mapper = Mapper::new(mapping, &self.schema, parties)
+            .map_err(|what| format!("mapping: {what}"))?;
         Ok(match mapper.read(&self.name, &STANDARD.decode(&self.bytes).map_err(text)?) {
             Ok(document) => json!(document),
             Err(error) => json!({ "refusal": error.message, "unknown_party": error.unknown_party }),

@@ -26,26 +26,40 @@ pub struct RecordName {
 impl RecordName {
     /// Whether a proof of this record, or of its absence, answers the question.
     fn is_answered(&self, id: &RecordId, is_there: bool) -> bool {
-        // A key may have an `@` of its own. But any name after it may be that of a member who joined after the genesis.
-        let names_owner = self.name.rsplit_once('@').is_some_and(|(_, owner)| owner.parse::<Name>().is_ok());
+        // A key may have an `@` of its own. But any name after it may be that of a member who
+        // joined after the genesis.
+        let names_owner =
+            self.name.rsplit_once('@').is_some_and(|(_, owner)| owner.parse::<Name>().is_ok());
         // That others lack a key says nothing of one's own record.
-        let by_key = id.key == self.name && !names_owner && (is_there || id.owner.as_ref() == Some(&self.own));
+        let by_key = id.key == self.name
+            && !names_owner
+            && (is_there || id.owner.as_ref() == Some(&self.own));
         id.record_type.as_str() == self.record_type && (id.name() == self.name || by_key)
     }
 }
 
 /// What a sound proof says.
-pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Result<Value, Refusal> {
+pub fn verify(
+    genesis: &Genesis,
+    proof: &str,
+    about: Option<&RecordName>,
+) -> Result<Value, Refusal> {
     let proof = RecordProof::from_text(proof).map_err(text)?;
     let ProvenRecord { height, until, ids, revision, private } = proof.verify(genesis)?;
-    let is_answered = |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some()));
+    let is_answered =
+        |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some()));
     if let Some(RecordName { record_type, name, .. }) = about.filter(|about| !is_answered(about)) {
         let found: Vec<_> = ids.iter().map(RecordId::to_string).collect();
-        return Err(format!("it is about {}, not about {record_type} {name}", found.join(", ")).into());
+        return Err(
+            format!("it is about {}, not about {record_type} {name}", found.join(", ")).into()
+        );
     }
     let owners: Vec<_> = ids.iter().filter_map(|id| id.owner.as_ref()).collect();
-    let mut record = ids.first().zip(revision).map(|(id, revision)| Record::new(id.clone(), revision));
-    if let Some((record, ProvenPrivacy { holders, readers, private_id })) = record.as_mut().zip(private.clone()) {
+    let mut record =
+        ids.first().zip(revision).map(|(id, revision)| Record::new(id.clone(), revision));
+    if let Some((record, ProvenPrivacy { holders, readers, private_id })) =
+        record.as_mut().zip(private.clone())
+    {
         (record.holders, record.readers, record.private_id) = (holders, readers, Some(private_id));
     }
     let record = serde_json::to_value(record).map_err(text)?;

@@ -1,8 +1,8 @@
 //! Why a question has no answer.
 
 use minidlt_proofs::{
-    disclosure::DisclosureError, receipt::ReceiptError, record_proof::RecordProofError, state_proof::StateProofError,
-    statement::StatementError,
+    disclosure::DisclosureError, receipt::ReceiptError, record_proof::RecordProofError,
+    state_proof::StateProofError, statement::StatementError,
 };
 use minidlt_rules::detail::ErrorDetail;
 use serde::Serialize;

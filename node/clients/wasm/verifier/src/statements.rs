@@ -33,6 +33,9 @@ pub fn end() -> Result<Value, Refusal> {
     (answer["kind"], answer["says"]) = ("statement".into(), summary.to_string().into());
     answer["caveats"] = summary.caveats().into();
     // Nobody should take a book for a record type without records.
-    _ = answer.as_object_mut().filter(|all| all.contains_key("book")).and_then(|all| all.remove("type"));
+    _ = answer
+        .as_object_mut()
+        .filter(|all| all.contains_key("book"))
+        .and_then(|all| all.remove("type"));
     Ok(answer)
 }

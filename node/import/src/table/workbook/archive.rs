@@ -13,8 +13,10 @@ use super::Refusal;
 /// How a compound file begins: the format of .xls, and of workbooks with a password.
 const COMPOUND_FILE: [u8; 4] = [0xd0, 0xcf, 0x11, 0xe0];
 /// Entries of OpenDocument that some programs leave out, and that calamine asks for.
-const ODS_ENTRIES: [(&str, &str); 2] =
-    [("mimetype", "application/vnd.oasis.opendocument.spreadsheet"), ("META-INF/manifest.xml", "<manifest/>")];
+const ODS_ENTRIES: [(&str, &str); 2] = [
+    ("mimetype", "application/vnd.oasis.opendocument.spreadsheet"),
+    ("META-INF/manifest.xml", "<manifest/>"),
+];
 
 /// The archive as calamine takes it, if no part is damaged.
 pub fn checked(bytes: Vec<u8>) -> Result<Vec<u8>, Refusal> {
@@ -24,23 +26,30 @@ pub fn checked(bytes: Vec<u8>) -> Result<Vec<u8>, Refusal> {
     let mut zip = ZipArchive::new(Cursor::new(&bytes))?;
     // calamine stops before the end of a part, where its checksum is compared.
     for index in 0..zip.len() {
-        let is_xml = zip.name_for_index(index).is_some_and(|name| name.is_ok_and(|name| name.ends_with(".xml")));
+        let is_xml = zip
+            .name_for_index(index)
+            .is_some_and(|name| name.is_ok_and(|name| name.ends_with(".xml")));
         if is_xml {
             io::copy(&mut zip.by_index(index)?, &mut io::sink())?;
         }
     }
     let has = |name| zip.index_for_name(name).is_some();
-    let missing: Vec<_> = ODS_ENTRIES.into_iter().filter(|(name, _)| has("content.xml") && !has(name)).collect();
+    let missing: Vec<_> =
+        ODS_ENTRIES.into_iter().filter(|(name, _)| has("content.xml") && !has(name)).collect();
     if missing.is_empty() && zip.validate_header_consistency().is_ok() {
         return Ok(bytes);
     }
-    // An entry has two headers. Spreadsheet programs go by the one in the directory; calamine wants both to agree.
+    // An entry has two headers. Spreadsheet programs go by the one in the directory; calamine wants
+    // both to agree.
     let mut copy = ZipWriter::new(Cursor::new(Vec::new()));
     for index in 0..zip.len() {
         copy.raw_copy_file(zip.by_index_raw(index)?)?;
     }
     for (name, content) in missing {
-        copy.start_file(name, SimpleFileOptions::default().compression_method(CompressionMethod::Stored))?;
+        copy.start_file(
+            name,
+            SimpleFileOptions::default().compression_method(CompressionMethod::Stored),
+        )?;
         copy.write_all(content.as_bytes())?;
     }
     Ok(copy.finish()?.into_inner())
@@ -53,11 +62,15 @@ impl<'a> Archive<'a> {
         Ok(Self(ZipArchive::new(Cursor::new(bytes))?))
     }
 
-    /// Visits the elements of a part in their order. Its name may have other capitals and slashes than the entry's.
+    /// Visits the elements of a part in their order. Its name may have other capitals and slashes
+    /// than the entry's.
     pub fn visit(&mut self, part: &str, mut visit: impl FnMut(Element<'_>)) -> Result<(), Refusal> {
-        let plain = |name: &str| name.replace('\\', "/").trim_start_matches('/').to_ascii_lowercase();
-        let index = self.0.file_names().position(|name| name.is_ok_and(|name| plain(&name) == plain(part)));
-        let index = index.ok_or_else(|| Refusal::Unreadable(format!("it lacks the part {part:?}")))?;
+        let plain =
+            |name: &str| name.replace('\\', "/").trim_start_matches('/').to_ascii_lowercase();
+        let index =
+            self.0.file_names().position(|name| name.is_ok_and(|name| plain(&name) == plain(part)));
+        let index =
+            index.ok_or_else(|| Refusal::Unreadable(format!("it lacks the part {part:?}")))?;
         let mut xml = quick_xml::Reader::from_reader(BufReader::new(self.0.by_index(index)?));
         xml.config_mut().check_end_names = false;
         let mut buffer = Vec::new();

@@ -1,5 +1,5 @@
-//! Number formats (ISO/IEC 29500-1, 18.8.31). A workbook stores dates, times and identifiers as numbers: only the format
-//! of a cell tells what its number stands for.
+//! Number formats (ISO/IEC 29500-1, 18.8.31). A workbook stores dates, times and identifiers as
+//! numbers: only the format of a cell tells what its number stands for.
 
 use std::collections::HashMap;
 
@@ -35,11 +35,17 @@ impl Formats {
     pub fn new(styles: StyleRange, palette: &[Style], epoch: Epoch) -> Self {
         let formats = palette.iter().filter_map(|style| style.number_format.as_ref());
         let by_id = formats.map(|format| (format.format_id, Format::new(code(format)))).collect();
-        Self { styles, by_id, usual: palette.first().and_then(|style| style.number_format.clone()), epoch }
+        Self {
+            styles,
+            by_id,
+            usual: palette.first().and_then(|style| style.number_format.clone()),
+            epoch,
+        }
     }
 
     fn of(&self, at: Position) -> Option<&Format> {
-        let format = self.styles.get(at).map_or(self.usual.as_ref(), |style| style.number_format.as_ref());
+        let format =
+            self.styles.get(at).map_or(self.usual.as_ref(), |style| style.number_format.as_ref());
         self.by_id.get(&format?.format_id)
     }
 
@@ -55,7 +61,8 @@ impl Formats {
         self.of(at).is_some_and(|format| format.code == FLOAT_FORMAT)
     }
 
-    /// An identifier with its leading zeros. The spreadsheet stores it as a number with a format such as `00000`.
+    /// An identifier with its leading zeros. The spreadsheet stores it as a number with a format
+    /// such as `00000`.
     pub fn identifier(&self, at: Position, number: u64) -> Option<String> {
         with_zeros(number, &self.of(at)?.code)
     }
@@ -102,7 +109,8 @@ impl Format {
                     condition = condition.or_else(|| comparison(&within));
                 }
                 end @ (Some(';') | None) => {
-                    let shown = if is_elapsed { Some(FormatKind::Duration) } else { shown_by(&codes) };
+                    let shown =
+                        if is_elapsed { Some(FormatKind::Duration) } else { shown_by(&codes) };
                     sections.push(Section { condition: condition.take(), shown });
                     if end.is_none() {
                         return Self {
@@ -132,22 +140,27 @@ impl Format {
             (None, 1) => number < 0.0 || count == 2,
             (None, _) => true,
         };
-        let own = self.sections.iter().enumerate().find(is_for_it).and_then(|(_, section)| section.shown);
-        own.or_else(|| self.sections.iter().find_map(|section| section.shown)).unwrap_or(FormatKind::Number)
+        let own =
+            self.sections.iter().enumerate().find(is_for_it).and_then(|(_, section)| section.shown);
+        own.or_else(|| self.sections.iter().find_map(|section| section.shown))
+            .unwrap_or(FormatKind::Number)
     }
 }
 
 fn comparison(text: &str) -> Option<(String, f64)> {
-    let (signs, limit) = text.split_at(text.find(|sign| !"<=>".contains(sign)).filter(|length| *length > 0)?);
+    let (signs, limit) =
+        text.split_at(text.find(|sign| !"<=>".contains(sign)).filter(|length| *length > 0)?);
     Some((signs.into(), limit.trim().parse().ok()?))
 }
 
-/// What the codes of a section show. Programs leave out the quotation marks around units, whose letters are also the codes
-/// of dates: `0.00 USD`, `0 mm`. So letters count beside places for digits only where they can be nothing but a date.
+/// What the codes of a section show. Programs leave out the quotation marks around units, whose
+/// letters are also the codes of dates: `0.00 USD`, `0 mm`. So letters count beside places for
+/// digits only where they can be nothing but a date.
 fn shown_by(codes: &str) -> Option<FormatKind> {
-    let is_clear =
-        ["yy", "mmm", "h:m", "m:s", "ss.0"].into_iter().any(|part| codes.contains(part)) || codes.starts_with("s.0");
-    let is_word = codes.contains(|sign: char| sign.is_ascii_alphabetic() && !"abdeghjmpstyz".contains(sign));
+    let is_clear = ["yy", "mmm", "h:m", "m:s", "ss.0"].into_iter().any(|part| codes.contains(part))
+        || codes.starts_with("s.0");
+    let is_word =
+        codes.contains(|sign: char| sign.is_ascii_alphabetic() && !"abdeghjmpstyz".contains(sign));
     if !is_clear && (codes.contains(['0', '#', '?']) || is_word) {
         return Some(FormatKind::Number);
     }
@@ -155,12 +168,13 @@ fn shown_by(codes: &str) -> Option<FormatKind> {
         (true, true) => Some(FormatKind::DayAndTime),
         (false, true) => Some(FormatKind::Time),
         // Months, years of eras, and days of the week.
-        _ => (codes.contains(['d', 'y', 'm', 'e', 'g', 'b']) || codes.contains("aaa")).then_some(FormatKind::Day),
+        _ => (codes.contains(['d', 'y', 'm', 'e', 'g', 'b']) || codes.contains("aaa"))
+            .then_some(FormatKind::Day),
     }
 }
 
-/// A whole number in a format of zeros, with a text before or between them: `04-00-04` for 40004 in `00-00-00`, `D-01067`
-/// for 1067 in `"D-"00000`. `None` for other formats.
+/// A whole number in a format of zeros, with a text before or between them: `04-00-04` for 40004 in
+/// `00-00-00`, `D-01067` for 1067 in `"D-"00000`. `None` for other formats.
 fn with_zeros(number: u64, format: &str) -> Option<String> {
     let (mut places, mut shown) = (0, Vec::new());
     let mut signs = format.chars();
@@ -186,5 +200,8 @@ fn with_zeros(number: u64, format: &str) -> Option<String> {
     // The first place takes the digits for which there is no other.
     let (first, others) = digits.split_at(digits.len() - places + 1);
     let mut parts = std::iter::once(first.to_owned()).chain(others.chars().map(String::from));
-    shown.into_iter().map(|sign| sign.map_or_else(|| parts.next(), |sign| Some(sign.into()))).collect()
+    shown
+        .into_iter()
+        .map(|sign| sign.map_or_else(|| parts.next(), |sign| Some(sign.into())))
+        .collect()
 }

@@ -12,7 +12,8 @@ pub struct Markup {
     /// From 0. A filter hides rows, too.
     pub hidden_rows: Vec<Range<u32>>,
     pub hidden_columns: Vec<Range<u32>>,
-    /// Whether the program that wrote it leaves the formulas to be computed by the one that opens it.
+    /// Whether the program that wrote it leaves the formulas to be computed by the one that opens
+    /// it.
     pub is_uncomputed: bool,
     pub is_by_libreoffice: bool,
     /// Of OpenDocument: where a run of equal amounts begins, the column after it, and its currency.
@@ -28,16 +29,17 @@ impl Markup {
 
     /// Office Open XML is ISO/IEC 29500.
     pub fn of_xlsx(archive: &mut Archive<'_>, sheet: &str) -> Result<Self, Refusal> {
-        let is_workbook =
-            |relation: &Element<'_>| relation.text("Type").is_some_and(|is| is.ends_with("/officeDocument"));
+        let is_workbook = |relation: &Element<'_>| {
+            relation.text("Type").is_some_and(|is| is.ends_with("/officeDocument"))
+        };
         let workbook = related(archive, "", is_workbook)?;
         let (mut markup, mut id) = (Self::default(), None);
         archive.visit(&workbook, |element| {
             if element.is("sheet") && element.text("name").as_deref() == Some(sheet) {
                 id = element.text("id");
             } else if element.is("calcPr") {
-                markup.is_uncomputed =
-                    element.flag("fullCalcOnLoad") == Some(true) || element.flag("calcOnSave") == Some(false);
+                markup.is_uncomputed = element.flag("fullCalcOnLoad") == Some(true)
+                    || element.flag("calcOnSave") == Some(false);
             } else if element.is("fileVersion") {
                 markup.is_by_libreoffice = element.text("appName").as_deref() == Some("Calc");
             }
@@ -45,12 +47,14 @@ impl Markup {
         let part = related(archive, &workbook, |relation| relation.text("Id") == id)?;
         let mut line: u32 = 0;
         archive.visit(&part, |element| {
-            let is_hidden = |size| element.flag("hidden") == Some(true) || element.number(size) == Some(0.0);
+            let is_hidden =
+                |size| element.flag("hidden") == Some(true) || element.number(size) == Some(0.0);
             if element.is("row") {
                 line = element.number("r").unwrap_or(line.saturating_add(1));
                 markup.hidden_rows.extend(is_hidden("ht").then(|| line.saturating_sub(1)..line));
             } else if element.is("col") && is_hidden("width") {
-                let [first, last] = ["min", "max"].map(|end| element.number::<u32>(end).unwrap_or_default());
+                let [first, last] =
+                    ["min", "max"].map(|end| element.number::<u32>(end).unwrap_or_default());
                 markup.hidden_columns.push(first.saturating_sub(1)..last);
             }
         })?;
@@ -65,7 +69,9 @@ impl Markup {
             let pass = |count: &mut u32, repeated, hidden: &mut Vec<Range<u32>>| {
                 let first = *count;
                 *count = first.saturating_add(element.number(repeated).unwrap_or(1));
-                hidden.extend(element.text("visibility").filter(|is| is != "visible").map(|_| first..*count));
+                hidden.extend(
+                    element.text("visibility").filter(|is| is != "visible").map(|_| first..*count),
+                );
             };
             if element.is("table") {
                 is_within = element.text("name").as_deref() == Some(sheet);
@@ -75,8 +81,11 @@ impl Markup {
             } else if is_within && element.is("table-column") {
                 pass(&mut columns, "number-columns-repeated", &mut markup.hidden_columns);
             } else if is_within && (element.is("table-cell") || element.is("covered-table-cell")) {
-                let end = cell.1.saturating_add(element.number("number-columns-repeated").unwrap_or(1));
-                markup.currencies.extend(element.text("currency").map(|currency| (cell, (end, currency))));
+                let end =
+                    cell.1.saturating_add(element.number("number-columns-repeated").unwrap_or(1));
+                markup
+                    .currencies
+                    .extend(element.text("currency").map(|currency| (cell, (end, currency))));
                 cell.1 = end;
             }
         })?;
@@ -84,8 +93,13 @@ impl Markup {
     }
 }
 
-/// The part to which a relation of the part `from` leads. The empty name stands for the whole archive.
-fn related(archive: &mut Archive<'_>, from: &str, is_wanted: impl Fn(&Element<'_>) -> bool) -> Result<String, Refusal> {
+/// The part to which a relation of the part `from` leads. The empty name stands for the whole
+/// archive.
+fn related(
+    archive: &mut Archive<'_>,
+    from: &str,
+    is_wanted: impl Fn(&Element<'_>) -> bool,
+) -> Result<String, Refusal> {
     let (folder, name) = from.split_at(from.rfind('/').map_or(0, |slash| slash + 1));
     let mut target = String::new();
     archive.visit(&format!("{folder}_rels/{name}.rels"), |relation| {

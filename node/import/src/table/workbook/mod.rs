@@ -1,7 +1,8 @@
 //! Opens workbooks (.xlsx, .ods), and chooses the sheet.
 //!
-//! calamine gives the cells. What a number stands for is decided here, by its format: the library takes the `E` of `EUR`
-//! for a year, and moves a date that it cannot express to the nearest one that it can.
+//! calamine gives the cells. What a number stands for is decided here, by its format: the library
+//! takes the `E` of `EUR` for a year, and moves a date that it cannot express to the nearest one
+//! that it can.
 
 mod archive;
 mod format;
@@ -43,11 +44,22 @@ impl<E: Error> From<E> for Refusal {
 }
 
 /// Opens the sheet with this name. Without a name, opens the only visible sheet that has cells.
-pub fn open(source: impl Read, book: Book, named: Option<&str>, file: &str) -> Result<Sheet, RecordError> {
+pub fn open(
+    source: impl Read,
+    book: Book,
+    named: Option<&str>,
+    file: &str,
+) -> Result<Sheet, RecordError> {
     let mut bytes = Vec::new();
-    source.take(MAX_BOOK_BYTES + 1).read_to_end(&mut bytes).map_err(|reason| RecordError::io(file, reason))?;
+    source
+        .take(MAX_BOOK_BYTES + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|reason| RecordError::io(file, reason))?;
     let sheet = if bytes.len() as u64 > MAX_BOOK_BYTES {
-        Err(Refusal::Unclear(format!("a workbook is limited to {} MiB; save the sheet as CSV", MAX_BOOK_BYTES >> 20)))
+        Err(Refusal::Unclear(format!(
+            "a workbook is limited to {} MiB; save the sheet as CSV",
+            MAX_BOOK_BYTES >> 20
+        )))
     } else {
         archive::checked(bytes).and_then(|bytes| match book {
             Book::Xlsx => xlsx(&bytes, named, file),
@@ -58,8 +70,8 @@ pub fn open(source: impl Read, book: Book, named: Option<&str>, file: &str) -> R
         let what = match refusal {
             Refusal::Unclear(what) => what,
             Refusal::Unreadable(why) => format!(
-                "it cannot be read as a workbook ({why}); open it in a spreadsheet program, and save it as .xlsx, .ods \
-                 or CSV"
+                "it cannot be read as a workbook ({why}); open it in a spreadsheet program, and \
+                 save it as .xlsx, .ods or CSV"
             ),
         };
         RecordError::Unclear { file: file.into(), what }
@@ -89,7 +101,9 @@ fn ods(bytes: &[u8], named: Option<&str>, file: &str) -> Result<Sheet, Refusal> 
     // LibreOffice writes no result where a formula gives the empty text.
     let application = book.workbook_properties().ok().and_then(|properties| properties.application);
     let is_computed = application.is_some_and(|name| name.contains("LibreOffice"));
-    let counts = |at: &Position| !is_computed || cells.get_value(*at).is_some_and(|data| *data != Data::Empty);
+    let counts = |at: &Position| {
+        !is_computed || cells.get_value(*at).is_some_and(|data| *data != Data::Empty)
+    };
     let formulas = places(&book.worksheet_formula(&name)?).filter(counts).collect();
     Ok(Sheet::new(file, cells, formulas, Formats::default(), markup))
 }
@@ -101,22 +115,35 @@ type Position = (u32, u32);
 fn places<T: calamine::CellType>(cells: &Range<T>) -> impl Iterator<Item = Position> {
     let (top, left) = cells.start().unwrap_or_default();
     cells.rows().zip(top..).flat_map(move |(cells, row)| {
-        cells.iter().zip(left..).filter(|(cell, _)| **cell != T::default()).map(move |(_, column)| (row, column))
+        cells
+            .iter()
+            .zip(left..)
+            .filter(|(cell, _)| **cell != T::default())
+            .map(move |(_, column)| (row, column))
     })
 }
 
 /// The name and the cells of the sheet to read. `None` if it has no cells.
-fn choose<'a, B>(book: &mut B, named: Option<&str>) -> Result<Option<(String, Range<Data>)>, Refusal>
+fn choose<'a, B>(
+    book: &mut B,
+    named: Option<&str>,
+) -> Result<Option<(String, Range<Data>)>, Refusal>
 where
     B: Reader<Cursor<&'a [u8]>, Error: Error>,
 {
     let sheets = book.sheets_metadata().to_vec();
     let is_visible = |sheet: &calamine::Sheet| sheet.visible == SheetVisible::Visible;
     let unclear = |why: &str| {
-        let names = sheets.iter().map(|sheet| sheet.name.clone() + if is_visible(sheet) { "" } else { " (hidden)" });
-        Err(Refusal::Unclear(format!("{why}use --sheet NAME, of: {}", names.collect::<Vec<_>>().join(", "))))
+        let names = sheets
+            .iter()
+            .map(|sheet| sheet.name.clone() + if is_visible(sheet) { "" } else { " (hidden)" });
+        Err(Refusal::Unclear(format!(
+            "{why}use --sheet NAME, of: {}",
+            names.collect::<Vec<_>>().join(", ")
+        )))
     };
-    let is_wanted = |sheet: &&calamine::Sheet| named.map_or(is_visible(sheet), |named| named == sheet.name);
+    let is_wanted =
+        |sheet: &&calamine::Sheet| named.map_or(is_visible(sheet), |named| named == sheet.name);
     if sheets.is_empty() {
         return Err(Refusal::Unreadable("it has no sheet".into()));
     }

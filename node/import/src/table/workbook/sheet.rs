@@ -17,7 +17,8 @@ use crate::{
     table::{Cell, Layout, TableRow, number::without_binary_error},
 };
 
-/// A format that shows only the time may hide whole days. Fewer than these, four years, are a sum of hours; more are a date.
+/// A format that shows only the time may hide whole days. Fewer than these, four years, are a sum
+/// of hours; more are a date.
 const MAX_HIDDEN_DAYS: f64 = 1_461.0;
 
 /// The cells of a sheet.
@@ -45,12 +46,23 @@ impl Sheet {
         formats: Formats,
         markup: Markup,
     ) -> Self {
-        let corners = || cells.start().into_iter().chain(cells.end()).chain(formulas.iter().copied());
+        let corners =
+            || cells.start().into_iter().chain(cells.end()).chain(formulas.iter().copied());
         let span = |of: fn(Position) -> u32| {
-            corners().map(of).min().unwrap_or_default()..corners().map(of).max().map_or(0, |last| last + 1)
+            corners().map(of).min().unwrap_or_default()
+                ..corners().map(of).max().map_or(0, |last| last + 1)
         };
         let (rows, columns) = (span(|(row, _)| row), span(|(_, column)| column));
-        let mut sheet = Self { file: file.into(), cells, rows, columns, formulas, formats, markup, ..Self::default() };
+        let mut sheet = Self {
+            file: file.into(),
+            cells,
+            rows,
+            columns,
+            formulas,
+            formats,
+            markup,
+            ..Self::default()
+        };
         // A row with one cell is a title.
         let is_title = |row| sheet.filled(row) < 2;
         let mut timed = BTreeSet::new();
@@ -71,7 +83,11 @@ impl Sheet {
     ) -> impl Iterator<Item = Result<TableRow, RecordError>> + Send + use<> {
         let sheet = sheet.clone();
         sheet.rows.clone().filter(move |row| lines.contains(&line(*row))).map(move |row| {
-            let cells = sheet.columns.clone().map(|column| sheet.cell((row, column))).collect::<Result<_, _>>();
+            let cells = sheet
+                .columns
+                .clone()
+                .map(|column| sheet.cell((row, column)))
+                .collect::<Result<_, _>>();
             let cells = cells.map_err(|what| RecordError::at_line(&sheet.file, line(row), what))?;
             Ok(TableRow { line: line(row), cells, currencies: sheet.currencies(row) })
         })
@@ -80,19 +96,25 @@ impl Sheet {
     /// What is among the records although people may not have seen it.
     pub fn notes(&self, layout: &Layout) -> impl Iterator<Item = Note> + use<> {
         let is_read = |row: &u32| layout.lines.contains(&line(*row));
-        let hidden = self.markup.hidden_rows.iter().flat_map(|rows| rows.start..rows.end.min(self.rows.end));
+        let hidden =
+            self.markup.hidden_rows.iter().flat_map(|rows| rows.start..rows.end.min(self.rows.end));
         let mut hidden = hidden.filter(|row| is_read(row) && self.filled(*row) > 0);
-        let rows = hidden.next().map(|first| Note::HiddenRows { line: line(first), more: hidden.count() });
+        let rows =
+            hidden.next().map(|first| Note::HiddenRows { line: line(first), more: hidden.count() });
 
-        let is_hidden = |column: &u32| self.markup.hidden_columns.iter().any(|hidden| hidden.contains(column));
+        let is_hidden =
+            |column: &u32| self.markup.hidden_columns.iter().any(|hidden| hidden.contains(column));
         let hidden = self.columns.clone().zip(&layout.columns).filter(|(at, _)| is_hidden(at));
-        let named = hidden.filter(|(_, column)| column.is_read()).map(|(_, column)| column.heading.clone());
+        let named =
+            hidden.filter(|(_, column)| column.is_read()).map(|(_, column)| column.heading.clone());
         let columns: Vec<Note> = named.map(|column| Note::HiddenColumn { column }).collect();
 
-        // A program that converts a workbook may keep the placeholders, and drop the request to compute them.
+        // A program that converts a workbook may keep the placeholders, and drop the request to
+        // compute them.
         let mut formulas = self.formulas.iter().filter(|(row, _)| is_read(row));
         let is_doubtful = |at: &&Position| {
-            self.markup.is_uncomputed || (self.computed.is_empty() && *self.data(**at) != Data::String(String::new()))
+            self.markup.is_uncomputed
+                || (self.computed.is_empty() && *self.data(**at) != Data::String(String::new()))
         };
         let formula = formulas.find(is_doubtful).map(|(row, _)| Note::Formula { line: line(*row) });
         rows.into_iter().chain(columns).chain(formula)
@@ -100,8 +122,9 @@ impl Sheet {
 
     fn currencies(&self, row: u32) -> Vec<(usize, String)> {
         let cells = self.columns.clone().map(|column| (row, column)).enumerate();
-        let numbers =
-            cells.filter(|(_, at)| matches!(self.data(*at), Data::Int(_) | Data::Float(_) | Data::DateTime(_)));
+        let numbers = cells.filter(|(_, at)| {
+            matches!(self.data(*at), Data::Int(_) | Data::Float(_) | Data::DateTime(_))
+        });
         let currency = |at| self.formats.currency(at).or_else(|| self.markup.currency(at));
         numbers.filter_map(|(index, at)| Some((index, currency(at)?.into()))).collect()
     }
@@ -117,7 +140,9 @@ impl Sheet {
     fn cell(&self, at: Position) -> Result<Cell, String> {
         let data = self.data(at);
         let lacks_result = *data == Data::Empty
-            || (self.markup.is_uncomputed && is_placeholder(data) && !self.computed.contains(&at.1));
+            || (self.markup.is_uncomputed
+                && is_placeholder(data)
+                && !self.computed.contains(&at.1));
         if lacks_result && self.formulas.contains(&at) {
             return Err(format!("a formula has no computed result; {}", Note::RECALCULATE));
         }
@@ -128,8 +153,12 @@ impl Sheet {
             Data::DateTime(number) => self.number(number.as_f64(), at)?,
             Data::String(text) => Cell::Text(text.clone()),
             Data::Bool(is) => Cell::Bool(*is),
-            Data::DateTimeIso(text) => self.with_midnight(time::written_date(text)?, at, self.formats.shown(at, 1.0)),
-            Data::DurationIso(text) => Cell::Text(time::written_duration(text).unwrap_or_else(|| text.clone())),
+            Data::DateTimeIso(text) => {
+                self.with_midnight(time::written_date(text)?, at, self.formats.shown(at, 1.0))
+            }
+            Data::DurationIso(text) => {
+                Cell::Text(time::written_duration(text).unwrap_or_else(|| text.clone()))
+            }
             Data::Error(error) => return Err(format!("a cell has the error {error}; fix it")),
         })
     }
@@ -137,18 +166,21 @@ impl Sheet {
     fn number(&self, number: f64, at: Position) -> Result<Cell, String> {
         match self.shown(number, at) {
             FormatKind::Number => {
-                let number = if self.formulas.contains(&at) { without_binary_error(number) } else { number };
+                let number =
+                    if self.formulas.contains(&at) { without_binary_error(number) } else { number };
                 // Workbooks store all numbers as floats.
                 let whole = exact::whole(number).filter(|_| !self.formats.is_float(at));
                 let Some(exact) = whole.or_else(|| Number::from_f64(number)) else {
                     return Ok(Cell::Text(number.to_string()));
                 };
-                let identifier = exact.as_u64().and_then(|whole| self.formats.identifier(at, whole));
+                let identifier =
+                    exact.as_u64().and_then(|whole| self.formats.identifier(at, whole));
                 Ok(identifier.map_or(Cell::Number(exact), Cell::Text))
             }
             FormatKind::Time | FormatKind::Duration => time::duration(number).map(Cell::Text),
             FormatKind::Day | FormatKind::DayAndTime if number == 0.0 => {
-                Err("a date is 0, as if its formula refers to an empty cell; correct or empty it".into())
+                Err("a date is 0, as if its formula refers to an empty cell; correct or empty it"
+                    .into())
             }
             shown => Ok(self.with_midnight(time::date(number, self.formats.epoch)?, at, shown)),
         }
@@ -157,15 +189,19 @@ impl Sheet {
     /// What a number stands for: what its format shows, unless it has no day, or that hides one.
     fn shown(&self, number: f64, at: Position) -> FormatKind {
         match self.formats.shown(at, number) {
-            FormatKind::Day | FormatKind::DayAndTime if number > 0.0 && number < 1.0 => FormatKind::Time,
+            FormatKind::Day | FormatKind::DayAndTime if number > 0.0 && number < 1.0 => {
+                FormatKind::Time
+            }
             FormatKind::Time if number.abs() > MAX_HIDDEN_DAYS => FormatKind::DayAndTime,
             shown => shown,
         }
     }
 
     fn has_time(&self, at: Position) -> bool {
-        let has_time =
-            |days: f64| days.fract() != 0.0 && matches!(self.shown(days, at), FormatKind::Day | FormatKind::DayAndTime);
+        let has_time = |days: f64| {
+            days.fract() != 0.0
+                && matches!(self.shown(days, at), FormatKind::Day | FormatKind::DayAndTime)
+        };
         match self.data(at) {
             Data::Float(days) => has_time(*days),
             Data::DateTime(days) => has_time(days.as_f64()),
@@ -174,7 +210,8 @@ impl Sheet {
         }
     }
 
-    /// Adds the time to a date without one, if others in its column have one, unless its format shows only the day.
+    /// Adds the time to a date without one, if others in its column have one, unless its format
+    /// shows only the day.
     fn with_midnight(&self, mut date: String, (_, column): Position, shown: FormatKind) -> Cell {
         if self.timed.contains(&column) && !date.contains([':', 'T']) && shown != FormatKind::Day {
             date.push_str(MIDNIGHT);

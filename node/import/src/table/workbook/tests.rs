@@ -9,7 +9,11 @@ use crate::{Format, Options};
 fn zipped(parts: &[(&str, &str)]) -> Vec<u8> {
     let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, content) in parts {
-        zip.start_file(*name, SimpleFileOptions::default().compression_method(CompressionMethod::Stored)).unwrap();
+        zip.start_file(
+            *name,
+            SimpleFileOptions::default().compression_method(CompressionMethod::Stored),
+        )
+        .unwrap();
         zip.write_all(content.as_bytes()).unwrap();
     }
     zip.finish().unwrap().into_inner()
@@ -28,10 +32,15 @@ fn xlsx(settings: &str, format: &str, rows: &str) -> Vec<u8> {
     zipped(&[
         ("_rels/.rels", &relation("officeDocument", "xl/workbook.xml")),
         ("xl/_rels/workbook.xml.rels", &relation("worksheet", "s.xml")),
-        ("xl/workbook.xml", &format!(r#"<workbook>{settings}<sheet name="S" r:id="r"/></workbook>"#)),
+        (
+            "xl/workbook.xml",
+            &format!(r#"<workbook>{settings}<sheet name="S" r:id="r"/></workbook>"#),
+        ),
         (
             "xl/styles.xml",
-            &format!(r#"<styleSheet>{formats}<cellXfs><xf/><xf numFmtId="164"/></cellXfs></styleSheet>"#),
+            &format!(
+                r#"<styleSheet>{formats}<cellXfs><xf/><xf numFmtId="164"/></cellXfs></styleSheet>"#
+            ),
         ),
         ("xl/s.xml", &format!("<worksheet><sheetData>{heading}{rows}</sheetData></worksheet>")),
     ])
@@ -53,9 +62,24 @@ fn value(settings: &str, format: &str, number: f64) -> Result<Value, String> {
 
 #[test]
 fn unit_in_a_format_makes_no_date() {
-    let units = ["#,##0.00 EUR", "0.00 USD", "CHF #,##0", "0 mm", "0.0 kg", "0 days", "Rs.0.00", "General h"];
-    for format in units.into_iter().chain(["Standard", "0.0E+00", r#"[Red]0" h""#, "[$SEK-41D] 0", "[>100]0;yyyy", "@"])
-    {
+    let units = [
+        "#,##0.00 EUR",
+        "0.00 USD",
+        "CHF #,##0",
+        "0 mm",
+        "0.0 kg",
+        "0 days",
+        "Rs.0.00",
+        "General h",
+    ];
+    for format in units.into_iter().chain([
+        "Standard",
+        "0.0E+00",
+        r#"[Red]0" h""#,
+        "[$SEK-41D] 0",
+        "[>100]0;yyyy",
+        "@",
+    ]) {
         assert_eq!(value("", format, 1234.5), Ok(json!(1234.5)), "{format}");
     }
 }
@@ -81,15 +105,22 @@ fn dates_and_times_are_those_that_spreadsheets_show() {
         assert_eq!(value("", format, number), Ok(json!(shown)), "{number} as {format}");
     }
     let of_1904 = r#"<workbookPr date1904="1"/>"#;
-    assert_eq!([41.0, -1.0].map(|day| value(of_1904, "d-m-yy", day).unwrap()), ["1904-02-11", "1903-12-31"]);
+    assert_eq!(
+        [41.0, -1.0].map(|day| value(of_1904, "d-m-yy", day).unwrap()),
+        ["1904-02-11", "1903-12-31"]
+    );
 }
 
 #[test]
 fn number_that_is_no_date_is_refused() {
     let libreoffice = r#"<fileVersion appName="Calc"/>"#;
-    for (settings, number) in [("", 20_260_302.0), ("", 2_958_466.0), ("", -693_594.0), ("", 60.0), (libreoffice, 42.0)]
+    for (settings, number) in
+        [("", 20_260_302.0), ("", 2_958_466.0), ("", -693_594.0), ("", 60.0), (libreoffice, 42.0)]
     {
-        assert!(value(settings, "yyyy-mm-dd", number).unwrap_err().starts_with("f: line 2: "), "{number}");
+        assert!(
+            value(settings, "yyyy-mm-dd", number).unwrap_err().starts_with("f: line 2: "),
+            "{number}"
+        );
     }
     assert!(value("", "[h]:mm", 1e300).unwrap_err().contains("too large"));
 }
@@ -101,15 +132,23 @@ fn formula_that_nobody_computed_is_refused() {
         read(&xlsx(settings, "0", &rows.concat()), Book::Xlsx, None)
     };
     let on_load = r#"<calcPr fullCalcOnLoad="1"/>"#;
-    assert!(with(on_load, ["0", "0"]).unwrap_err().starts_with("f: line 2: a formula has no computed result"));
+    assert!(
+        with(on_load, ["0", "0"])
+            .unwrap_err()
+            .starts_with("f: line 2: a formula has no computed result")
+    );
     assert!(
         with("", ["4", ""]).unwrap_err().starts_with("f: line 3: a formula has no computed result"),
         "below all values"
     );
-    // The program has computed them itself; or another one has converted the file, and kept its zeros.
+    // The program has computed them itself; or another one has converted the file, and kept its
+    // zeros.
     for (settings, results) in [(on_load, ["0", "4"]), ("", ["0", "0"])] {
         let (records, notes) = with(settings, results).unwrap();
-        assert!(records[0]["a"] == 0 && notes.contains("as in line 2, may not have been computed"), "{notes}");
+        assert!(
+            records[0]["a"] == 0 && notes.contains("as in line 2, may not have been computed"),
+            "{notes}"
+        );
     }
     assert_eq!(with("", ["0", "4"]), Ok((json!([{"a": 0}, {"a": 4}]), String::new())));
 }
@@ -125,12 +164,17 @@ fn hidden_sheet_is_read_only_by_its_name() {
         let said = read(bytes, book, None).unwrap_err();
         assert_eq!(
             said,
-            "f: no visible sheet has cells; to submit a hidden one, use --sheet NAME, of: Orders, Rates (hidden)"
+            "f: no visible sheet has cells; to submit a hidden one, use --sheet NAME, of: Orders, \
+             Rates (hidden)"
         );
         let (records, notes) = read(bytes, book, Some("Rates")).unwrap();
         assert_eq!(records[1], json!({"partner": "Birch", "discount": 0.2, "place": "Kiel"}));
         let notes: Vec<&str> = notes.lines().map(|note| note.split(',').next().unwrap()).collect();
-        assert_eq!(notes, ["line 4 and 1 more are hidden", "column \"discount\" is hidden"], "{book:?}");
+        assert_eq!(
+            notes,
+            ["line 4 and 1 more are hidden", "column \"discount\" is hidden"],
+            "{book:?}"
+        );
     }
 }
 
@@ -142,8 +186,11 @@ fn archive_is_read_by_its_directory_unless_a_part_is_damaged() {
     assert_eq!(read(&book, Book::Xlsx, None).unwrap().0, json!([{"a": 71}]));
     let digit = book.windows(5).position(|bytes| bytes == b"<v>71").unwrap() + 3;
     book[digit] = b'8';
-    for (bytes, why) in [(&book[..], "checksum"), (b"a,b\n1,2\n", "Zip"), (b"\xd0\xcf\x11\xe0", "the old format .xls")]
-    {
+    for (bytes, why) in [
+        (&book[..], "checksum"),
+        (b"a,b\n1,2\n", "Zip"),
+        (b"\xd0\xcf\x11\xe0", "the old format .xls"),
+    ] {
         let said = read(bytes, Book::Xlsx, None).unwrap_err();
         assert!(said.contains(why) && said.ends_with("save it as .xlsx, .ods or CSV"), "{said}");
     }
@@ -154,9 +201,14 @@ fn workbook_cells_without_a_result_are_refused() {
     let read = |sheet: &str| {
         let mut source = Cursor::new(&include_bytes!("../samples/formats.xlsx")[..]);
         let options = Options { sheet: Some(sheet.into()), ..Options::default() };
-        let (looked, _) =
-            crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
-        Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["sort"].clone()).collect::<Vec<_>>())
+        let (looked, _) = crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options)
+            .map_err(|e| e.to_string())?;
+        Ok::<_, String>(
+            looked
+                .records(source)
+                .map(|record| record.unwrap().value["sort"].clone())
+                .collect::<Vec<_>>(),
+        )
     };
     assert!(read("formula").unwrap_err().contains("line 2: a formula has no computed result"));
     assert!(read("day").unwrap_err().contains("line 2: a date is 0"));
@@ -168,9 +220,14 @@ fn rows_that_are_left_out_of_a_workbook_may_have_errors() {
     let read = |rows| {
         let mut source = Cursor::new(&include_bytes!("../samples/average.xlsx")[..]);
         let options = Options { rows, ..Options::default() };
-        let (looked, _) =
-            crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
-        Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["qty"].clone()).collect::<Vec<_>>())
+        let (looked, _) = crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options)
+            .map_err(|e| e.to_string())?;
+        Ok::<_, String>(
+            looked
+                .records(source)
+                .map(|record| record.unwrap().value["qty"].clone())
+                .collect::<Vec<_>>(),
+        )
     };
     assert!(read(None).unwrap_err().contains("line 4: a formula has no computed result"));
     assert_eq!(read(Some((1, Some(3)))).unwrap(), [100, 50]);
@@ -183,9 +240,19 @@ fn workbook_hours_and_midnight_are_read_as_displayed() {
         (Book::Ods, include_bytes!("../samples/hours.ods")),
     ] {
         let mut source = Cursor::new(bytes);
-        let (looked, _) = crate::look(&mut source, "f", Format::Workbook(format), &Options::default()).unwrap();
-        let records: Vec<Value> = looked.records(source).map(|record| record.unwrap().value).collect();
-        let row = |who, balance, week, at, code| json!({"who": who, "balance": balance, "week": week, "read at": at, "code": code});
+        let (looked, _) =
+            crate::look(&mut source, "f", Format::Workbook(format), &Options::default()).unwrap();
+        let records: Vec<Value> =
+            looked.records(source).map(|record| record.unwrap().value).collect();
+        let row = |who, balance, week, at, code| {
+            json!({
+                "who": who,
+                "balance": balance,
+                "week": week,
+                "read at": at,
+                "code": code,
+            })
+        };
         assert_eq!(
             records,
             [
@@ -207,7 +274,8 @@ fn workbook_cells_are_read_as_displayed() {
         let mut source = Cursor::new(bytes);
         let looked = crate::look(&mut source, "f", Format::Workbook(format), &Options::default());
         let (looked, notes) = looked.unwrap_or_else(|error| panic!("{format:?}: {error}"));
-        let records: Vec<Value> = looked.records(source).map(|record| record.unwrap().value).collect();
+        let records: Vec<Value> =
+            looked.records(source).map(|record| record.unwrap().value).collect();
         let first = json!({
             "day": "2026-03-02",
             "time": "09:30:00",
@@ -231,20 +299,31 @@ fn bare_ods(currencies: [&str; 2]) -> Vec<u8> {
         )
     };
     let heading = row(r#"office:value-type="string" office:string-value="a""#);
-    let rows = currencies.map(|one| row(&format!(r#"office:value="5" office:currency="{one}""#))).concat();
-    zipped(&[("content.xml", &format!(r#"<table:table table:name="S">{heading}{rows}</table:table>"#))])
+    let rows =
+        currencies.map(|one| row(&format!(r#"office:value="5" office:currency="{one}""#))).concat();
+    zipped(&[(
+        "content.xml",
+        &format!(r#"<table:table table:name="S">{heading}{rows}</table:table>"#),
+    )])
 }
 
 #[test]
 fn ods_needs_no_mimetype_or_manifest() {
-    assert_eq!(read(&bare_ods(["EUR"; 2]), Book::Ods, None).unwrap().0, json!([{"a": 5}, {"a": 5}]));
+    assert_eq!(
+        read(&bare_ods(["EUR"; 2]), Book::Ods, None).unwrap().0,
+        json!([{"a": 5}, {"a": 5}])
+    );
 }
 
 #[test]
 fn currencies_in_formats_may_not_be_mixed() {
     let said = read(&bare_ods(["EUR", "CHF"]), Book::Ods, None).unwrap_err();
-    assert!(said.contains(r#"line 3: column "a" has an amount in "CHF", but one in "EUR""#), "{said}");
-    let options = Options { kinds: [("a".into(), crate::Kind::Number)].into(), ..Options::default() };
+    assert!(
+        said.contains(r#"line 3: column "a" has an amount in "CHF", but one in "EUR""#),
+        "{said}"
+    );
+    let options =
+        Options { kinds: [("a".into(), crate::Kind::Number)].into(), ..Options::default() };
     for (format, is_mixed) in [
         ("[$€-407]0.00", false),
         ("0.00 \"EUR\"", false),
@@ -253,17 +332,31 @@ fn currencies_in_formats_may_not_be_mixed() {
         ("[$$-409]0", true),
         ("0 [$CHF]", true),
     ] {
-        let book = xlsx("", format, r#"<row><c s="1"><v>5</v></c></row><row><c t="str"><v>€7</v></c></row>"#);
-        let error = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).err();
-        assert_eq!(error.map(|error| error.to_string().contains("currency")), is_mixed.then_some(true), "{format}");
+        let book = xlsx(
+            "",
+            format,
+            r#"<row><c s="1"><v>5</v></c></row><row><c t="str"><v>€7</v></c></row>"#,
+        );
+        let error =
+            crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).err();
+        assert_eq!(
+            error.map(|error| error.to_string().contains("currency")),
+            is_mixed.then_some(true),
+            "{format}"
+        );
     }
 }
 
 #[test]
 fn long_code_that_was_stored_as_a_number_is_refused() {
-    let book = xlsx("", "0", "<row><c><v>4012345678901</v></c></row><row><c><v>3.40123456789012E+17</v></c></row>");
+    let book = xlsx(
+        "",
+        "0",
+        "<row><c><v>4012345678901</v></c></row><row><c><v>3.40123456789012E+17</v></c></row>",
+    );
     let options = Options { kinds: [("a".into(), crate::Kind::Text)].into(), ..Options::default() };
-    let (layout, _) = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).unwrap();
+    let (layout, _) =
+        crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).unwrap();
     let mut records = layout.records(std::io::empty());
     assert_eq!(records.next().unwrap().unwrap().value, json!({"a": "4012345678901"}));
     assert!(records.next().unwrap().unwrap_err().to_string().contains("only 15 digits"));
@@ -271,7 +364,10 @@ fn long_code_that_was_stored_as_a_number_is_refused() {
 
 #[test]
 fn amount_that_a_workbook_may_have_altered_is_refused() {
-    let (euros, decimal) = (json!({"type": "number", "x-unit": "EUR"}), json!({"type": "string", "format": "decimal"}));
+    let (euros, decimal) = (
+        json!({"type": "number", "x-unit": "EUR"}),
+        json!({"type": "string", "format": "decimal"}),
+    );
     for (field, format, number, expected) in [
         (&euros, "0.00", "0.30000000000000004", "ROUND"),
         (&euros, "0 [$CHF]", "5", "its unit is"),
@@ -280,7 +376,9 @@ fn amount_that_a_workbook_may_have_altered_is_refused() {
     ] {
         let book = xlsx("", format, &format!(r#"<row><c s="1"><v>{number}</v></c></row>"#));
         let options = crate::table::tests::of_type(json!({"a": field}));
-        let (layout, _) = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).unwrap();
+        let (layout, _) =
+            crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options)
+                .unwrap();
         let said = layout.records(std::io::empty()).next().unwrap().unwrap_err().to_string();
         assert!(said.contains(expected), "{said}");
     }
@@ -289,9 +387,12 @@ fn amount_that_a_workbook_may_have_altered_is_refused() {
 #[test]
 fn formula_is_read_as_the_spreadsheet_shows_it() {
     let read = |field: &Value, result: f64| {
-        let book = xlsx("", "0.00", &format!(r#"<row><c s="1"><f>B1*C1</f><v>{result}</v></c></row>"#));
+        let book =
+            xlsx("", "0.00", &format!(r#"<row><c s="1"><f>B1*C1</f><v>{result}</v></c></row>"#));
         let options = crate::table::tests::of_type(json!({"a": field}));
-        let (layout, _) = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).unwrap();
+        let (layout, _) =
+            crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options)
+                .unwrap();
         layout.records(std::io::empty()).next().unwrap().map(|record| record.value["a"].clone())
     };
     let dollars = json!({"type": "number", "x-unit": "USD"});

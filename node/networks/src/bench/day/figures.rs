@@ -69,13 +69,15 @@ pub fn add_figures(report: &mut Report, market: &Market, phases: &[Period], tail
     for period in periods() {
         period.add_usage(report, &nodes);
     }
-    let mut peak_mib = phases.iter().filter_map(|phase| phase.commands_peak_mib).fold(0.0, f64::max);
+    let mut peak_mib =
+        phases.iter().filter_map(|phase| phase.commands_peak_mib).fold(0.0, f64::max);
     for (node, usage) in nodes.iter().zip(&tail.end.nodes) {
         report.add(format!("{node}_peak_memory_mib"), rounded(usage.peak_mib));
         peak_mib = peak_mib.max(usage.peak_mib);
     }
     report.add("peak_memory_mib", rounded(peak_mib));
-    let cpu_seconds = periods().map(|period| period.end.cpu_seconds() - period.start.cpu_seconds()).sum();
+    let cpu_seconds =
+        periods().map(|period| period.end.cpu_seconds() - period.start.cpu_seconds()).sum();
     report.add("cpu_seconds", rounded(cpu_seconds));
     for period in periods() {
         report.add(format!("{}_s", period.name), rounded(period.seconds()));

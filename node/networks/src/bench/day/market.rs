@@ -94,7 +94,11 @@ impl Trade {
 
     /// The party with the lower number reports a trade, and the other matches it.
     fn submitter(&self, phase: Phase) -> usize {
-        if phase == Phase::Report { self.seller.min(self.buyer) } else { self.seller.max(self.buyer) }
+        if phase == Phase::Report {
+            self.seller.min(self.buyer)
+        } else {
+            self.seller.max(self.buyer)
+        }
     }
 
     fn row(&self) -> String {
@@ -119,9 +123,17 @@ impl Market {
         let mut nodes = Vec::new();
         let mut users = Vec::new();
         for organisation in self.organisations() {
-            let roles = if nodes.len() < VALIDATORS { json!(["peer", "orderer"]) } else { json!(["peer"]) };
+            let roles =
+                if nodes.len() < VALIDATORS { json!(["peer", "orderer"]) } else { json!(["peer"]) };
             nodes.push(json!({"organisation": organisation, "roles": roles}));
-            let roles = ["admin", "userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "submitter"];
+            let roles = [
+                "admin",
+                "userinvoker",
+                "nodeinvoker",
+                "policyinvoker",
+                "contractinvoker",
+                "submitter",
+            ];
             users.push(json!({"name": organisation, "organisation": organisation, "roles": roles}));
         }
         let network = json!({
@@ -131,11 +143,16 @@ impl Market {
             "books": {SHARES: "shares.yaml", CASH: "cash.yaml"},
             "record_types": {"issue": "issue.yaml", "deposit": "deposit.yaml", TRADE: "trade.yaml"},
         });
-        fs::write(directory.join(NETWORK_FILE), yaml_serde::to_string(&network).map_err(io::Error::other)?)
+        fs::write(
+            directory.join(NETWORK_FILE),
+            yaml_serde::to_string(&network).map_err(io::Error::other)?,
+        )
     }
 
     fn definition(&self, sample: &str) -> Result<String, yaml_serde::Error> {
-        let text = sample.replace(&format!("{DEPOSITORY}, {SAMPLE_BANK}"), DEPOSITORY).replace(SAMPLE_BANK, DEPOSITORY);
+        let text = sample
+            .replace(&format!("{DEPOSITORY}, {SAMPLE_BANK}"), DEPOSITORY)
+            .replace(SAMPLE_BANK, DEPOSITORY);
         let mut definition: Mapping = yaml_serde::from_str(&text)?;
         if !self.private {
             definition.remove("keeper");
@@ -149,7 +166,11 @@ impl Market {
         match phase {
             Phase::Fund => self.write_funds(directory),
             Phase::Report | Phase::Match => self.write_trades(phase, directory),
-            Phase::Settle => Ok(vec![Action { organisation: DEPOSITORY.into(), record_type: TRADE, sheet: None }]),
+            Phase::Settle => Ok(vec![Action {
+                organisation: DEPOSITORY.into(),
+                record_type: TRADE,
+                sheet: None,
+            }]),
         }
     }
 
@@ -157,14 +178,20 @@ impl Market {
         let mut issues = String::from("number,isin,account,quantity\n");
         let mut deposits = String::from("number,account,amount\n");
         for firm in self.firm_names() {
-            issues.extend(ISINS.map(|isin| format!("I-{firm}-{isin},{isin},{firm},{OPENING_SHARES}\n")));
+            issues.extend(
+                ISINS.map(|isin| format!("I-{firm}-{isin},{isin},{firm},{OPENING_SHARES}\n")),
+            );
             deposits += &format!("D-{firm},{firm},{}\n", dollars(OPENING_CENTS));
         }
         let mut actions = Vec::new();
         for (record_type, rows) in [("issue", issues), ("deposit", deposits)] {
             let sheet = format!("{record_type}s.csv");
             fs::write(directory.join(&sheet), rows)?;
-            actions.push(Action { organisation: DEPOSITORY.into(), record_type, sheet: Some(sheet) });
+            actions.push(Action {
+                organisation: DEPOSITORY.into(),
+                record_type,
+                sheet: Some(sheet),
+            });
         }
         Ok(actions)
     }
@@ -172,7 +199,8 @@ impl Market {
     fn write_trades(&self, phase: Phase, directory: &Path) -> io::Result<Vec<Action>> {
         let mut actions = Vec::new();
         for (firm, organisation) in self.firm_names().enumerate() {
-            let mut trades = self.all_trades().filter(|trade| trade.submitter(phase) == firm).peekable();
+            let mut trades =
+                self.all_trades().filter(|trade| trade.submitter(phase) == firm).peekable();
             if trades.peek().is_none() {
                 continue;
             }
@@ -196,8 +224,10 @@ impl Market {
         }
         for trade in self.all_trades() {
             for (firm, sign) in [(trade.buyer, 1), (trade.seller, -1)] {
-                *shares.entry((firm_name(firm), trade.isin.into())).or_default() += sign * trade.quantity;
-                *cash.entry((firm_name(firm), CURRENCY.into())).or_default() -= sign * trade.total_cents();
+                *shares.entry((firm_name(firm), trade.isin.into())).or_default() +=
+                    sign * trade.quantity;
+                *cash.entry((firm_name(firm), CURRENCY.into())).or_default() -=
+                    sign * trade.total_cents();
             }
         }
         [(SHARES, shares), (CASH, cash)]
@@ -213,7 +243,9 @@ impl Market {
 
     fn trade(&self, number: usize) -> Trade {
         let random = *leaf_hash(&(number as u64).to_be_bytes()).as_bytes();
-        let draw = |at: usize, bound: usize| usize::from(u16::from_be_bytes([random[at], random[at + 1]])) % bound;
+        let draw = |at: usize, bound: usize| {
+            usize::from(u16::from_be_bytes([random[at], random[at + 1]])) % bound
+        };
         let seller = draw(0, self.firms);
         Trade {
             number,

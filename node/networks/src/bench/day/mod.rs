@@ -5,7 +5,8 @@
 //!         └───── trades a second ────┘
 //! ```
 //!
-//! A phase ends when every node has its last block. The tail is what nodes still do then, such as indexing and auditing.
+//! A phase ends when every node has its last block. The tail is what nodes still do then, such as
+//! indexing and auditing.
 
 mod figures;
 mod market;
@@ -80,7 +81,11 @@ impl DayPlan {
     }
 }
 
-pub(super) async fn measure(plan: DayPlan, tracker: &Tracker, notices: &Notices) -> Result<Report, BenchError> {
+pub(super) async fn measure(
+    plan: DayPlan,
+    tracker: &Tracker,
+    notices: &Notices,
+) -> Result<Report, BenchError> {
     let mut day = Day::start(&plan, notices).await?;
     tracker.enter(Stage::Trading);
     let mut report = plan.describe();
@@ -114,21 +119,31 @@ impl Day {
             notices: notices.clone(),
         };
         let flags = init_flags(plan.consensus, plan.keys, base_port);
-        program.run(&format!("init --network {NETWORK_FILE} --dir {NETWORK_DIRECTORY} {flags}")).await?;
-        let network = Network::load(&directory.join(NETWORK_FILE), None, base_port).map_err(ClientError::from)?;
-        cluster.launch(&network, &directory.join(NETWORK_DIRECTORY), Some(&program.executable), plan.delay)?;
+        program
+            .run(&format!("init --network {NETWORK_FILE} --dir {NETWORK_DIRECTORY} {flags}"))
+            .await?;
+        let network = Network::load(&directory.join(NETWORK_FILE), None, base_port)
+            .map_err(ClientError::from)?;
+        cluster.launch(
+            &network,
+            &directory.join(NETWORK_DIRECTORY),
+            Some(&program.executable),
+            plan.delay,
+        )?;
         notices.note(format_args!("waiting for {} nodes to be ready", organisations.len()));
         cluster.ready().await?;
         let mut nodes = Vec::new();
         for organisation in &organisations {
-            let session = Session::open(&directory.join(user_of(organisation)), None, &[], notices.clone())?;
+            let session =
+                Session::open(&directory.join(user_of(organisation)), None, &[], notices.clone())?;
             nodes.extend(session.nodes);
         }
         Ok(Self { market, cluster, program, nodes, notices: notices.clone() })
     }
 
     async fn run(&self, report: &mut Report) -> Result<(), BenchError> {
-        let is_connected = |status: &Status| status.peers.iter().all(|peer| peer.state == PeerState::Connected);
+        let is_connected =
+            |status: &Status| status.peers.iter().all(|peer| peer.state == PeerState::Connected);
         self.wait_for_all("connect to its peers", is_connected).await?;
         let funding = self.prepare(Phase::Fund)?;
         let mut schedule = Vec::new();
@@ -171,12 +186,18 @@ impl Day {
         }
         let head = self.head().await?;
         self.wait_for_all("get the last block", |status| status.height >= head).await?;
-        let period = Period { name, start, end: Snapshot::of(&self.cluster), commands_peak_mib: Some(peak_mib) };
+        let period = Period {
+            name,
+            start,
+            end: Snapshot::of(&self.cluster),
+            commands_peak_mib: Some(peak_mib),
+        };
         self.notices.note(format_args!("{name}: done in {:.1} s", period.seconds()));
         Ok(period)
     }
 
-    /// A node's status does not show all its work, such as compactions. So this also watches its CPU time.
+    /// A node's status does not show all its work, such as compactions. So this also watches its
+    /// CPU time.
     async fn wait_until_idle(&self) -> Result<Period, BenchError> {
         let start = Snapshot::of(&self.cluster);
         self.wait_for_all("finish indexing and auditing", is_up_to_date).await?;
@@ -185,12 +206,15 @@ impl Day {
         loop {
             sleep(IDLE_INTERVAL).await;
             let now = Snapshot::of(&self.cluster);
-            if now.cpu_seconds() - end.cpu_seconds() < IDLE_CPU.as_secs_f64() * self.nodes.len() as f64 {
+            if now.cpu_seconds() - end.cpu_seconds()
+                < IDLE_CPU.as_secs_f64() * self.nodes.len() as f64
+            {
                 break;
             }
             end = now;
             if end.at > deadline {
-                self.notices.warn("the nodes are still busy; the figures lack the rest of that work");
+                self.notices
+                    .warn("the nodes are still busy; the figures lack the rest of that work");
                 break;
             }
         }
@@ -205,13 +229,22 @@ impl Day {
         Ok(head)
     }
 
-    async fn wait_for_all(&self, goal: &'static str, is_reached: impl Fn(&Status) -> bool) -> Result<(), BenchError> {
+    async fn wait_for_all(
+        &self,
+        goal: &'static str,
+        is_reached: impl Fn(&Status) -> bool,
+    ) -> Result<(), BenchError> {
         let began = Instant::now();
         for (at, node) in self.nodes.iter().enumerate() {
             while !is_reached(&node.status().await?) {
                 if began.elapsed() > self.program.timeout {
                     let (node, log) = self.cluster.told_by(at);
-                    return Err(BenchError::Stalled { node, goal, seconds: self.program.timeout.as_secs(), log });
+                    return Err(BenchError::Stalled {
+                        node,
+                        goal,
+                        seconds: self.program.timeout.as_secs(),
+                        log,
+                    });
                 }
                 sleep(POLL_EVERY).await;
             }

@@ -21,7 +21,8 @@ pub async fn check(market: &Market, node: &NodeClient) -> Result<(), BenchError>
     for (book, expected) in market.closing_balances() {
         let query = BalancesQuery { limit: Some(PAGE_BALANCES), ..BalancesQuery::default() };
         let page = node.balances(&name(book), &query).await?;
-        compare(&page.balances, page.decimals, expected).map_err(|what| wrong(format!("book {book}: {what}")))?;
+        compare(&page.balances, page.decimals, expected)
+            .map_err(|what| wrong(format!("book {book}: {what}")))?;
     }
     match status.books.iter().find(|book| book.difference.is_some()) {
         Some(book) => Err(wrong(format!("book {} differs from its records", book.name))),
@@ -31,7 +32,8 @@ pub async fn check(market: &Market, node: &NodeClient) -> Result<(), BenchError>
 
 async fn count_settled(node: &NodeClient, max_pages: usize) -> Result<usize, BenchError> {
     let conditions = Some(vec![format!("status:eq:{SETTLED}")]);
-    let mut query = RecordsQuery { conditions, limit: Some(PAGE_RECORDS), ..RecordsQuery::default() };
+    let mut query =
+        RecordsQuery { conditions, limit: Some(PAGE_RECORDS), ..RecordsQuery::default() };
     let mut count = 0;
     for _ in 0..max_pages {
         let page = node.records(&name(TRADE), &query).await?;
@@ -44,7 +46,11 @@ async fn count_settled(node: &NodeClient, max_pages: usize) -> Result<usize, Ben
     Ok(count)
 }
 
-fn compare(balances: &[AccountBalance], decimals: u32, mut expected: Holdings) -> Result<(), String> {
+fn compare(
+    balances: &[AccountBalance],
+    decimals: u32,
+    mut expected: Holdings,
+) -> Result<(), String> {
     for AccountBalance { account, asset, balance, reserved, .. } in balances {
         let units = expected.remove(&(account.clone(), asset.clone())).unwrap_or_default();
         let due = Decimal::from_units(units.into(), decimals).map_err(|error| error.to_string())?;
@@ -82,8 +88,14 @@ mod tests {
             frozen: false,
         };
         assert_eq!(compare(&[listed(12, 0)], 2, expected()), Ok(()));
-        assert_eq!(compare(&[listed(13, 0)], 2, expected()).unwrap_err(), "Firm1 has 13 USD instead of 12");
-        assert_eq!(compare(&[listed(12, 1)], 2, expected()).unwrap_err(), "Firm1 still has 1 USD reserved");
+        assert_eq!(
+            compare(&[listed(13, 0)], 2, expected()).unwrap_err(),
+            "Firm1 has 13 USD instead of 12"
+        );
+        assert_eq!(
+            compare(&[listed(12, 1)], 2, expected()).unwrap_err(),
+            "Firm1 still has 1 USD reserved"
+        );
         assert_eq!(compare(&[], 2, expected()).unwrap_err(), "Firm1 has no USD");
     }
 }

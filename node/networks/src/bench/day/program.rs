@@ -34,11 +34,17 @@ impl Drop for KillOnDrop {
 }
 
 impl Program {
-    /// `arguments` are split at spaces. Returns the command's peak memory in MiB, as last seen while it ran.
+    /// `arguments` are split at spaces. Returns the command's peak memory in MiB, as last seen
+    /// while it ran.
     pub async fn run(&self, arguments: &str) -> Result<f64, BenchError> {
         let log = self.directory.join("command.log");
-        let not_run = |reason| BenchError::File { path: self.executable.clone(), action: "be run", reason };
-        let failed = |status| BenchError::Command { arguments: arguments.into(), status, output: tail(&log) };
+        let not_run =
+            |reason| BenchError::File { path: self.executable.clone(), action: "be run", reason };
+        let failed = |status| BenchError::Command {
+            arguments: arguments.into(),
+            status,
+            output: tail(&log),
+        };
         let mut child = KillOnDrop(self.spawn(arguments, &log).map_err(not_run)?);
         let began = Instant::now();
         let mut last_note = began;
@@ -47,13 +53,18 @@ impl Program {
             sleep(POLL_EVERY).await;
             peak_mib = peak_mib.max(Usage::of(child.0.id()).peak_mib);
             if let Some(status) = child.0.try_wait().map_err(not_run)? {
-                return if status.success() { Ok(peak_mib) } else { Err(failed(status.to_string())) };
+                return if status.success() {
+                    Ok(peak_mib)
+                } else {
+                    Err(failed(status.to_string()))
+                };
             }
             if last_note.elapsed() >= PROGRESS_EVERY {
                 last_note = Instant::now();
                 let output = tail(&log);
                 let progress = output.lines().last().unwrap_or("running");
-                self.notices.note(format_args!("after {} s: {progress}", began.elapsed().as_secs()));
+                self.notices
+                    .note(format_args!("after {} s: {progress}", began.elapsed().as_secs()));
             }
         }
         Err(failed(format!("not finished after {} s", self.timeout.as_secs())))

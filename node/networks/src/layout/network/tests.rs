@@ -13,7 +13,9 @@ use minidlt_config::{
     network::{Local, Newcomer},
     user,
 };
-use minidlt_protocol::{governance::ca, registry::default_policy, types::Name, vote::ConsensusMode};
+use minidlt_protocol::{
+    governance::ca, registry::default_policy, types::Name, vote::ConsensusMode,
+};
 use openssl::{nid::Nid, pkcs12::Pkcs12, pkey::PKey, x509::X509};
 
 use super::*;
@@ -52,12 +54,21 @@ fn init_writes_exactly_the_documented_files() {
     lay_out(&local(2), &dir).unwrap();
     let mut found = BTreeSet::new();
     list(&dir, &dir, &mut found);
-    let mut expected: BTreeSet<String> = ["genesis.yaml", "ca.crt", "organisations", "users"].map(str::to_owned).into();
+    let mut expected: BTreeSet<String> =
+        ["genesis.yaml", "ca.crt", "organisations", "users"].map(str::to_owned).into();
     let parts = [
         (vec!["organisations/Org01", "organisations/Org02"], vec!["ca.crt", "ca.key"]),
         (
             vec!["node0", "node1"],
-            vec!["config.yaml", "node.key", "tls.crt", "tls.key", "data", "data/signer-0.log", "data/signer-1.log"],
+            vec![
+                "config.yaml",
+                "node.key",
+                "tls.crt",
+                "tls.key",
+                "data",
+                "data/signer-0.log",
+                "data/signer-1.log",
+            ],
         ),
         (
             vec!["users/admin", "users/admin-Org02", "users/trader"],
@@ -75,7 +86,9 @@ fn init_writes_exactly_the_documented_files() {
         let at = dir.join(&path);
         let private = [".key", ".p12", ".log"].iter().any(|end| path.ends_with(end));
         match (at.is_dir(), private) {
-            (true, _) if path == "organisations" || path == "users" => assert_eq!(mode(&at) & 0o700, 0o700, "{path}"),
+            (true, _) if path == "organisations" || path == "users" => {
+                assert_eq!(mode(&at) & 0o700, 0o700, "{path}")
+            }
             (true, _) => assert_eq!(mode(&at), 0o700, "{path}"),
             (false, true) => assert_eq!(mode(&at), 0o600, "{path}"),
             (false, false) => assert_eq!(mode(&at) & 0o600, 0o600, "{path}"),
@@ -91,7 +104,8 @@ fn init_files_load_without_warnings() {
     let dir = parent.path().join("network");
     let genesis = lay_out(&local(4), &dir).unwrap();
     for node in &genesis.nodes {
-        let settings = minidlt_config::load(&dir.join(node.name.as_str()), Flags::default()).unwrap();
+        let settings =
+            minidlt_config::load(&dir.join(node.name.as_str()), Flags::default()).unwrap();
         assert_eq!((settings.identity, settings.network), (node.identity(), genesis.id()));
         assert_eq!(settings.peers_listen.to_string(), node.address);
         assert_eq!(settings.warnings, Vec::<String>::new());
@@ -114,20 +128,34 @@ fn init_files_load_without_warnings() {
 fn init_lets_only_its_own_organisation_administer_a_node_among_others() {
     let parent = tempfile::tempdir().unwrap();
     let file = parent.path().join("network.yaml");
-    fs::write(&file, "organisations: [Org01, Org02]\nnodes: [{organisation: Org01}, {organisation: Org02}]\n").unwrap();
+    fs::write(
+        &file,
+        "organisations: [Org01, Org02]\nnodes: [{organisation: Org01}, {organisation: Org02}]\n",
+    )
+    .unwrap();
     let network = Network::load(&file, None, 3401).unwrap();
-    let [here, together, apart, joins] = ["here", "together", "apart", "joins"].map(|name| parent.path().join(name));
+    let [here, together, apart, joins] =
+        ["here", "together", "apart", "joins"].map(|name| parent.path().join(name));
     let genesis = lay_out(&local(2), &here).unwrap();
     lay_out(&network, &together).unwrap();
     founding::lay_out_own(&network, &"Org02".parse().unwrap(), &apart, &Stop::default()).unwrap();
     let organisation = "Org03".parse().unwrap();
-    let joining = Newcomer { network: network.name, nodes: 2, organisation, host: "127.0.0.1".into(), base_port: 3401 };
-    lay_out_joining(&Network::joining(joining).unwrap(), &genesis, &joins, &Stop::default()).unwrap();
+    let joining = Newcomer {
+        network: network.name,
+        nodes: 2,
+        organisation,
+        host: "127.0.0.1".into(),
+        base_port: 3401,
+    };
+    lay_out_joining(&Network::joining(joining).unwrap(), &genesis, &joins, &Stop::default())
+        .unwrap();
     let has_line = |node: PathBuf| {
         let text = fs::read_to_string(node.join("config.yaml")).unwrap();
         text.lines().any(|line| line == "administrators: own")
     };
-    for node in [together.join("node0"), together.join("node1"), apart.join("node1"), joins.join("node2")] {
+    for node in
+        [together.join("node0"), together.join("node1"), apart.join("node1"), joins.join("node2")]
+    {
         assert!(has_line(node.clone()), "{}", node.display());
     }
     assert!(!has_line(here.join("node1")), "all nodes are of one person");
@@ -155,7 +183,8 @@ fn init_lets_nodes_listen_where_others_reach_them() {
     let genesis = lay_out(&Network::load(&file, None, 3401).unwrap(), &dir).unwrap();
     for (at, (_, interface)) in hosts.iter().enumerate() {
         let node = minidlt_config::load(&dir.join(format!("node{at}")), Flags::default()).unwrap();
-        let listens = [node.api_listen, node.peers_listen, node.health_listen].map(|address| address.to_string());
+        let listens = [node.api_listen, node.peers_listen, node.health_listen]
+            .map(|address| address.to_string());
         let port = 3401 + 10 * at;
         let expected = [format!("{interface}:{port}"), format!("{interface}:{}", port + 1)];
         assert_eq!(listens[..2], expected);
@@ -208,26 +237,36 @@ fn user_bundle_uses_algorithms_that_old_browsers_read() {
     lay_out(&local(1), &dir).unwrap();
     let bundle = dir.join("users/admin/tls.p12");
     let mut openssl = Command::new("openssl");
-    openssl.args(["pkcs12", "-info", "-noout", "-passin", &format!("pass:{P12_PASSWORD}"), "-in"]).arg(bundle);
+    openssl
+        .args(["pkcs12", "-info", "-noout", "-passin", &format!("pass:{P12_PASSWORD}"), "-in"])
+        .arg(bundle);
     let said = openssl.output().unwrap();
     let printed = String::from_utf8(said.stderr).unwrap();
     assert!(said.status.success(), "{printed}");
     assert!(printed.contains("MAC: sha1, "), "{printed}");
-    assert_eq!(printed.matches("pbeWithSHA1And3-KeyTripleDES-CBC").count(), 2, "certificates and key: {printed}");
+    assert_eq!(
+        printed.matches("pbeWithSHA1And3-KeyTripleDES-CBC").count(),
+        2,
+        "certificates and key: {printed}"
+    );
 }
 
 #[test]
 fn certificates_name_owner_uses_and_hosts() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("network"), parent.path().join("network.yaml"));
-    let text =
-        "organisations: [A, B]\nnodes:\n- {organisation: A, host: a.example}\n- {organisation: B, host: 192.0.2.7}\n";
+    let text = "organisations: [A, B]\nnodes:\n- {organisation: A, host: a.example}\n\
+                - {organisation: B, host: 192.0.2.7}\n";
     fs::write(&file, text).unwrap();
     let network = Network::load(&file, None, 3401).unwrap();
     lay_out(&network, &dir).unwrap();
     let certificate = |path: &str| X509::from_pem(&fs::read(dir.join(path)).unwrap()).unwrap();
     let authority = minidlt_config::load(&dir.join("node0"), Flags::default()).unwrap().authority;
-    let members = [("node0", "node0@A", true), ("node1", "node1@B", true), ("users/admin-B", "admin-B@B", false)];
+    let members = [
+        ("node0", "node0@A", true),
+        ("node1", "node1@B", true),
+        ("users/admin-B", "admin-B@B", false),
+    ];
     for (at, who, is_server) in members {
         let certificate = certificate(&format!("{at}/tls.crt"));
         assert_eq!(authority.check(&certificate, Purpose::Client), Ok(who.parse().unwrap()));
@@ -236,13 +275,18 @@ fn certificates_name_owner_uses_and_hosts() {
     let names = |path: &str| -> Vec<String> {
         let names = certificate(path).subject_alt_names().unwrap();
         let text = |name: &openssl::x509::GeneralNameRef| {
-            name.dnsname().map(str::to_owned).unwrap_or_else(|| format!("{:?}", name.ipaddress().unwrap()))
+            name.dnsname()
+                .map(str::to_owned)
+                .unwrap_or_else(|| format!("{:?}", name.ipaddress().unwrap()))
         };
         names.iter().map(text).collect()
     };
     let loopback = format!("{:?}", Ipv6Addr::LOCALHOST.octets());
     assert_eq!(names("node0/tls.crt"), ["localhost", "[127, 0, 0, 1]", &loopback, "a.example"]);
-    assert_eq!(names("node1/tls.crt"), ["localhost", "[127, 0, 0, 1]", &loopback, "[192, 0, 2, 7]"]);
+    assert_eq!(
+        names("node1/tls.crt"),
+        ["localhost", "[127, 0, 0, 1]", &loopback, "[192, 0, 2, 7]"]
+    );
     let bundle = X509::stack_from_pem(&fs::read(dir.join("ca.crt")).unwrap()).unwrap();
     assert_eq!(bundle.len(), 2);
     for node in ["node0", "node1"] {
@@ -298,7 +342,9 @@ fn init_leaves_nothing_when_it_is_stopped() {
     staging.private("node0/node.key", b"secret").unwrap();
     stop.set(Signal::Terminate);
     stop.set(Signal::Interrupt);
-    let stopped = |outcome: Result<(), LayoutError>| matches!(outcome, Err(LayoutError::Stopped(Signal::Terminate)));
+    let stopped = |outcome: Result<(), LayoutError>| {
+        matches!(outcome, Err(LayoutError::Stopped(Signal::Terminate)))
+    };
     assert!(stopped(staging.private("node0/tls.key", b"secret")));
     assert!(stopped(staging.publish()));
     assert!(stopped(super::lay_out(&local(1), &dir, &stop).map(drop)));
@@ -312,7 +358,9 @@ fn leftovers_are_only_those_of_killed_runs() {
     assert_eq!(leftovers(&dir), Vec::<PathBuf>::new());
     // Larger than any process id.
     let dead = parent.path().join(".network.init-4194305");
-    for name in [".network.init-4194305", ".other.init-4194305", ".network.init-x", "network.init-4194305"] {
+    for name in
+        [".network.init-4194305", ".other.init-4194305", ".network.init-x", "network.init-4194305"]
+    {
         fs::create_dir(parent.path().join(name)).unwrap();
     }
     let own = parent.path().join(format!(".network.init-{}", std::process::id()));
@@ -324,7 +372,8 @@ fn leftovers_are_only_those_of_killed_runs() {
     assert!(dead.exists(), "it is for its owner to remove");
 }
 
-/// Two organisations that found a network: the directory of each, and the file that it gives to the other.
+/// Two organisations that found a network: the directory of each, and the file that it gives to the
+/// other.
 fn two_founders(parent: &Path) -> (Network, [PathBuf; 2], [Founder; 2]) {
     let network = local(2);
     let names = ["Org01", "Org02"];
@@ -341,33 +390,52 @@ fn two_founders(parent: &Path) -> (Network, [PathBuf; 2], [Founder; 2]) {
 fn founders_make_the_same_genesis_and_keep_their_keys() {
     let parent = tempfile::tempdir().unwrap();
     let (network, directories, [first, second]) = two_founders(parent.path());
-    assert!(!directories[0].join("node1").exists() && !directories[0].join("organisations/Org02").exists());
+    assert!(
+        !directories[0].join("node1").exists()
+            && !directories[0].join("organisations/Org02").exists()
+    );
     let theirs = [vec![first.clone(), second.clone()], vec![second, first]];
-    let genesis =
-        std::array::from_fn::<_, 2, _>(|at| founding::found(&network, &theirs[at], &directories[at]).unwrap());
+    let genesis = std::array::from_fn::<_, 2, _>(|at| {
+        founding::found(&network, &theirs[at], &directories[at]).unwrap()
+    });
     assert_eq!(genesis[0], genesis[1]);
     for (at, own) in directories.iter().enumerate() {
-        let settings = minidlt_config::load(&own.join(format!("node{at}")), Flags::default()).unwrap();
+        let settings =
+            minidlt_config::load(&own.join(format!("node{at}")), Flags::default()).unwrap();
         assert_eq!((settings.network, settings.warnings), (genesis[0].id(), vec![]));
     }
-    assert_eq!(user::load(&directories[0].join("users/trader")).unwrap().warnings, Vec::<String>::new());
+    assert_eq!(
+        user::load(&directories[0].join("users/trader")).unwrap().warnings,
+        Vec::<String>::new()
+    );
 }
 
 #[test]
 fn founding_refuses_bad_files_of_founders() {
     let parent = tempfile::tempdir().unwrap();
     let (network, directories, [first, second]) = two_founders(parent.path());
-    let refused = |founders: &[Founder]| founding::found(&network, founders, &directories[0]).unwrap_err().to_string();
-    assert!(refused(std::slice::from_ref(&first)).contains("that of Org02 is missing or given twice"));
+    let refused = |founders: &[Founder]| {
+        founding::found(&network, founders, &directories[0]).unwrap_err().to_string()
+    };
     assert!(
-        refused(&[first.clone(), second.clone(), second.clone()]).contains("that of Org02 is missing or given twice")
+        refused(std::slice::from_ref(&first)).contains("that of Org02 is missing or given twice")
+    );
+    assert!(
+        refused(&[first.clone(), second.clone(), second.clone()])
+            .contains("that of Org02 is missing or given twice")
     );
     let nameless = Founder { nodes: Default::default(), ..second.clone() };
     assert!(refused(&[first.clone(), nameless]).starts_with("node1@Org02 is in the network file"));
     let stranger = Founder { organisation: "Org03".parse().unwrap(), ..second.clone() };
-    assert!(refused(&[first.clone(), second.clone(), stranger]).starts_with("Org03 is not an organisation"));
+    assert!(
+        refused(&[first.clone(), second.clone(), stranger])
+            .starts_with("Org03 is not an organisation")
+    );
     let ahead = Founder { created: now().plus_millis(60_000), ..second.clone() };
-    assert!(refused(&[first.clone(), ahead]).contains("the file of Org02 differs from this clock by more than 30 s"));
+    assert!(
+        refused(&[first.clone(), ahead])
+            .contains("the file of Org02 differs from this clock by more than 30 s")
+    );
     let borrowed = Founder { ca: first.ca.clone(), ..second };
     assert!(refused(&[first, borrowed]).contains("has the key of Org01's ca"));
     assert!(!directories[0].join("genesis.yaml").exists());

@@ -1,4 +1,5 @@
-//! Sets the clock of this program and of its nodes, if they run with the library of faketime and an offset of zero.
+//! Sets the clock of this program and of its nodes, if they run with the library of faketime and an
+//! offset of zero.
 
 use std::{fs, path::PathBuf, time::Instant};
 
@@ -23,11 +24,18 @@ impl Clock {
 
     /// `None` is the real time.
     pub async fn set(&self, time: Option<Timestamp>) -> Result<(), ClientError> {
-        let seconds = time.map_or(0, |time| (time.millis().cast_signed() - self.real_millis()).div_euclid(1_000) + 1);
+        let seconds = time.map_or(0, |time| {
+            (time.millis().cast_signed() - self.real_millis()).div_euclid(1_000) + 1
+        });
         // The library must never read half a file.
         let new = self.file.with_extension("new");
-        let written = fs::write(&new, format!("{seconds:+}")).and_then(|()| fs::rename(&new, &self.file));
-        written.map_err(|reason| ClientError::File { path: self.file.clone(), action: "be written", reason })?;
+        let written =
+            fs::write(&new, format!("{seconds:+}")).and_then(|()| fs::rename(&new, &self.file));
+        written.map_err(|reason| ClientError::File {
+            path: self.file.clone(),
+            action: "be written",
+            reason,
+        })?;
         let error = || now().millis().cast_signed().abs_diff(self.real_millis() + seconds * 1_000);
         until("the clock follows --clock-file", async || Ok(error() < TOLERANCE_MILLIS)).await
     }

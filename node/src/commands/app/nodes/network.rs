@@ -1,4 +1,5 @@
-//! All users of a temporary network. A step may follow the last at another node, so each write waits for all nodes.
+//! All users of a temporary network. A step may follow the last at another node, so each write
+//! waits for all nodes.
 
 use std::{
     collections::BTreeMap,
@@ -50,10 +51,15 @@ impl Users {
         admin.node.registry(admin.session.user.genesis.consensus).await
     }
 
-    pub async fn perform(&self, user: &Identity, calls: Vec<Call>) -> Result<Vec<Reply>, ClientError> {
+    pub async fn perform(
+        &self,
+        user: &Identity,
+        calls: Vec<Call>,
+    ) -> Result<Vec<Reply>, ClientError> {
         let user = self.user(user)?;
         let writes = calls.iter().any(|call| !matches!(call, Call::Http { .. }));
-        let replies = try_join_all(calls.into_iter().map(|call| self.perform_one(user, call))).await?;
+        let replies =
+            try_join_all(calls.into_iter().map(|call| self.perform_one(user, call))).await?;
         if writes {
             self.synchronise().await?;
         }
@@ -81,14 +87,21 @@ impl Users {
     }
 
     /// Waits until all who may see a proposal have its signatures.
-    async fn await_gossip(&self, Review { proposal, draft, .. }: &Review) -> Result<(), ClientError> {
+    async fn await_gossip(
+        &self,
+        Review { proposal, draft, .. }: &Review,
+    ) -> Result<(), ClientError> {
         let began = Instant::now();
         let private = draft.body.operation.private_records().first();
         for (organisation, admin) in &self.admins {
             if private.is_none_or(|private| private.holders.contains(organisation)) {
                 let is_over = async || match admin.review(&proposal.id).await {
-                    Err(error) if error.is(ProblemKind::NotFound) => Ok(began.elapsed() > GOSSIP_TIME),
-                    copy => copy.map(|copy| copy.proposal.endorsers == proposal.endorsers && !copy.lacks_content()),
+                    Err(error) if error.is(ProblemKind::NotFound) => {
+                        Ok(began.elapsed() > GOSSIP_TIME)
+                    }
+                    copy => copy.map(|copy| {
+                        copy.proposal.endorsers == proposal.endorsers && !copy.lacks_content()
+                    }),
                 };
                 until(&format!("{organisation} has the proposal"), is_over).await?;
             }
@@ -96,12 +109,20 @@ impl Users {
         Ok(())
     }
 
-    /// Waits until all nodes have the same time, the last block, and their private contents and books.
+    /// Waits until all nodes have the same time, the last block, and their private contents and
+    /// books.
     pub async fn synchronise(&self) -> Result<(), ClientError> {
         let are_current = async || {
-            let statuses = try_join_all(self.admins.values().map(|admin| admin.node.status())).await?;
-            let has_time = self.admins.values().all(|admin| admin.node.clock_ahead().abs() <= CLOCK_TOLERANCE_SECONDS);
-            Ok(has_time && statuses.iter().all(|status| status.height == statuses[0].height && is_idle(status)))
+            let statuses =
+                try_join_all(self.admins.values().map(|admin| admin.node.status())).await?;
+            let has_time = self
+                .admins
+                .values()
+                .all(|admin| admin.node.clock_ahead().abs() <= CLOCK_TOLERANCE_SECONDS);
+            Ok(has_time
+                && statuses
+                    .iter()
+                    .all(|status| status.height == statuses[0].height && is_idle(status)))
         };
         until("all nodes have caught up", are_current).await
     }
@@ -114,12 +135,17 @@ fn is_idle(status: &Status) -> bool {
         && status.peers.iter().all(|peer| peer.state == PeerState::Connected)
 }
 
-pub async fn until(goal: &str, is_reached: impl AsyncFn() -> Result<bool, ClientError>) -> Result<(), ClientError> {
+pub async fn until(
+    goal: &str,
+    is_reached: impl AsyncFn() -> Result<bool, ClientError>,
+) -> Result<(), ClientError> {
     let began = Instant::now();
     while !is_reached().await? {
         if began.elapsed() > TIMEOUT {
             let seconds = TIMEOUT.as_secs();
-            return Err(ClientError::Usage(format!("timed out after {seconds} s, waiting until {goal}; try again")));
+            return Err(ClientError::Usage(format!(
+                "timed out after {seconds} s, waiting until {goal}; try again"
+            )));
         }
         sleep(ASK_EVERY).await;
     }

@@ -12,7 +12,8 @@ use minidlt_client::{
     time::now,
 };
 use minidlt_protocol::{
-    draft::Draft as SignedDraft, limits::PROPOSAL_LIFETIME_MILLIS, rows::Objection, transaction::Refusal, types::Hash,
+    draft::Draft as SignedDraft, limits::PROPOSAL_LIFETIME_MILLIS, rows::Objection,
+    transaction::Refusal, types::Hash,
 };
 use minidlt_sandbox::{Call, Draft, Reply};
 
@@ -36,7 +37,8 @@ impl User {
         self.reply_to(self.send(call)).await
     }
 
-    /// Nodes submit a complete proposal by themselves, but tell nobody if a holder refuses it. So its author does, too.
+    /// Nodes submit a complete proposal by themselves, but tell nobody if a holder refuses it. So
+    /// its author does, too.
     pub async fn complete(&self, proposal: &SignedDraft) -> Result<Reply, ClientError> {
         let reply = self.reply_to(self.submit(proposal)).await?;
         match self.node.transaction(&proposal.id).await {
@@ -45,12 +47,17 @@ impl User {
         }
     }
 
-    async fn reply_to(&self, request: impl Future<Output = Result<Reply, ClientError>>) -> Result<Reply, ClientError> {
+    async fn reply_to(
+        &self,
+        request: impl Future<Output = Result<Reply, ClientError>>,
+    ) -> Result<Reply, ClientError> {
         match self.node.within(TIMEOUT, request).await {
             Err(ClientError::Refused { problem, .. }) if problem.status < 500 => {
                 Ok(Reply::Refusal(objection(problem.kind(), &problem.detail)))
             }
-            Err(ClientError::NotCommitted { reason, .. }) => Ok(Reply::Refusal(objection("", &reason))),
+            Err(ClientError::NotCommitted { reason, .. }) => {
+                Ok(Reply::Refusal(objection("", &reason)))
+            }
             reply => reply,
         }
     }
@@ -61,15 +68,19 @@ impl User {
 
     async fn send(&self, call: Call) -> Result<Reply, ClientError> {
         match call {
-            Call::Http { path, body } => Ok(Reply::Text(self.node.ask(&path, body.as_deref()).await?.to_string())),
+            Call::Http { path, body } => {
+                Ok(Reply::Text(self.node.ask(&path, body.as_deref()).await?.to_string()))
+            }
             Call::Submit(draft) => match self.sign(draft)? {
                 Ok(signed) => self.submit(&signed).await,
                 Err(refusal) => Ok(Reply::Refusal((&refusal).into())),
             },
-            Call::Propose(draft) => match self.sign(Draft { lifetime_millis: PROPOSAL_LIFETIME_MILLIS, ..draft })? {
-                Ok(signed) => Ok(Reply::Text(self.node.propose(&signed).await?.id.to_string())),
-                Err(refusal) => Ok(Reply::Refusal((&refusal).into())),
-            },
+            Call::Propose(draft) => {
+                match self.sign(Draft { lifetime_millis: PROPOSAL_LIFETIME_MILLIS, ..draft })? {
+                    Ok(signed) => Ok(Reply::Text(self.node.propose(&signed).await?.id.to_string())),
+                    Err(refusal) => Ok(Reply::Refusal((&refusal).into())),
+                }
+            }
             Call::Sign { proposal } => self.endorse(proposal).await,
             Call::Pause(millis) => {
                 sleep(Duration::from_millis(millis)).await;
@@ -84,7 +95,9 @@ impl User {
     ) -> Result<Result<SignedDraft, Refusal>, ClientError> {
         let user = &self.session.user;
         let envelope = Signer::new(user, lifetime_millis)?.sign_operation(operation, now());
-        Ok(envelope.and_then(|envelope| SignedDraft::of(envelope.bytes, &user.network)?.with_contents(contents)))
+        Ok(envelope.and_then(|envelope| {
+            SignedDraft::of(envelope.bytes, &user.network)?.with_contents(contents)
+        }))
     }
 
     async fn endorse(&self, id: Hash) -> Result<Reply, ClientError> {
@@ -102,7 +115,8 @@ fn reply_of(id: Hash, outcome: TransactionOutcome) -> Result<Reply, ClientError>
     if let TransactionOutcome::Rejected(rejected) = &outcome {
         return Ok(Reply::Refusal(objection(&rejected.kind, &rejected.reason)));
     }
-    let (_, result) = result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
+    let (_, result) =
+        result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
     if result.is_ok() {
         return Ok(Reply::Text(id.to_string()));
     }

@@ -82,7 +82,12 @@ fn head(kind: u8, argument: u64) -> Vec<u8> {
 }
 
 fn argument() -> impl Strategy<Value = u64> {
-    prop_oneof![0..30u64, any::<u16>().prop_map(u64::from), any::<u32>().prop_map(u64::from), any::<u64>()]
+    prop_oneof![
+        0..30u64,
+        any::<u16>().prop_map(u64::from),
+        any::<u32>().prop_map(u64::from),
+        any::<u64>()
+    ]
 }
 
 fn text() -> impl Strategy<Value = Vec<u8>> {
@@ -104,11 +109,13 @@ fn item() -> impl Strategy<Value = Vec<u8>> {
     ];
     leaf.prop_recursive(4, 24, 4, |inner| {
         let array = prop::collection::vec(inner.clone(), 0..4);
-        let map = prop::collection::vec((prop_oneof![4 => text(), 1 => inner.clone()], inner), 0..3);
+        let map =
+            prop::collection::vec((prop_oneof![4 => text(), 1 => inner.clone()], inner), 0..3);
         prop_oneof![
             array.prop_map(|items| [head(4, items.len() as u64), items.concat()].concat()),
             map.prop_map(|entries| {
-                let items: Vec<Vec<u8>> = entries.iter().map(|(key, value)| [&key[..], value].concat()).collect();
+                let items: Vec<Vec<u8>> =
+                    entries.iter().map(|(key, value)| [&key[..], value].concat()).collect();
                 [head(5, items.len() as u64), items.concat()].concat()
             }),
         ]
@@ -128,8 +135,12 @@ proptest! {
 
 #[test]
 fn reader_returns_what_was_encoded() {
-    let deep = Sort::Struct { a: i64::MIN, b: Some(Box::new(Sort::Tuple(u64::MAX, "text".into()))) };
-    let value = Fields { a: Newtype(300), b: vec![Sort::Unit, Sort::Newtype(None), Sort::Newtype(Some(7)), deep] };
+    let deep =
+        Sort::Struct { a: i64::MIN, b: Some(Box::new(Sort::Tuple(u64::MAX, "text".into()))) };
+    let value = Fields {
+        a: Newtype(300),
+        b: vec![Sort::Unit, Sort::Newtype(None), Sort::Newtype(Some(7)), deep],
+    };
     assert_eq!(read(&encode(&value)), Ok(value));
 }
 
@@ -137,7 +148,8 @@ fn reader_returns_what_was_encoded() {
 #[test]
 fn reader_equals_serde_cbor_on_enum_variants() {
     let names = ["Unit", "Newtype", "Tuple", "Struct"];
-    let contents: [&[u8]; 5] = [&[0xf6], &[0x07], &[0x82, 0x07, 0x61, 0x61], &[0xa1, 0x61, 0x61, 0x07], &[0x80]];
+    let contents: [&[u8]; 5] =
+        [&[0xf6], &[0x07], &[0x82, 0x07, 0x61, 0x61], &[0xa1, 0x61, 0x61, 0x07], &[0x80]];
     for name in names {
         let name = encode(&name);
         same_as_any_type(&name).unwrap();
@@ -164,8 +176,15 @@ fn half_precision_numbers_equal_those_of_serde_cbor() {
 /// Such bytes never get here, but they must not cause a panic.
 #[test]
 fn reader_refuses_bytes_that_were_not_scanned() {
-    let unscanned: [&[u8]; 7] =
-        [&[], &[0x19, 0x01], &[0x62, 0x61], &[0x9f, 0xff], &[0xc0, 0x00], &[0xf8, 0x20], &[0x61, 0xff]];
+    let unscanned: [&[u8]; 7] = [
+        &[],
+        &[0x19, 0x01],
+        &[0x62, 0x61],
+        &[0x9f, 0xff],
+        &[0xc0, 0x00],
+        &[0xf8, 0x20],
+        &[0x61, 0xff],
+    ];
     for bytes in unscanned {
         assert!(read::<serde_json::Value>(bytes).is_err(), "{bytes:02x?}");
     }

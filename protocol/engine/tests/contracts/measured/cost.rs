@@ -17,7 +17,8 @@ use crate::{
     support::{COUNTER, FUEL, World, contract, run_on, state_of},
 };
 
-/// Similar to a real settlement: reads its arguments and four balances, writes four balances, and emits an event.
+/// Similar to a real settlement: reads its arguments and four balances, writes four balances, and
+/// emits an event.
 const SETTLEMENT: &str = r#"
     (data (i32.const 0) "cash/Alphacash/Beta.hold/Alphahold/Betasettled")
     (func $move (param $key i32) (local $n i32)
@@ -35,7 +36,11 @@ const SETTLEMENT: &str = r#"
 #[test]
 fn cost_of_a_settlement() {
     let module = contract(SETTLEMENT);
-    let state = state_of(&[("cash/Alpha", "12345678"), ("cash/Beta.", "12345678"), ("hold/Alpha", "12345678")]);
+    let state = state_of(&[
+        ("cash/Alpha", "12345678"),
+        ("cash/Beta.", "12345678"),
+        ("hold/Alpha", "12345678"),
+    ]);
     let engine = Engine::default();
     let once = run_on(&engine, &module, "settle", &state, 1_000_000);
     assert!(once.outcome.is_ok(), "{:?}", once.outcome);
@@ -53,18 +58,31 @@ fn cost_of_a_unit_of_fuel() {
     let state = Arc::new(MemoryState::default());
     for (what, body) in [
         ("adding", "(loop (local.set $a (i64.add (local.get $a) (i64.const 3))) (br 0))"),
-        ("dividing", "(loop (local.set $a (i64.div_u (i64.add (local.get $a) (i64.const -3)) (i64.const 7))) (br 0))"),
-        ("square roots", "(loop (local.set $f (f64.sqrt (f64.add (local.get $f) (f64.const 3)))) (br 0))"),
+        (
+            "dividing",
+            "(loop (local.set $a (i64.div_u (i64.add (local.get $a) (i64.const -3)) (i64.const \
+             7))) (br 0))",
+        ),
+        (
+            "square roots",
+            "(loop (local.set $f (f64.sqrt (f64.add (local.get $f) (f64.const 3)))) (br 0))",
+        ),
         ("filling", "(loop (memory.fill (i32.const 0) (i32.const 1) (i32.const 65536)) (br 0))"),
-        ("filling nothing", "(loop (memory.fill (i32.const 0) (i32.const 1) (i32.const 0)) (br 0))"),
+        (
+            "filling nothing",
+            "(loop (memory.fill (i32.const 0) (i32.const 1) (i32.const 0)) (br 0))",
+        ),
         ("host calls", "(loop (drop (call $height)) (br 0))"),
         (
             "looks",
-            "(i32.store8 (i32.const 0) (i32.const 97)) (loop (drop (call $get (i32.const 0) (i32.const 1) (i32.const 0) (i32.const 0))) (br 0))",
+            "(i32.store8 (i32.const 0) (i32.const 97)) (loop (drop (call $get (i32.const 0) \
+             (i32.const 1) (i32.const 0) (i32.const 0))) (br 0))",
         ),
         (
             "far loads",
-            "(drop (memory.grow (i32.const 255))) (loop (local.set $n (i32.load (i32.and (i32.add (i32.mul (local.get $n) (i32.const 1664525)) (local.tee $k (i32.add (local.get $k) (i32.const 1013904223)))) (i32.const 0xfffffc)))) (br 0))",
+            "(drop (memory.grow (i32.const 255))) (loop (local.set $n (i32.load (i32.and (i32.add \
+             (i32.mul (local.get $n) (i32.const 1664525)) (local.tee $k (i32.add (local.get $k) \
+             (i32.const 1013904223)))) (i32.const 0xfffffc)))) (br 0))",
         ),
         ("calls", "(loop (call $empty) (br 0))"),
         ("growing", "(loop (drop (memory.grow (i32.const 1))) (br 0))"),
@@ -102,10 +120,16 @@ fn cost_of_an_instance() {
         ("nothing", String::new()),
         (
             "a full table",
-            format!("(table {functions} funcref) (elem (i32.const 0) {elements}) {}", "(func)".repeat(functions)),
+            format!(
+                "(table {functions} funcref) (elem (i32.const 0) {elements}) {}",
+                "(func)".repeat(functions)
+            ),
         ),
         ("globals", "(global (mut i64) (i64.const 7))".repeat(999)),
-        ("segments", (0..1_900).map(|at| format!("(data (i32.const {}) \"a\")", at * 34)).collect()),
+        (
+            "segments",
+            (0..1_900).map(|at| format!("(data (i32.const {}) \"a\")", at * 34)).collect(),
+        ),
         ("data", format!("(data (i32.const 0) \"{}\")", "x".repeat(65_000))),
     ] {
         let module = contract(&format!(r#"{body} (func (export "f"))"#));
@@ -116,15 +140,20 @@ fn cost_of_an_instance() {
             assert!(run_on(&engine, &module, "f", &state, FUEL).outcome.is_ok());
         }
         let each = started.elapsed() / RUNS;
-        println!("{what}: {each:?} for {fuel} fuel, {:.2} ns a fuel", each.as_nanos() as f64 / fuel as f64);
+        println!(
+            "{what}: {each:?} for {fuel} fuel, {:.2} ns a fuel",
+            each.as_nanos() as f64 / fuel as f64
+        );
     }
 }
 
 #[test]
 fn cost_of_reading_a_record() {
-    // The largest transactions, with one record or many: small numbers, objects, strings that get longer as JSON, long
-    // numbers.
-    let list = |part: serde_json::Value, count| Content::from_json(&serde_json::Value::Array(vec![part; count]));
+    // The largest transactions, with one record or many: small numbers, objects, strings that get
+    // longer as JSON, long numbers.
+    let list = |part: serde_json::Value, count| {
+        Content::from_json(&serde_json::Value::Array(vec![part; count]))
+    };
     let nested = (0..28).fold(json!(0), |within, _| json!({"a": within}));
     let engine = Engine::default();
     for (what, contents) in [
@@ -138,12 +167,18 @@ fn cost_of_reading_a_record() {
     ] {
         let mut world = World::new();
         let record = world.sign(TRADER, Operation::records(contents));
-        let (id, transaction) = (id_of(&world.network.id, &record.body), TransactionBytes::from(&record));
+        let (id, transaction) =
+            (id_of(&world.network.id, &record.body), TransactionBytes::from(&record));
         let size = transaction.as_slice().len();
         let parsed = Transaction::parse(transaction.clone(), &world.network.id);
         assert!(parsed.is_ok(), "{what}: {size}, {:?}", parsed.err());
-        let committed =
-            CommittedTransaction { height: Height::new(1), position: 0, created: NOW, transaction, is_ok: true };
+        let committed = CommittedTransaction {
+            height: Height::new(1),
+            position: 0,
+            created: NOW,
+            transaction,
+            is_ok: true,
+        };
         let state = Arc::new(MemoryState(Default::default(), [(id, committed)].into()));
         let id: String = id.as_bytes().iter().map(|byte| format!("\\{byte:02x}")).collect();
         let module = contract(&format!(
@@ -155,10 +190,16 @@ fn cost_of_reading_a_record() {
         let ended = run_on(&engine, &module, "f", &state, MAX_FUEL);
         let took = started.elapsed();
         assert!(ended.outcome.is_ok(), "{what}: {:?}", ended.outcome);
-        println!("{what}, {size} bytes: {took:?}, {:.2} ns a fuel", took.as_nanos() as f64 / ended.fuel as f64);
+        println!(
+            "{what}, {size} bytes: {took:?}, {:.2} ns a fuel",
+            took.as_nanos() as f64 / ended.fuel as f64
+        );
         // Without enough fuel, the record is not parsed.
         let started = Instant::now();
-        assert_eq!(run_on(&engine, &module, "f", &state, ended.fuel - 1_000_000).outcome, Err(Stop::OutOfFuel));
+        assert_eq!(
+            run_on(&engine, &module, "f", &state, ended.fuel - 1_000_000).outcome,
+            Err(Stop::OutOfFuel)
+        );
         println!("  refused after {:?}", started.elapsed());
     }
 }
@@ -166,7 +207,10 @@ fn cost_of_reading_a_record() {
 /// A block may hold 10,000 calls with the largest policy, and each is checked several times.
 #[test]
 fn cost_of_the_largest_policy() {
-    let leaf = |organisation: &str, role: Role| Policy::Leaf { organisation: name(organisation), role: role.into() };
+    let leaf = |organisation: &str, role: Role| Policy::Leaf {
+        organisation: name(organisation),
+        role: role.into(),
+    };
     for (what, part) in [("leaves", leaf("Org03", Role::Admin)), ("majorities", default_policy())] {
         let mut world = World::new();
         let any = [vec![part; MAX_POLICY_PARTS - 2], vec![leaf("Org01", Role::Submitter)]].concat();

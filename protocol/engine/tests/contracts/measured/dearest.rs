@@ -27,14 +27,18 @@ fn most(shape: Shape, size: usize) -> Vec<u8> {
 /// The CPU time of this thread. Other load does not change it.
 fn cpu_time() -> Duration {
     let line = fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
-    Duration::from_nanos(line.split(' ').next().and_then(|time| time.parse().ok()).unwrap_or_default())
+    Duration::from_nanos(
+        line.split(' ').next().and_then(|time| time.parse().ok()).unwrap_or_default(),
+    )
 }
 
 /// The peak memory of this process since the last call. Other tests in the process count, too.
 fn peak_mib() -> u64 {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    let peak = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok()).unwrap_or_default();
+    let peak = line
+        .and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok())
+        .unwrap_or_default();
     fs::write("/proc/self/clear_refs", "5").expect("the peak is forgotten");
     peak >> 10
 }

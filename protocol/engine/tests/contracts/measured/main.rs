@@ -1,5 +1,5 @@
-//! Measures the cost of contracts. Run it with `--nocapture` to see the results, and with `--test-threads 1`, so that
-//! each test has the machine for itself.
+//! Measures the cost of contracts. Run it with `--nocapture` to see the results, and with
+//! `--test-threads 1`, so that each test has the machine for itself.
 
 #[path = "../../../../tests/common/mod.rs"]
 mod common;

@@ -36,14 +36,23 @@ fn cash() -> Books {
         "steps": [{"from": "held", "to": "done"}],
     });
     let issue = json!({"book": "cash", "asset": "EUR", "to": "Org01", "amount": "/amount"});
-    let pay = json!({"book": "cash", "asset": "EUR", "from": "Org01", "to": "Org02", "amount": "/amount"});
+    let pay = json!({
+        "book": "cash",
+        "asset": "EUR",
+        "from": "Org01",
+        "to": "Org02",
+        "amount": "/amount",
+    });
     let types = json!({
         "issue": {"schema": true, "keyed": {"key": ["id"], "moves": [issue]}},
         "payment": {"schema": true, "keyed": {"key": ["id"], "moves": [pay], "states": states}},
     });
-    let books = json!({"cash": {"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}}});
-    let (record_types, books) = (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
-    let mut cash = Books::of(Genesis { rules: RulesVersion::FOURTH, record_types, books, ..food_genesis() });
+    let books =
+        json!({"cash": {"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}}});
+    let (record_types, books) =
+        (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
+    let mut cash =
+        Books::of(Genesis { rules: RulesVersion::FOURTH, record_types, books, ..food_genesis() });
     commit(&mut cash, vec![edit("issue", json!({"id": "I", "amount": 2_000}))]);
     commit(&mut cash, vec![payment(1, 100.5, "done")]);
     cash.commit(vec![]);
@@ -68,7 +77,9 @@ fn prove(cash: &Books, span: BalanceSpan) -> Vec<Part> {
 }
 
 fn proven(cash: &Books, span: BalanceSpan) -> BalanceSummary {
-    let Subject::Balance(summary) = cash.verify(&prove(cash, span)).unwrap().0.subject else { panic!() };
+    let Subject::Balance(summary) = cash.verify(&prove(cash, span)).unwrap().0.subject else {
+        panic!()
+    };
     *summary
 }
 
@@ -95,7 +106,10 @@ fn every_past_balance_and_period_is_proven() {
     assert_eq!(now("Org01").to_string(), format!("Org01 had 1,000 {when}, of which 50 reserved"));
     assert_eq!(now("").to_string(), format!("all accounts together had 2,000 {when}"));
     assert_eq!(now("Org03").to_string(), format!("Org03 had 0 {when}"));
-    assert!(now("Org01/\u{430}").caveats()[0].starts_with(r#""Org01/\u{430}" never had a movement of "EUR""#));
+    assert!(
+        now("Org01/\u{430}").caveats()[0]
+            .starts_with(r#""Org01/\u{430}" never had a movement of "EUR""#)
+    );
 }
 
 #[test]
@@ -160,14 +174,26 @@ fn tampered_balance_proofs_are_refused() {
             ],
         );
     }
-    refuses(span("Org01", None, None), &[|it| it.span.at = Some(time(6)), |it| it.span.since = Some(time(7))]);
+    refuses(
+        span("Org01", None, None),
+        &[|it| it.span.at = Some(time(6)), |it| it.span.since = Some(time(7))],
+    );
     refuses(span("", None, None), &[|it| (it.entry, it.previous) = (None, None)]);
-    refuses(span("Org01/unused", None, None), &[|it| it.member = None, |it| it.span.account = "Org01".into()]);
+    refuses(
+        span("Org01/unused", None, None),
+        &[|it| it.member = None, |it| it.span.account = "Org01".into()],
+    );
 
     let parts = prove(&cash, span("Org01", Some(2), Some(4)));
     for at in 0..parts.len() {
-        assert!(cash.verify(&with(&parts, |parts| drop(parts.remove(at)))).is_err(), "without {at}");
-        assert!(cash.verify(&with(&parts, |parts| parts.insert(at, parts[at].clone()))).is_err(), "{at} twice");
+        assert!(
+            cash.verify(&with(&parts, |parts| drop(parts.remove(at)))).is_err(),
+            "without {at}"
+        );
+        assert!(
+            cash.verify(&with(&parts, |parts| parts.insert(at, parts[at].clone()))).is_err(),
+            "{at} twice"
+        );
     }
     let changes: [fn(&mut Vec<Movement>); 4] = [
         |all| all.truncate(1),
@@ -190,8 +216,14 @@ fn balance_proofs_equal_the_shared_vectors() {
     let statement = prove(&cash, span("Org01", Some(2), Some(4)));
     let incomplete = with(&statement, |parts| drop(parts.remove(2)));
     let balance = prove(&cash, span("Org01", None, Some(2)));
-    let files =
-        json!({"balance": encoded(&balance), "incomplete": encoded(&incomplete), "statement": encoded(&statement)});
+    let files = json!({
+        "balance": encoded(&balance),
+        "incomplete": encoded(&incomplete),
+        "statement": encoded(&statement),
+    });
     let genesis = json!(cash.genesis()).to_string();
-    assert_approved("balances.json", &format!("{:#}\n", json!({"files": files, "genesis": genesis})));
+    assert_approved(
+        "balances.json",
+        &format!("{:#}\n", json!({"files": files, "genesis": genesis})),
+    );
 }

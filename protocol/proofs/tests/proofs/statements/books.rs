@@ -13,7 +13,8 @@ use minidlt_protocol::{
     registry::Role,
     state::{Entry as StateRow, StateError, StateReader, Table},
     statement::{
-        CertifiedHead, Entry, MAGIC, Part, RecordName, Source, StatementError, Summary, Verifier, WriteError, Writer,
+        CertifiedHead, Entry, MAGIC, Part, RecordName, Source, StatementError, Summary, Verifier,
+        WriteError, Writer,
     },
     tally::Account,
     transaction::{Content, Operation, TransactionBytes},
@@ -27,7 +28,8 @@ use crate::common::{
     identity, name,
 };
 
-const PEERS: [Signer; 4] = [("node0@Org01", 1), ("node1@Org02", 2), ("node2@Org03", 3), ("node3@Org04", 4)];
+const PEERS: [Signer; 4] =
+    [("node0@Org01", 1), ("node1@Org02", 2), ("node2@Org03", 3), ("node3@Org04", 4)];
 pub const TAG: Hash = Hash::from_bytes([7; 32]);
 
 /// The time of a block.
@@ -45,8 +47,14 @@ pub struct Books {
 }
 
 fn trades(buyers: &[(&str, u64)]) -> Operation {
-    let contents = buyers.iter().map(|(buyer, price)| Content::from_json(&json!({"buyer": buyer, "price": price})));
-    Operation::Record { record_type: Some(name("trade")), contents: contents.collect(), documents: vec![] }
+    let contents = buyers
+        .iter()
+        .map(|(buyer, price)| Content::from_json(&json!({"buyer": buyer, "price": price})));
+    Operation::Record {
+        record_type: Some(name("trade")),
+        contents: contents.collect(),
+        documents: vec![],
+    }
 }
 
 fn note(text: &str) -> Operation {
@@ -61,13 +69,20 @@ pub fn lot(number: &str, kg: u64) -> Edit {
 impl Books {
     pub fn of(mut genesis: Genesis) -> Self {
         genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::PolicyInvoker]));
-        Self { food: Food::of(genesis), contents: BTreeMap::new(), roots: BTreeMap::new(), pruned: Cell::new(0) }
+        Self {
+            food: Food::of(genesis),
+            contents: BTreeMap::new(),
+            roots: BTreeMap::new(),
+            pruned: Cell::new(0),
+        }
     }
 
-    /// Trades name their buyer, and are public or private. Lots and assets have a key. Notes get their tally in block 6.
+    /// Trades name their buyer, and are public or private. Lots and assets have a key. Notes get
+    /// their tally in block 6.
     pub fn new() -> Self {
         let mut genesis = food_genesis();
-        let trade = json!({"schema": true, "policy": {"organisation_in": "/buyer", "role": "peer"}});
+        let trade =
+            json!({"schema": true, "policy": {"organisation_in": "/buyer", "role": "peer"}});
         genesis.record_types.insert(name("trade"), serde_json::from_value(trade).unwrap());
         for of in ["trade", "lot", "asset"] {
             genesis.record_types.get_mut(&name(of)).unwrap().tally = true;
@@ -78,7 +93,11 @@ impl Books {
         let held = |kg: u64| json!({"number": "P-1", "kg": kg});
 
         let secret = books.private("lot", Some(PrivateEdit::Secret), &json!({"secret": true}));
-        books.commit(vec![(TRADER, trades(&[("Org03", 10)])), (TRADER, secret), (TRADER, note("uncounted"))]);
+        books.commit(vec![
+            (TRADER, trades(&[("Org03", 10)])),
+            (TRADER, secret),
+            (TRADER, note("uncounted")),
+        ]);
         let asset = create("asset", json!({"id": "A-1", "holder": "Org02"}));
         books.commit(vec![
             (TRADER, trades(&[("Org02", 20), ("Org03", 21), ("Org02", 22), ("Org03", 23)])),
@@ -90,8 +109,10 @@ impl Books {
         let first = books.private("lot", Some(PrivateEdit::Create { tag: TAG }), &held(7));
         let purged = books.commit([&deals[..], &[(TRADER, first)]].concat())[1];
         let (weighed, sold) = (json!({"kg": 480}), json!({"holder": "Org01"}));
-        let edits = vec![books.food.set("lot", "L-1@Org01", weighed), books.food.set("asset", "A-1", sold)];
-        let second = books.private("lot", Some(PrivateEdit::Amend { tag: TAG, replaces: 1 }), &held(8));
+        let edits =
+            vec![books.food.set("lot", "L-1@Org01", weighed), books.food.set("asset", "A-1", sold)];
+        let second =
+            books.private("lot", Some(PrivateEdit::Amend { tag: TAG, replaces: 1 }), &held(8));
         let taken = revise(vec![lot("L-2", 1)]);
         books.commit(vec![
             (TRADER, revise(edits)),
@@ -100,11 +121,22 @@ impl Books {
             (BROKER, trades(&[("Org01", 40)])),
         ]);
         let cancel = revise(vec![books.food.cancel("lot", "L-1@Org01")]);
-        books.commit(vec![(TRADER, cancel), (TRADER, trades(&[("Org03", 50)])), (BROKER, revise(vec![lot("L-1", 9)]))]);
+        books.commit(vec![
+            (TRADER, cancel),
+            (TRADER, trades(&[("Org03", 50)])),
+            (BROKER, revise(vec![lot("L-1", 9)])),
+        ]);
         books.commit(vec![(ADMINS[0], books.set_note(true)), (TRADER, note("in the same block"))]);
-        books.commit(vec![(TRADER, note("counted")), (TRADER, trades(&[("Org03", 70)])), (ADMINS[0], purge(purged))]);
+        books.commit(vec![
+            (TRADER, note("counted")),
+            (TRADER, trades(&[("Org03", 70)])),
+            (ADMINS[0], purge(purged)),
+        ]);
         for price in 80..85 {
-            books.commit(vec![(BROKER, trades(&[("Org03", price)])), (TRADER, trades(&[("Org03", price + 10)]))]);
+            books.commit(vec![
+                (BROKER, trades(&[("Org03", price)])),
+                (TRADER, trades(&[("Org03", price + 10)])),
+            ]);
         }
         books.commit(vec![]);
         books
@@ -115,17 +147,25 @@ impl Books {
     }
 
     pub fn set_note(&self, tally: bool) -> Operation {
-        let now = SetRecordType::of(name("note"), self.food.ledger.registry.record_types[&name("note")].clone());
+        let now = SetRecordType::of(
+            name("note"),
+            self.food.ledger.registry.record_types[&name("note")].clone(),
+        );
         let indexes = vec![format!("field{}", self.food.chain.len())];
         Operation::Change(Change::SetRecordType(SetRecordType { tally, indexes, ..now }).into())
     }
 
     pub fn private(&mut self, of: &str, keyed: Option<PrivateEdit>, record: &Value) -> Operation {
-        let content =
-            PrivateContent::new(identity(TRADER.0), [self.contents.len() as u8; 32], Content::from_json(record));
-        let file = Attachment { name: "deal.pdf".into(), bytes: 3, sha256: Hash::from_bytes([9; 32]) };
+        let content = PrivateContent::new(
+            identity(TRADER.0),
+            [self.contents.len() as u8; 32],
+            Content::from_json(record),
+        );
+        let file =
+            Attachment { name: "deal.pdf".into(), bytes: 3, sha256: Hash::from_bytes([9; 32]) };
         let content = content.with_attachments(vec![file]);
-        let private = PrivateRecord::new(content.root().unwrap(), vec![name("Org01"), name("Org03")]);
+        let private =
+            PrivateRecord::new(content.root().unwrap(), vec![name("Org01"), name("Org03")]);
         self.contents.insert(private.root, content);
         Operation::Private(PrivateRecord { record_type: Some(name(of)), keyed, ..private }.into())
     }
@@ -136,7 +176,9 @@ impl Books {
         let sign = |(author, operation): (Signer, Operation)| {
             let others = match operation {
                 Operation::Change(_) | Operation::Custody(_) => [&ADMINS[1..], &PEERS[..]].concat(),
-                Operation::Revise(_) => [TRADER, BROKER].into_iter().filter(|other| *other != author).collect(),
+                Operation::Revise(_) => {
+                    [TRADER, BROKER].into_iter().filter(|other| *other != author).collect()
+                }
                 Operation::Batch(_) => [&PEERS[..3], &[BROKER]].concat(),
                 _ => PEERS[..3].to_vec(),
             };
@@ -145,8 +187,12 @@ impl Books {
         let transactions: Vec<_> = transactions.into_iter().map(sign).collect();
         food.chain.push(food.network.certified(&food.ledger.head, &transactions, &[0, 1, 2, 3]));
         food.ledger.take(&food.network, food.chain.last().unwrap());
-        self.roots
-            .extend(transactions.iter().flat_map(|one| one.private_ids()).map(|(id, private)| (id, private.root)));
+        self.roots.extend(
+            transactions
+                .iter()
+                .flat_map(|one| one.private_ids())
+                .map(|(id, private)| (id, private.root)),
+        );
         transactions.iter().map(|transaction| transaction.id).collect()
     }
 
@@ -161,10 +207,22 @@ impl Books {
     ) -> Result<Writer, WriteError> {
         let account = Account { record_type: name(of), organisation: name(whose) };
         let period = (Some(time(since)).filter(|_| since > 0), Some(time(until)));
-        Writer::period(self, account, period, &disclose.iter().map(|name| name.to_string()).collect::<Vec<_>>())
+        Writer::period(
+            self,
+            account,
+            period,
+            &disclose.iter().map(|name| name.to_string()).collect::<Vec<_>>(),
+        )
     }
 
-    pub fn period(&self, of: &str, whose: &str, since: u64, until: u64, disclose: &[&str]) -> Vec<Part> {
+    pub fn period(
+        &self,
+        of: &str,
+        whose: &str,
+        since: u64,
+        until: u64,
+        disclose: &[&str],
+    ) -> Vec<Part> {
         self.parts(self.writer(of, whose, since, until, disclose).unwrap())
     }
 
@@ -202,22 +260,36 @@ pub fn file(parts: &[Part]) -> Vec<u8> {
 }
 
 pub fn purge(record: Hash) -> Operation {
-    Operation::Custody(CustodyChange::Purge(Purge { record, holders: vec![name("Org01"), name("Org03")] }).into())
+    Operation::Custody(
+        CustodyChange::Purge(Purge { record, holders: vec![name("Org01"), name("Org03")] }).into(),
+    )
 }
 
 pub fn private_lot() -> RecordName {
-    RecordName::Private { record_type: name("lot"), holders: vec![name("Org01"), name("Org03")], tag: TAG }
+    RecordName::Private {
+        record_type: name("lot"),
+        holders: vec![name("Org01"), name("Org03")],
+        tag: TAG,
+    }
 }
 
 impl StateReader for Books {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
         let versions = 1..=self.pruned.get();
-        let stale = |version| minidlt_protocol::state::stale(&*self.food.ledger.state, version).unwrap().pages;
+        let stale = |version| {
+            minidlt_protocol::state::stale(&*self.food.ledger.state, version).unwrap().pages
+        };
         let is_dropped = table == Table::Pages && versions.flat_map(stale).any(|page| page == key);
         if is_dropped { Ok(None) } else { self.food.ledger.state.get(table, key) }
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<StateRow>, StateError> {
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<StateRow>, StateError> {
         self.food.ledger.state.range(table, from, to, limit)
     }
 }
@@ -232,13 +304,26 @@ impl Source for Books {
         Ok(chain.last().cloned().map(|CertifiedBlock { block, certificate }| CertifiedHead {
             network: network.id,
             voter_changes: vec![],
-            header: CertifiedHeader::new(&network.id, block.header, certificate, &network.validators),
+            header: CertifiedHeader::new(
+                &network.id,
+                block.header,
+                certificate,
+                &network.validators,
+            ),
             version: ledger.head.certified_version,
         }))
     }
 
-    fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError> {
-        Ok(self.food.chain[height.get() as usize - 1].block.transactions.get(position as usize).cloned())
+    fn transaction(
+        &self,
+        height: Height,
+        position: u32,
+    ) -> Result<Option<TransactionBytes>, StateError> {
+        Ok(self.food.chain[height.get() as usize - 1]
+            .block
+            .transactions
+            .get(position as usize)
+            .cloned())
     }
 
     fn content(&self, id: &Hash, _: &PrivateRecord) -> Result<Option<PrivateContent>, StateError> {

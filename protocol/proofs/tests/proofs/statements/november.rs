@@ -93,8 +93,16 @@ pub fn closing_november() -> Books {
     revise(&mut books, "2023-11-29T23:59:30Z", vec![receipt(2)]);
     revise(&mut books, "2023-11-30T12:00:00Z", vec![levy, hold(500)]);
     revise(&mut books, "2023-12-02", vec![receipt(4), receipt(5), receipt(6)]);
-    commit(&mut books, "2023-12-02", vec![closing("clearing", "2023-11-20"), closing("other", "2023-12-01")]);
-    commit(&mut books, "2023-12-03", vec![closing("clearing", "2023-11-30"), Operation::Revise(vec![receipt(7)])]);
+    commit(
+        &mut books,
+        "2023-12-02",
+        vec![closing("clearing", "2023-11-20"), closing("other", "2023-12-01")],
+    );
+    commit(
+        &mut books,
+        "2023-12-03",
+        vec![closing("clearing", "2023-11-30"), Operation::Revise(vec![receipt(7)])],
+    );
     books
 }
 

@@ -28,7 +28,13 @@ fn all_limits() -> [PageLimits; 4] {
 
 fn text(ListedBalance { id, balance, controls, .. }: &ListedBalance) -> String {
     let frozen = if controls.is_frozen { " frozen" } else { "" };
-    format!("{} {} {}/{}{frozen}", id.account, id.asset, balance.balance, controls.available(*balance))
+    format!(
+        "{} {} {}/{}{frozen}",
+        id.account,
+        id.asset,
+        balance.balance,
+        controls.available(*balance)
+    )
 }
 
 /// Each row with its balance and what is available.
@@ -38,7 +44,9 @@ pub fn listed(books: &Books, moment: Moment, select: impl Fn(&mut BalanceList<'_
     select(&mut list);
     let [whole, divided @ ..] = all_limits().map(|limits| {
         let page = |begin| list.page(begin, limits).unwrap();
-        let pages = std::iter::successors(Some(page(None)), |last| last.next.clone().map(|next| page(Some(next))));
+        let pages = std::iter::successors(Some(page(None)), |last| {
+            last.next.clone().map(|next| page(Some(next)))
+        });
         Vec::from_iter(pages.flat_map(|page| page.rows).map(|row| text(&row)))
     });
     divided.iter().for_each(|rows| assert_eq!(*rows, whole));
@@ -49,7 +57,13 @@ pub fn end_of(books: &Books, value_date: &str) -> DayEnd {
     DayEnd::read(books, &name("clearing"), day(value_date), Moment::LATEST).unwrap()
 }
 
-fn statement_pages(books: &Books, account: &str, since: &str, through: &str, limits: PageLimits) -> Vec<DatedPage> {
+fn statement_pages(
+    books: &Books,
+    account: &str,
+    since: &str,
+    through: &str,
+    limits: PageLimits,
+) -> Vec<DatedPage> {
     let id = BalanceId::new(&name("clearing"), account, "EUR");
     let period = DatedPeriod::new(Some(day(since).start()), end_of(books, through)).unwrap();
     let page = |begin| DatedPage::read(books, Moment::LATEST, &id, period, begin, limits).unwrap();
@@ -62,7 +76,13 @@ pub fn statement(books: &Books, account: &str, since: &str, through: &str) -> Ve
         let pages = statement_pages(books, account, since, through, limits);
         let first = pages.iter().find(|page| !page.is_summing).unwrap();
         let lines = pages.iter().flat_map(|page| &page.movements).map(|line| line.after.balance);
-        Vec::from_iter([first.opening].into_iter().chain(lines).chain([first.closing]).map(|sum| sum.to_string()))
+        Vec::from_iter(
+            [first.opening]
+                .into_iter()
+                .chain(lines)
+                .chain([first.closing])
+                .map(|sum| sum.to_string()),
+        )
     });
     divided.iter().for_each(|balances| assert_eq!(*balances, whole));
     whole
@@ -72,7 +92,12 @@ pub fn statement(books: &Books, account: &str, since: &str, through: &str) -> Ve
 fn limits_and_freezes_are_listed_once_and_without_memo_assets() {
     let mut books = with_credit();
     let at_first = books.food.now();
-    let controls = vec![limit("Org03/desk", "CHF", 7), limit("Org03/desk", "USD", 9), freeze("Org03"), freeze("Org02")];
+    let controls = vec![
+        limit("Org03/desk", "CHF", 7),
+        limit("Org03/desk", "USD", 9),
+        freeze("Org03"),
+        freeze("Org02"),
+    ];
     revise(&mut books, "2023-11-16", [controls, vec![hold(500)]].concat());
     let before_charge = books.food.now();
     revise(&mut books, "2023-11-17", vec![charge(30, "2023-11-17")]);
@@ -85,7 +110,10 @@ fn limits_and_freezes_are_listed_once_and_without_memo_assets() {
         "Org03/desk USD 0/9 frozen",
     ];
     assert_eq!(listed(&books, at_first, |_| ()), ["Org01 EUR 0/5000"]);
-    assert_eq!(listed(&books, before_charge, |_| ())[..2], ["Org01 EUR 0/4500", "Org02  0/0 frozen"]);
+    assert_eq!(
+        listed(&books, before_charge, |_| ())[..2],
+        ["Org01 EUR 0/4500", "Org02  0/0 frozen"]
+    );
     let now = |account, asset, includes_zero| {
         listed(&books, Moment::LATEST, move |list| {
             list.account = account;
@@ -110,9 +138,13 @@ fn page_ends_when_it_has_read_enough_movements() {
     assert!(pages[0].is_summing && pages[0].movements.is_empty());
 
     let book = name("clearing");
-    let mut list = BalanceList::new(&books, Moment::LATEST, &book, &books.food.ledger.registry.books[&book]);
+    let mut list =
+        BalanceList::new(&books, Moment::LATEST, &book, &books.food.ledger.registry.books[&book]);
     let released_cursor = codec::encode(&BalanceId::new(&book, "Org01", "EUR"));
-    assert_eq!(codec::encode(&list.page(None, PageLimits::new(1, 2, 1)).unwrap().next.unwrap()), released_cursor);
+    assert_eq!(
+        codec::encode(&list.page(None, PageLimits::new(1, 2, 1)).unwrap().next.unwrap()),
+        released_cursor
+    );
     list.value_date = Some(end_of(&books, "2023-11-30"));
     let page = list.page(None, limits).unwrap();
     assert!(page.rows.is_empty() && page.next.is_some());

@@ -21,7 +21,13 @@ use crate::common::name;
 
 fn span(account: &str, since: Option<&str>) -> BalanceSpan {
     let since = since.map(|since| day(since).start());
-    BalanceSpan { book: name("clearing"), account: account.into(), asset: "EUR".into(), since, at: None }
+    BalanceSpan {
+        book: name("clearing"),
+        account: account.into(),
+        asset: "EUR".into(),
+        since,
+        at: None,
+    }
 }
 
 fn prove(books: &Books, account: &str, since: Option<&str>, through: &str) -> Vec<Part> {
@@ -32,7 +38,8 @@ fn prove(books: &Books, account: &str, since: Option<&str>, through: &str) -> Ve
 }
 
 fn prove_control(books: &Books, account: &str, control: Control) -> Vec<Part> {
-    let span = BalanceSpan { asset: control.memo_asset("EUR"), ..span(account, Some("1970-01-01")) };
+    let span =
+        BalanceSpan { asset: control.memo_asset("EUR"), ..span(account, Some("1970-01-01")) };
     books.parts(Writer::balance(books, span).unwrap())
 }
 
@@ -40,7 +47,9 @@ fn prove_control(books: &Books, account: &str, control: Control) -> Vec<Part> {
 fn proven_balances(books: &Books, parts: &[Part]) -> Vec<String> {
     let mut verifier = Verifier::new(books.genesis().clone());
     let mut lines = Vec::new();
-    verifier.read_lines(&file(parts), |line: Line| lines.push(json!(line)["after"].take())).unwrap();
+    verifier
+        .read_lines(&file(parts), |line: Line| lines.push(json!(line)["after"].take()))
+        .unwrap();
     let summary = json!(verifier.finish().unwrap());
     let all = [&summary["opening"]].into_iter().chain(&lines).chain([&summary["closing"]]);
     all.map(|balance| balance["balance"].as_str().unwrap().to_owned()).collect()
@@ -62,7 +71,15 @@ fn dated(parts: &mut [Part]) -> &mut DatedProof {
 #[test]
 fn lists_statements_and_proofs_agree_with_the_records_for_every_period() {
     let books = december();
-    let days = ["1970-01-01", "2023-11-20", "2023-11-29", "2023-11-30", "2023-12-01", "2023-12-02", "2024-01-01"];
+    let days = [
+        "1970-01-01",
+        "2023-11-20",
+        "2023-11-29",
+        "2023-11-30",
+        "2023-12-01",
+        "2023-12-02",
+        "2024-01-01",
+    ];
     for through in days {
         let counted = RECEIPTS.iter().filter(|(_, date)| *date <= through);
         let sum: i64 = counted.clone().map(|(amount, _)| amount).sum();
@@ -70,11 +87,19 @@ fn lists_statements_and_proofs_agree_with_the_records_for_every_period() {
             list.value_date = Some(end_of(&books, through));
             list.includes_zero = true;
         });
-        assert_eq!(rows, [format!("Org01 EUR {0}/{0}", -sum), format!("Org02 EUR {sum}/{sum}")], "{through}");
-        assert_eq!(proven_balances(&books, &prove(&books, "Org02", None, through)), vec![sum.to_string(); 2]);
+        assert_eq!(
+            rows,
+            [format!("Org01 EUR {0}/{0}", -sum), format!("Org02 EUR {sum}/{sum}")],
+            "{through}"
+        );
+        assert_eq!(
+            proven_balances(&books, &prove(&books, "Org02", None, through)),
+            vec![sum.to_string(); 2]
+        );
 
         for since in days.into_iter().filter(|since| *since <= through) {
-            let (earlier, lines): (Vec<_>, Vec<_>) = counted.clone().copied().partition(|(_, date)| *date < since);
+            let (earlier, lines): (Vec<_>, Vec<_>) =
+                counted.clone().copied().partition(|(_, date)| *date < since);
             let mut received = vec![earlier.iter().map(|(amount, _)| amount).sum::<i64>()];
             for (amount, _) in lines {
                 received.push(received.last().unwrap() + amount);
@@ -83,7 +108,10 @@ fn lists_statements_and_proofs_agree_with_the_records_for_every_period() {
             // Org01 also has a reservation, which is no line.
             let paid = Vec::from_iter(received.iter().map(|balance| (-balance).to_string()));
             assert_eq!(statement(&books, "Org01", since, through), paid, "{since} {through}");
-            assert_eq!(proven_balances(&books, &prove(&books, "Org01", Some(since), through)), paid);
+            assert_eq!(
+                proven_balances(&books, &prove(&books, "Org01", Some(since), through)),
+                paid
+            );
         }
     }
 }
@@ -94,13 +122,19 @@ fn day_is_final_once_its_closing_is_certified_and_its_proof_ends_there() {
     let november = |books: &Books| prove(books, "Org01", None, "2023-11-30");
     let open = says(&books, &november(&books));
     assert!(
-        open.starts_with("Org01 had -1,069 of EUR in book clearing by value date 2023-11-30 (not final)"),
+        open.starts_with(
+            "Org01 had -1,069 of EUR in book clearing by value date 2023-11-30 (not final)"
+        ),
         "{open}"
     );
     commit(&mut books, "2023-12-03", vec![]);
-    let closed = "of EUR in book clearing by value date 2023-11-30 (final: closed through 2023-11-30 in block 8)";
+    let closed = "of EUR in book clearing by value date 2023-11-30 (final: closed through \
+                  2023-11-30 in block 8)";
     assert_eq!(says(&books, &november(&books)), format!("Org01 had -1,133 {closed}"));
-    assert_eq!(says(&books, &prove(&books, "Org03", None, "2023-11-30")), format!("Org03 had 0 {closed}"));
+    assert_eq!(
+        says(&books, &prove(&books, "Org03", None, "2023-11-30")),
+        format!("Org03 had 0 {closed}")
+    );
 
     let mut later = december();
     commit(&mut later, "2024-01-02", vec![closing("clearing", "2023-12-31")]);
@@ -112,9 +146,13 @@ fn day_is_final_once_its_closing_is_certified_and_its_proof_ends_there() {
 #[test]
 fn open_day_cannot_be_passed_off_as_final() {
     let books = december();
-    let entry = |key| ProvenEntry::of(&books, books.food.ledger.head.certified_version, key).unwrap();
+    let entry =
+        |key| ProvenEntry::of(&books, books.food.ledger.head.certified_version, key).unwrap();
     let open = prove(&books, "Org02", None, "2023-12-01");
-    let renamed = ProvenEntry { key: "closing/clearing/2023-12-01".into(), ..entry("closing/other/2023-12-01") };
+    let renamed = ProvenEntry {
+        key: "closing/clearing/2023-12-01".into(),
+        ..entry("closing/other/2023-12-01")
+    };
     for (closing, reason) in [
         (entry("closing/clearing/2023-11-30"), "that of an earlier day"),
         (entry("closing/clearing/2023-12-01"), "no such closing"),
@@ -125,7 +163,10 @@ fn open_day_cannot_be_passed_off_as_final() {
         assert!(said.contains(reason), "{said}");
     }
     let closed = prove(&books, "Org02", None, "2023-11-30");
-    assert_eq!(says(&books, &with(&closed, |parts| dated(parts).closing = None)), "it lacks the closing of its day");
+    assert_eq!(
+        says(&books, &with(&closed, |parts| dated(parts).closing = None)),
+        "it lacks the closing of its day"
+    );
 }
 
 #[test]
@@ -140,7 +181,8 @@ fn proof_by_value_date_cannot_leave_out_or_change_a_movement() {
             beyond: id.roots(&books, from, to).unwrap(),
         })
     };
-    // In these, all hashes and sums are right. Posting 2 is dated in December, and 5 is in the block of the closing.
+    // In these, all hashes and sums are right. Posting 2 is dated in December, and 5 is in the
+    // block of the closing.
     let honest = prove(&books, "Org02", None, "2023-11-30");
     let begins_late = with(&honest, |parts| {
         parts.remove(2);
@@ -176,7 +218,10 @@ fn proof_by_value_date_cannot_leave_out_or_change_a_movement() {
             assert!(books.verify(&with(&parts, change)).is_err(), "change {number}");
         }
         for at in 0..parts.len() {
-            assert!(books.verify(&with(&parts, |parts| drop(parts.remove(at)))).is_err(), "without {at}");
+            assert!(
+                books.verify(&with(&parts, |parts| drop(parts.remove(at)))).is_err(),
+                "without {at}"
+            );
         }
     }
 }
@@ -213,5 +258,8 @@ fn proofs_by_value_date_equal_the_shared_vectors() {
         "open": encoded(&prove(&books, "Org02", None, "2023-12-01")),
     });
     let genesis = json!(books.genesis()).to_string();
-    assert_approved("value-dates.json", &format!("{:#}\n", json!({"files": files, "genesis": genesis})));
+    assert_approved(
+        "value-dates.json",
+        &format!("{:#}\n", json!({"files": files, "genesis": genesis})),
+    );
 }

@@ -1,4 +1,5 @@
-//! Makes `protocol/tests/statements.json`: sound statements and 1,000 false ones, on which all verifiers must agree.
+//! Makes `protocol/tests/statements.json`: sound statements and 1,000 false ones, on which all
+//! verifiers must agree.
 //!
 //! A statement is a list of numbers of `parts`, which are base64. Put together, they are its file.
 
@@ -46,7 +47,9 @@ fn changes(part: &Part) -> Vec<(&'static str, Part)> {
         change(&mut excerpt);
         *bytes = codec::encode(&excerpt).into();
     };
-    change("changed", &|part| in_excerpt(part, &|excerpt| excerpt.author = identity("auditor@Org03")));
+    change("changed", &|part| {
+        in_excerpt(part, &|excerpt| excerpt.author = identity("auditor@Org03"))
+    });
     change("changed", &|part| {
         in_excerpt(part, &|excerpt| match &mut excerpt.operation {
             Operation::Record { contents, .. } => contents[0] = other(),
@@ -82,8 +85,14 @@ fn of_records(parts: &[Part]) -> Vec<Forgery> {
     for at in body.clone() {
         all.push(("left out", with(parts, |parts| drop(parts.remove(at)))));
         all.push(("repeated", with(parts, |parts| parts.insert(at, parts[at].clone()))));
-        all.extend(changes(&parts[at]).into_iter().map(|(what, part)| (what, with(parts, |parts| parts[at] = part))));
-        for to in body.clone().filter(|to| *to != at && to.abs_diff(at) <= 3 && is_record(&parts[at])) {
+        all.extend(
+            changes(&parts[at])
+                .into_iter()
+                .map(|(what, part)| (what, with(parts, |parts| parts[at] = part))),
+        );
+        for to in
+            body.clone().filter(|to| *to != at && to.abs_diff(at) <= 3 && is_record(&parts[at]))
+        {
             let moved = |parts: &mut Vec<Part>| {
                 let part = parts.remove(at);
                 parts.insert(to, part);
@@ -93,7 +102,10 @@ fn of_records(parts: &[Part]) -> Vec<Forgery> {
         if matches!(parts[at], Part::Block { .. }) {
             let end = at + 1 + parts[at + 1..].iter().take_while(|part| is_record(part)).count();
             all.push(("left out", with(parts, |parts| drop(parts.drain(at..end)))));
-            all.push(("repeated", with(parts, |all| drop(all.splice(at..at, parts[at..end].to_vec())))));
+            all.push((
+                "repeated",
+                with(parts, |all| drop(all.splice(at..at, parts[at..end].to_vec()))),
+            ));
         }
     }
     all
@@ -105,18 +117,26 @@ fn of_period(parts: &[Part], others: &[&Period]) -> Vec<Forgery> {
     let mut change = |what, change: &dyn Fn(&mut Period)| {
         let mut changed = period.clone();
         change(&mut changed);
-        all.extend((changed != *period).then(|| (what, with(parts, |parts| parts[1] = Part::Period(changed)))));
+        all.extend(
+            (changed != *period)
+                .then(|| (what, with(parts, |parts| parts[1] = Part::Period(changed)))),
+        );
     };
-    let times =
-        parts.iter().filter_map(|part| if let Part::Block { created, .. } = part { Some(*created) } else { None });
+    let times = parts.iter().filter_map(|part| {
+        if let Part::Block { created, .. } = part { Some(*created) } else { None }
+    });
     let (first, last) = (times.clone().min(), times.max());
-    change("bound shifted", &|it| it.since = it.previous.as_ref().map_or(it.since, |one| one.posting.created));
+    change("bound shifted", &|it| {
+        it.since = it.previous.as_ref().map_or(it.since, |one| one.posting.created)
+    });
     change("bound shifted", &|it| it.since = first.map_or(it.since, |first| first.plus_millis(1)));
     change("bound shifted", &|it| it.until = last.unwrap_or(it.until));
     change("bound shifted", &|it| {
         it.until = it.next.as_ref().map_or(time(13), |one| one.posting.created).plus_millis(1);
     });
-    change("bound shifted", &|it| it.since = it.previous.take().map_or(it.since, |one| one.posting.created));
+    change("bound shifted", &|it| {
+        it.since = it.previous.take().map_or(it.since, |one| one.posting.created)
+    });
     change("bound shifted", &|it| it.until = it.next.take().map_or(it.until, |_| time(13)));
     for other in others.iter().filter(|other| other.tally != period.tally) {
         change("another tally", &|it| (it.tally, it.path) = (other.tally, other.path.clone()));
@@ -146,15 +166,18 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
         books.history(RecordName::Public(id("lot", "L-1@Org01"))),
         books.history(private_lot()),
     ];
-    let periods =
-        sound[..3].iter().filter_map(|parts| if let Part::Period(one) = &parts[1] { Some(&**one) } else { None });
+    let periods = sound[..3]
+        .iter()
+        .filter_map(|parts| if let Part::Period(one) = &parts[1] { Some(&**one) } else { None });
     let periods: Vec<&Period> = periods.collect();
     let records: Vec<&Part> = sound.iter().flatten().filter(|part| is_record(part)).collect();
     let added = records.iter().flat_map(|record| {
         let places = sound.iter().flat_map(|parts| (2..parts.len()).map(move |at| (parts, at)));
-        places.map(|(parts, at)| ("added", with(parts, |parts| parts.insert(at, (*record).clone()))))
+        places
+            .map(|(parts, at)| ("added", with(parts, |parts| parts.insert(at, (*record).clone()))))
     });
-    let forgeries = sound.iter().flat_map(|parts| [of_records(parts), of_period(parts, &periods)].concat());
+    let forgeries =
+        sound.iter().flat_map(|parts| [of_records(parts), of_period(parts, &periods)].concat());
 
     let mut pool = vec![MAGIC.to_vec()];
     let mut numbers = |parts: &[Part]| {
@@ -164,13 +187,23 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
                 pool.len() - 1
             })
         };
-        parts.iter().map(Part::to_bytes).map(number).fold("0".to_owned(), |all, one| format!("{all} {one}"))
+        parts
+            .iter()
+            .map(Part::to_bytes)
+            .map(number)
+            .fold("0".to_owned(), |all, one| format!("{all} {one}"))
     };
     let good = sound.iter().map(|parts| {
         let (summary, entries) = books.verify(parts).unwrap();
-        json!({"parts": numbers(parts), "says": summary.to_string(), "counts": summary.counts, "entries": entries})
+        json!({
+            "parts": numbers(parts),
+            "says": summary.to_string(),
+            "counts": summary.counts,
+            "entries": entries,
+        })
     });
-    let (good, mut bad, mut seen): (Vec<_>, _, _) = (good.collect(), BTreeSet::new(), BTreeSet::new());
+    let (good, mut bad, mut seen): (Vec<_>, _, _) =
+        (good.collect(), BTreeSet::new(), BTreeSet::new());
     for (what, parts) in forgeries.chain(added.step_by(3)) {
         if bad.len() < FALSE_STATEMENTS && seen.insert(numbers(&parts)) {
             let line = format!("{what}: {}", numbers(&parts));
@@ -179,21 +212,33 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
         }
     }
     assert_eq!(bad.len(), FALSE_STATEMENTS);
-    assert_eq!(BTreeSet::from_iter(bad.iter().map(|line| line.split(':').next())).len(), 7, "of all kinds");
+    assert_eq!(
+        BTreeSet::from_iter(bad.iter().map(|line| line.split(':').next())).len(),
+        7,
+        "of all kinds"
+    );
 
-    let (genesis, parts) =
-        (json!(books.genesis()).to_string(), Vec::from_iter(pool.iter().map(|one| STANDARD.encode(one))));
+    let (genesis, parts) = (
+        json!(books.genesis()).to_string(),
+        Vec::from_iter(pool.iter().map(|one| STANDARD.encode(one))),
+    );
     let good = good.iter().map(ToString::to_string).collect::<Vec<_>>().join(",\n  ");
     let (genesis, parts, bad) = (json!(genesis), json!(parts), json!(bad));
-    let made =
-        format!("{{\"genesis\": {genesis},\n\"sound\": [\n  {good}\n],\n\"false\": {bad:#},\n\"parts\": {parts:#}}}\n");
+    let made = format!(
+        "{{\"genesis\": {genesis},\n\"sound\": [\n  {good}\n],\n\"false\": {bad:#},\n\
+         \"parts\": {parts:#}}}\n"
+    );
     assert_approved("statements.json", &made);
 }
 
 pub fn assert_approved(file: &str, made: &str) {
-    let path = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").unwrap()).join("../tests").join(file);
+    let path =
+        PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").unwrap()).join("../tests").join(file);
     if env::var_os("MINIDLT_APPROVE_VECTORS").is_some_and(|value| value == "1") {
         fs::write(&path, made).unwrap();
     }
-    assert!(made == fs::read_to_string(path).unwrap(), "a format has changed; see protocol/docs/changing-a-format.md");
+    assert!(
+        made == fs::read_to_string(path).unwrap(),
+        "a format has changed; see protocol/docs/changing-a-format.md"
+    );
 }

@@ -1,5 +1,5 @@
-//! Whether a balance covers the movements that are judged together: those of a transaction, or of several that a keeper
-//! nets.
+//! Whether a balance covers the movements that are judged together: those of a transaction, or of
+//! several that a keeper nets.
 //!
 //! | if the account | then |
 //! |---|---|
@@ -9,7 +9,8 @@
 //! | loses by forced moves | what is not reserved ends at zero or above |
 //! | is frozen | no record lowers its balance or reserves more, except by forced moves |
 //!
-//! Limits and freezes count as they are after these movements, so the order of edits does not matter.
+//! Limits and freezes count as they are after these movements, so the order of edits does not
+//! matter.
 
 use std::collections::BTreeMap;
 
@@ -31,13 +32,19 @@ pub struct Controls {
 
 impl Controls {
     /// A freeze of an organisation includes its sub-accounts, and a limit does not.
-    pub fn read<E>(id: &BalanceId, mut balance_of: impl FnMut(&BalanceId) -> Result<Balance, E>) -> Result<Self, E> {
+    pub fn read<E>(
+        id: &BalanceId,
+        mut balance_of: impl FnMut(&BalanceId) -> Result<Balance, E>,
+    ) -> Result<Self, E> {
         if id.account == OUTSTANDING || id.control().is_some() {
             return Ok(Self::default());
         }
         let mut sum = |control: Control, account: &str| {
-            let memo =
-                BalanceId { book: id.book.clone(), account: account.into(), asset: control.memo_asset(&id.asset) };
+            let memo = BalanceId {
+                book: id.book.clone(),
+                account: account.into(),
+                asset: control.memo_asset(&id.asset),
+            };
             balance_of(&memo).map(|memo| memo.balance)
         };
         let mut is_frozen = sum(Control::Freeze, &id.account)? > Decimal::ZERO;
@@ -61,7 +68,8 @@ impl Balance {
 }
 
 impl BalanceId {
-    /// Whether a transaction with this movement is never netted with others, because its order among them matters.
+    /// Whether a transaction with this movement is never netted with others, because its order
+    /// among them matters.
     pub fn prevents_netting(&self, movement: &Movement) -> bool {
         self.control().is_some() || movement.is_forced() || self.pays_itself(movement)
     }
@@ -117,7 +125,8 @@ impl Cover<'_> {
         self.check_size()
     }
 
-    /// Each movement is judged alone. The amount outstanding is the sum of all other balances, so only it can overflow.
+    /// Each movement is judged alone. The amount outstanding is the sum of all other balances, so
+    /// only it can overflow.
     fn check_under_rules_4(&self, position: usize) -> Result<(), EditRefusal> {
         let before = self.before(position);
         let change = self.movements[position].0.change();
@@ -150,12 +159,16 @@ impl Cover<'_> {
         for (position, (movement, _)) in
             self.movements.iter().enumerate().filter(|(_, (movement, _))| !movement.is_forced())
         {
-            let revision = (&movement.key, &movement.record_type, &movement.owner, movement.revision);
+            let revision =
+                (&movement.key, &movement.record_type, &movement.owner, movement.revision);
             let (_, sum) = revisions.entry(revision).or_insert((position, Balance::default()));
             *sum = sum.plus(movement.change()).unwrap_or(*sum);
         }
         let losses = revisions.into_values().filter(|(_, sum)| sum.is_loss());
-        losses.map(|(position, _)| position).min().map_or(Ok(()), |position| Err((position, self.id.frozen())))
+        losses
+            .map(|(position, _)| position)
+            .min()
+            .map_or(Ok(()), |position| Err((position, self.id.frozen())))
     }
 
     fn check_forced(&self) -> Result<(), Violation> {
@@ -175,14 +188,17 @@ impl Cover<'_> {
     }
 
     fn check_limit(&self) -> Result<(), Violation> {
-        // Without an authority, only a restatement leaves an account overdrawn. That can then only receive.
+        // Without an authority, only a restatement leaves an account overdrawn. That can then only
+        // receive.
         let floor = self
             .book
             .and_then(Book::authority)
             .map_or(Decimal::ZERO, |_| (-self.controls.limit).min(self.opening.available()));
         let ends_below = self.closing().available() < floor;
         let is_uncovered = |(movement, after): &(Movement, Balance)| {
-            (ends_below || self.id.pays_itself(movement)) && movement.change().is_loss() && after.available() < floor
+            (ends_below || self.id.pays_itself(movement))
+                && movement.change().is_loss()
+                && after.available() < floor
         };
         let Some(position) = self.movements.iter().position(is_uncovered) else { return Ok(()) };
         let available = self.controls.available(self.before(position));
@@ -194,11 +210,15 @@ impl Cover<'_> {
     fn check_size(&self) -> Result<(), Violation> {
         let Balance { balance, reserved } = self.closing();
         let ends_beyond = self.book.is_some() && !self.fits(balance.abs().max(reserved));
-        let overflows = |position: &usize| match self.before(*position).plus(self.movements[*position].0.change()) {
+        let overflows = |position: &usize| match self
+            .before(*position)
+            .plus(self.movements[*position].0.change())
+        {
             Some(after) => ends_beyond && !self.fits(after.balance.abs().max(after.reserved)),
             None => true,
         };
         let first = (0..self.movements.len()).find(overflows);
-        first.map_or(Ok(()), |position| Err((position, EditRefusal::Overflow(self.id.book.clone()))))
+        first
+            .map_or(Ok(()), |position| Err((position, EditRefusal::Overflow(self.id.book.clone()))))
     }
 }

@@ -1,7 +1,8 @@
 //! Value dates and closings.
 //!
-//! No amount is posted with a date after tomorrow, or with a closed one. So the balance of a day is that at the time
-//! [`first_commit_after`] it, plus the movements from then to its [`Closing`] that are not dated later.
+//! No amount is posted with a date after tomorrow, or with a closed one. So the balance of a day is
+//! that at the time [`first_commit_after`] it, plus the movements from then to its [`Closing`] that
+//! are not dated later.
 
 use serde::{Deserialize, Serialize};
 
@@ -41,9 +42,14 @@ impl Closing {
     }
 
     /// The one that closed this day. `None` while that is open.
-    pub fn of_day(reader: &(impl StateReader + ?Sized), book: &Name, day: Day) -> Result<Option<Self>, StateError> {
+    pub fn of_day(
+        reader: &(impl StateReader + ?Sized),
+        book: &Name,
+        day: Day,
+    ) -> Result<Option<Self>, StateError> {
         let end = format!("closing/{book}/~");
-        let mut rows = state::range(reader, u64::MAX, Self::key(book, day).as_bytes(), end.as_bytes(), 1)?;
+        let mut rows =
+            state::range(reader, u64::MAX, Self::key(book, day).as_bytes(), end.as_bytes(), 1)?;
         rows.pop().and_then(|(_, value)| value).as_deref().map(decode).transpose()
     }
 
@@ -54,14 +60,17 @@ impl Closing {
         mut day: Day,
         block: Height,
     ) -> Result<Day, StateError> {
-        while let Some(closing) = Self::of_day(reader, book, day)?.filter(|closing| closing.height < block) {
+        while let Some(closing) =
+            Self::of_day(reader, book, day)?.filter(|closing| closing.height < block)
+        {
             day = closing.through.next();
         }
         Ok(day)
     }
 }
 
-/// The earliest time of a block that can post an amount with a later value date. An author's clock may be ahead.
+/// The earliest time of a block that can post an amount with a later value date. An author's clock
+/// may be ahead.
 pub fn first_commit_after(day: Day) -> Timestamp {
     Timestamp::from_millis(day.start().millis().saturating_sub(CLOCK_WINDOW_MILLIS))
 }
@@ -74,13 +83,17 @@ impl Transfer {
     }
 
     pub(crate) fn check_open(&self, registry: &Registry) -> Result<(), EditRefusal> {
-        let Some((date, through)) = self.date().zip(self.closed_through(registry)) else { return Ok(()) };
+        let Some((date, through)) = self.date().zip(self.closed_through(registry)) else {
+            return Ok(());
+        };
         Err(BookRefusal::ClosedDate { book: self.book.clone(), date, through }.into())
     }
 
     /// `created` is the time of its transaction.
     pub(crate) fn check_due(&self, created: Timestamp) -> Result<(), EditRefusal> {
-        let future = self.date().filter(|date| self.amount > Decimal::ZERO && *date > Day::of(created).next());
+        let future = self
+            .date()
+            .filter(|date| self.amount > Decimal::ZERO && *date > Day::of(created).next());
         future.map_or(Ok(()), |date| Err(BookRefusal::FutureDate(date).into()))
     }
 

@@ -1,4 +1,5 @@
-//! Gathers what the transactions of one block do to balances, and writes each balance once at the end.
+//! Gathers what the transactions of one block do to balances, and writes each balance once at the
+//! end.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +43,8 @@ struct OpenBalance {
     entry: Option<BalanceEntry>,
     /// Each with the balance after it.
     movements: Vec<(Movement, Balance)>,
-    /// For each of the last movements, which are not judged yet: its position among those of all balances.
+    /// For each of the last movements, which are not judged yet: its position among those of all
+    /// balances.
     unjudged: Vec<usize>,
 }
 
@@ -104,17 +106,19 @@ impl Journal {
             return Ok(Err(EditRefusal::CircularAsset(of.record.name()).of(of.index, &of.record)));
         }
         let mut sources = Vec::with_capacity(2 * records.len());
-        let movements = movements_under(registry.rules, transaction, records).map(|(id, movement, of)| {
-            sources.push(of);
-            (id, movement)
-        });
+        let movements =
+            movements_under(registry.rules, transaction, records).map(|(id, movement, of)| {
+                sources.push(of);
+                (id, movement)
+            });
         let first = self.try_add_all(movements, table, registry)?.into_iter().next();
         Ok(first.map_or(Ok(()), |CoverFailure { position, reason, .. }| {
             Err(reason.of(sources[position].index, &sources[position].record))
         }))
     }
 
-    /// Adds movements that are judged together, or none. Returns one for each balance that does not cover them, in order.
+    /// Adds movements that are judged together, or none. Returns one for each balance that does not
+    /// cover them, in order.
     pub fn try_add_all<R: StateReader + ?Sized>(
         &mut self,
         movements: impl IntoIterator<Item = (BalanceId, Movement)>,
@@ -149,12 +153,17 @@ impl Journal {
         table: &BookTable<'_, R>,
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, StateError> {
-        let uncovered = self.add_all([(id.clone(), movement)], registry.rules, table, registry)?.pop();
+        let uncovered =
+            self.add_all([(id.clone(), movement)], registry.rules, table, registry)?.pop();
         Ok(uncovered.map_or(Ok(()), |uncovered| Err(uncovered.reason)))
     }
 
     /// Returns its place in `balances`.
-    fn open<R: StateReader + ?Sized>(&mut self, id: &BalanceId, table: &BookTable<'_, R>) -> Result<usize, StateError> {
+    fn open<R: StateReader + ?Sized>(
+        &mut self,
+        id: &BalanceId,
+        table: &BookTable<'_, R>,
+    ) -> Result<usize, StateError> {
         if let Some(place) = self.places.get(id) {
             return Ok(*place);
         }
@@ -194,18 +203,25 @@ impl Journal {
         let mut uncovered = Vec::new();
         for PendingBalance { id, place, earlier } in touched {
             let book = registry.books.get(&id.book);
-            let pays =
-                |open: &OpenBalance| open.movements[*earlier..].iter().any(|(movement, _)| movement.change().is_loss());
+            let pays = |open: &OpenBalance| {
+                open.movements[*earlier..].iter().any(|(movement, _)| movement.change().is_loss())
+            };
             let mut controls = Controls::default();
             if book.and_then(Book::authority).is_some() && pays(&self.balances[*place]) {
-                controls =
-                    Controls::read(id, |memo| self.open(memo, table).map(|place| self.balances[place].balance()))?;
+                controls = Controls::read(id, |memo| {
+                    self.open(memo, table).map(|place| self.balances[place].balance())
+                })?;
             }
             let open = &mut self.balances[*place];
             let opening = open.balance_after(*earlier);
-            let cover = Cover { id, book, controls, opening, movements: &open.movements[*earlier..] };
+            let cover =
+                Cover { id, book, controls, opening, movements: &open.movements[*earlier..] };
             if let Err((nth, reason)) = cover.check(rules) {
-                uncovered.push(CoverFailure { position: open.unjudged[nth], id: id.clone(), reason });
+                uncovered.push(CoverFailure {
+                    position: open.unjudged[nth],
+                    id: id.clone(),
+                    reason,
+                });
             }
             open.unjudged.clear();
         }
@@ -219,24 +235,44 @@ impl Journal {
 
     /// The balances that have movements, and had no entry before.
     pub fn opened(&self) -> impl Iterator<Item = &BalanceId> {
-        self.sorted().filter(|(_, open)| open.entry.is_none() && !open.movements.is_empty()).map(|(id, _)| id)
+        self.sorted()
+            .filter(|(_, open)| open.entry.is_none() && !open.movements.is_empty())
+            .map(|(id, _)| id)
     }
 
-    /// Each balance that has movements: its entry before them, and the digest and the balance of each new posting.
-    pub(super) fn changes(&self) -> impl Iterator<Item = (&BalanceId, Option<&BalanceEntry>, Vec<(Hash, Balance)>)> {
+    /// Each balance that has movements: its entry before them, and the digest and the balance of
+    /// each new posting.
+    pub(super) fn changes(
+        &self,
+    ) -> impl Iterator<Item = (&BalanceId, Option<&BalanceEntry>, Vec<(Hash, Balance)>)> {
         self.sorted().filter(|(_, open)| !open.movements.is_empty()).map(|(id, open)| {
-            (id, open.entry.as_ref(), open.postings().map(|(encoded, after)| (digest(&encoded), after)).collect())
+            (
+                id,
+                open.entry.as_ref(),
+                open.postings().map(|(encoded, after)| (digest(&encoded), after)).collect(),
+            )
         })
     }
 
-    pub fn write(self, Moment { created, height }: Moment, writes: &mut Writes) -> Result<(), StateError> {
+    pub fn write(
+        self,
+        Moment { created, height }: Moment,
+        writes: &mut Writes,
+    ) -> Result<(), StateError> {
         for (id, open) in self.sorted() {
-            let frontier = open.entry.as_ref().map_or(Some(Frontier::default()), BalanceEntry::frontier);
-            let mut frontier = frontier.ok_or_else(|| StateError(format!("the entry of {id} lacks a hash")))?;
+            let frontier =
+                open.entry.as_ref().map_or(Some(Frontier::default()), BalanceEntry::frontier);
+            let mut frontier =
+                frontier.ok_or_else(|| StateError(format!("the entry of {id} lacks a hash")))?;
             for (encoded, after) in open.postings() {
-                let last = Posting { height, created, digest: digest(&encoded), balance: Some(after) };
+                let last =
+                    Posting { height, created, digest: digest(&encoded), balance: Some(after) };
                 id.append(&mut frontier, (last, encoded), writes);
-                let entry = BalanceEntry { last, count: frontier.count(), peaks: frontier.peaks().to_vec() };
+                let entry = BalanceEntry {
+                    last,
+                    count: frontier.count(),
+                    peaks: frontier.peaks().to_vec(),
+                };
                 writes.insert(id.key(), Some(codec::encode(&entry)));
             }
         }

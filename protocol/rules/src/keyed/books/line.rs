@@ -83,7 +83,9 @@ impl<'a> Line<'a> {
     }
 
     fn asset(&self, id: &RecordId) -> Result<String, EditRefusal> {
-        let name = |value: Value| text(value).filter(|name| name.rsplitn(2, '@').all(|part| check_key(part).is_ok()));
+        let name = |value: Value| {
+            text(value).filter(|name| name.rsplitn(2, '@').all(|part| check_key(part).is_ok()))
+        };
         let asset = match &self.stated.asset {
             Some(written) => read(written, self.asset, name, EditRefusal::Asset)?,
             None => id.name(),
@@ -103,7 +105,8 @@ impl Move {
 pub(super) fn applies(stated: &Move, subject: Json<'_>) -> Result<bool, EditRefusal> {
     let Some(when) = stated.when() else { return Ok(true) };
     let undecided = |cause: String| BookRefusal::Condition { when: when.as_str().into(), cause };
-    let Err(failure) = when.evaluate(subject).ok_or_else(|| undecided("it is not valid".into()))? else {
+    let Err(failure) = when.evaluate(subject).ok_or_else(|| undecided("it is not valid".into()))?
+    else {
         return Ok(true);
     };
     match (failure.kind, &failure.literal_path) {
@@ -120,11 +123,17 @@ pub(super) fn find<'a>(within: Json<'a>, pointer: &str) -> Option<Json<'a>> {
 pub(super) fn items<'a>(record: Json<'a>, each: &str) -> Result<Vec<Json<'a>>, EditRefusal> {
     let list = find(record, each).filter(|list| list.scalar() != Some(Value::Null));
     let items = list.map(Json::flattened).unwrap_or_default();
-    if items.iter().any(|item| item.scalar().is_some()) { Err(EditRefusal::MoveList(each.into())) } else { Ok(items) }
+    if items.iter().any(|item| item.scalar().is_some()) {
+        Err(EditRefusal::MoveList(each.into()))
+    } else {
+        Ok(items)
+    }
 }
 
 fn account(written: Option<&str>, found: Option<Json<'_>>) -> Result<Option<String>, EditRefusal> {
-    let parse = |value: Value| text(value).filter(|name| check_key(name).is_ok() && organisation_of(name).is_some());
+    let parse = |value: Value| {
+        text(value).filter(|name| check_key(name).is_ok() && organisation_of(name).is_some())
+    };
     written.map(|written| read(written, found, parse, EditRefusal::Account)).transpose()
 }
 

@@ -1,4 +1,5 @@
-//! Books: balances that are the sum of the moves of all current revisions. `protocol/docs/books.md` has the rules.
+//! Books: balances that are the sum of the moves of all current revisions. `protocol/docs/books.md`
+//! has the rules.
 //!
 //! ```text
 //! content ─▶ Moves ─ new − old ─▶ Transfer ─ for each side ─▶ Movement ─ for each block ─▶ Posting ─▶ BalanceEntry

@@ -24,8 +24,8 @@ use minidlt_core::{content::Content, decimal::Decimal, types::Name};
 pub struct Moves {
     pub phase: Phase,
     pub transfers: Vec<Transfer>,
-    /// The pointers that find nothing, each with its list. Their moves are left out, unless only the date is missing.
-    /// Empty unless it is idle.
+    /// The pointers that find nothing, each with its list. Their moves are left out, unless only
+    /// the date is missing. Empty unless it is idle.
     pub missing: BTreeSet<(String, Option<String>)>,
 }
 
@@ -44,12 +44,19 @@ impl Moves {
             let first = moves.transfers.len();
             match items {
                 None => moves.add(one, id, shared)?,
-                Some(items) => items.into_iter().try_for_each(|item| moves.add(one, id, shared.of_item(item)))?,
+                Some(items) => items
+                    .into_iter()
+                    .try_for_each(|item| moves.add(one, id, shared.of_item(item)))?,
             }
             let names_own_type = |asset: &String| {
-                one.fields(asset).iter().any(|field| rules.references.get(field) == Some(&id.record_type))
+                one.fields(asset)
+                    .iter()
+                    .any(|field| rules.references.get(field) == Some(&id.record_type))
             };
-            if one.asset.as_ref().is_some_and(|asset| !rules.references.is_empty() && names_own_type(asset))
+            if one
+                .asset
+                .as_ref()
+                .is_some_and(|asset| !rules.references.is_empty() && names_own_type(asset))
                 && moves.transfers[first..].iter().any(|it| it.asset == id.name())
             {
                 return Err(EditRefusal::CircularAsset(id.name()));
@@ -60,7 +67,10 @@ impl Moves {
 
     pub fn phase_of(rules: &KeyRules, content: &Content) -> Result<Phase, EditRefusal> {
         let record = in_place(content)?;
-        Ok(rules.states.as_ref().map_or(Phase::Posted, |states| states.phase(&state_of(record, &states.field))))
+        Ok(rules
+            .states
+            .as_ref()
+            .map_or(Phase::Posted, |states| states.phase(&state_of(record, &states.field))))
     }
 
     /// Those before and after an edit by this organisation.
@@ -69,15 +79,26 @@ impl Moves {
     }
 
     pub fn around(rules: &KeyRules, id: &RecordId, edit: &Edit) -> Result<[Self; 2], EditRefusal> {
-        Ok([Self::if_any(rules, id, edit.before.as_ref())?, Self::if_any(rules, id, edit.content.as_ref())?])
+        Ok([
+            Self::if_any(rules, id, edit.before.as_ref())?,
+            Self::if_any(rules, id, edit.content.as_ref())?,
+        ])
     }
 
-    fn if_any(rules: &KeyRules, id: &RecordId, content: Option<&Content>) -> Result<Self, EditRefusal> {
+    fn if_any(
+        rules: &KeyRules,
+        id: &RecordId,
+        content: Option<&Content>,
+    ) -> Result<Self, EditRefusal> {
         content.map_or(Ok(Self::default()), |content| Self::of(rules, id, content))
     }
 
     /// What a revision adds to balances while it is current.
-    pub fn of_revision(id: &RecordId, revision: &Revision, registry: &Registry) -> Result<Self, EditRefusal> {
+    pub fn of_revision(
+        id: &RecordId,
+        revision: &Revision,
+        registry: &Registry,
+    ) -> Result<Self, EditRefusal> {
         match TypeVersion::of(&id.record_type, revision.consent.as_deref(), registry) {
             Some(TypeVersion { rules, .. }) if !revision.cancelled => {
                 Self::of(rules, id, &revision.content)?.linked(id, &revision.links, registry)
@@ -135,7 +156,8 @@ impl Moves {
         for transfer in &mut self.transfers {
             if let Some(assets) = referenced_type(transfer, id, registry) {
                 let link = named.get(&(assets, transfer.asset.clone())).copied().flatten();
-                transfer.asset = link.ok_or_else(|| EditRefusal::UnclearAsset(transfer.asset.clone()))?.name();
+                transfer.asset =
+                    link.ok_or_else(|| EditRefusal::UnclearAsset(transfer.asset.clone()))?.name();
                 if link == Some(id) {
                     return Err(EditRefusal::CircularAsset(id.name()));
                 }
@@ -144,14 +166,25 @@ impl Moves {
         Ok(self)
     }
 
-    /// Checks those of the private record `id`. It has no links, so an asset that is another record has its whole name.
-    pub fn check_private(&self, id: &RecordId, holders: &[Name], registry: &Registry) -> Result<(), EditRefusal> {
+    /// Checks those of the private record `id`. It has no links, so an asset that is another record
+    /// has its whole name.
+    pub fn check_private(
+        &self,
+        id: &RecordId,
+        holders: &[Name],
+        registry: &Registry,
+    ) -> Result<(), EditRefusal> {
         self.transfers.iter().try_for_each(|transfer| {
-            let is_held = |account: &&str| organisation_of(account).is_some_and(|name| holders.contains(&name));
-            let assets = referenced_type(transfer, id, registry).and_then(|name| keyed_type(name, registry).ok());
+            let is_held = |account: &&str| {
+                organisation_of(account).is_some_and(|name| holders.contains(&name))
+            };
+            let assets = referenced_type(transfer, id, registry)
+                .and_then(|name| keyed_type(name, registry).ok());
             match transfer.accounts().find(|account| !is_held(account)) {
                 Some(account) => Err(EditRefusal::NotAHolder(account.into())),
-                None if assets.is_some_and(|(_, rules)| !rules.common) && !transfer.asset.contains('@') => {
+                None if assets.is_some_and(|(_, rules)| !rules.common)
+                    && !transfer.asset.contains('@') =>
+                {
                     Err(EditRefusal::UnclearAsset(transfer.asset.clone()))
                 }
                 None => Ok(()),
@@ -159,17 +192,22 @@ impl Moves {
         })
     }
 
-    /// What changes if these replace `before`, once for each book, asset, payer, receiver and value date. Forced moves are
-    /// kept apart from others.
+    /// What changes if these replace `before`, once for each book, asset, payer, receiver and value
+    /// date. Forced moves are kept apart from others.
     pub fn since(&self, before: &Self) -> Result<Vec<Transfer>, EditRefusal> {
         let mut changes = BTreeMap::new();
-        for (moves, is_old) in
-            [(before, true), (self, false)].into_iter().filter(|(moves, _)| moves.phase != Phase::Idle)
+        for (moves, is_old) in [(before, true), (self, false)]
+            .into_iter()
+            .filter(|(moves, _)| moves.phase != Phase::Idle)
         {
             for transfer @ Transfer { book, asset, from, to, amount, .. } in &moves.transfers {
                 let change = changes
                     .entry((book, asset, from, to, transfer.date(), transfer.is_forced()))
-                    .or_insert_with(|| Transfer { amount: Decimal::ZERO, reserved: Decimal::ZERO, ..transfer.clone() });
+                    .or_insert_with(|| Transfer {
+                        amount: Decimal::ZERO,
+                        reserved: Decimal::ZERO,
+                        ..transfer.clone()
+                    });
                 let sum = match moves.phase {
                     Phase::Posted => &mut change.amount,
                     Phase::Pending if from.is_some() => &mut change.reserved,
@@ -180,14 +218,16 @@ impl Moves {
                     .map_err(|_| EditRefusal::Overflow(book.clone()))?;
             }
         }
-        changes.retain(|_, change| change.amount != Decimal::ZERO || change.reserved != Decimal::ZERO);
+        changes
+            .retain(|_, change| change.amount != Decimal::ZERO || change.reserved != Decimal::ZERO);
         for reservation in changes.values_mut().filter(|change| change.amount == Decimal::ZERO) {
             reservation.set_date(None);
         }
         Ok(changes.into_values().collect())
     }
 
-    /// Whether they state more than `before` for some asset, payer and receiver, in whatever states.
+    /// Whether they state more than `before` for some asset, payer and receiver, in whatever
+    /// states.
     pub(crate) fn exceed(&self, before: &Self) -> bool {
         if self.transfers == before.transfers {
             return false;
@@ -197,8 +237,14 @@ impl Moves {
         !changes.is_ok_and(|changes| changes.iter().all(|change| change.amount <= Decimal::ZERO))
     }
 
-    /// Whether the record `id` states more of its own asset than `before` did, in a book without an issuer.
-    pub(crate) fn raises_own_issue(&self, before: &Self, id: &RecordId, registry: &Registry) -> bool {
+    /// Whether the record `id` states more of its own asset than `before` did, in a book without an
+    /// issuer.
+    pub(crate) fn raises_own_issue(
+        &self,
+        before: &Self,
+        id: &RecordId,
+        registry: &Registry,
+    ) -> bool {
         let issued = |moves: &Self, book: &Name| {
             let own = moves.transfers.iter().filter(|it| it.book == *book && it.is_issue());
             own.map(|it| it.amount).reduce(|sum, amount| sum.checked_add(amount).unwrap_or(sum))
@@ -226,8 +272,8 @@ impl EditVersions<'_> {
     }
 }
 
-/// Limit: most bytes that the moves of one transaction, or of one decision, take in the extracts of a private book. A move
-/// takes about 800.
+/// Limit: most bytes that the moves of one transaction, or of one decision, take in the extracts of
+/// a private book. A move takes about 800.
 pub const MAX_EXTRACT_BYTES: usize = 1 << 20;
 /// The most that a line of an extract takes besides its accounts and its asset.
 const LINE_BYTES: usize = 384;
@@ -243,16 +289,29 @@ impl ExtractSizes {
     pub fn add(&mut self, transfers: &[Transfer]) -> bool {
         transfers.iter().all(|transfer| {
             let size = self.0.entry(transfer.book.clone()).or_default();
-            let options = if transfer.date().is_some() || transfer.is_forced() { OPTION_BYTES } else { 0 };
-            *size +=
-                2 * (LINE_BYTES + options + transfer.asset.len() + transfer.accounts().map(str::len).sum::<usize>());
+            let options =
+                if transfer.date().is_some() || transfer.is_forced() { OPTION_BYTES } else { 0 };
+            *size += 2
+                * (LINE_BYTES
+                    + options
+                    + transfer.asset.len()
+                    + transfer.accounts().map(str::len).sum::<usize>());
             *size <= MAX_EXTRACT_BYTES
         })
     }
 }
 
 /// The type of a transfer's asset, if that is another record than `id`.
-pub(super) fn referenced_type<'a>(transfer: &Transfer, id: &RecordId, registry: &'a Registry) -> Option<&'a Name> {
-    let assets = registry.books.get(&transfer.book)?.assets.as_ref().filter(|_| transfer.control().is_none());
+pub(super) fn referenced_type<'a>(
+    transfer: &Transfer,
+    id: &RecordId,
+    registry: &'a Registry,
+) -> Option<&'a Name> {
+    let assets = registry
+        .books
+        .get(&transfer.book)?
+        .assets
+        .as_ref()
+        .filter(|_| transfer.control().is_none());
     assets.filter(|assets| **assets != id.record_type || transfer.asset != id.name())
 }

@@ -1,8 +1,9 @@
-//! The order in which a transaction changes balances. With credits first, a balance falls below zero only if it would end
-//! there.
+//! The order in which a transaction changes balances. With credits first, a balance falls below
+//! zero only if it would end there.
 //!
-//! Up to version 4 of the rules, a move from an account to itself therefore funds itself. From version 5 on, it is debited
-//! before it is credited, so it needs cover. Taking it back posts nothing, because an old one may never have had cover.
+//! Up to version 4 of the rules, a move from an account to itself therefore funds itself. From
+//! version 5 on, it is debited before it is credited, so it needs cover. Taking it back posts
+//! nothing, because an old one may never have had cover.
 
 use super::{table::BalanceId, transfer::Transfer};
 use crate::postings::Balance;
@@ -45,7 +46,13 @@ impl Transfer {
             } else {
                 Turn::Credit
             };
-            (change != Balance::default()).then_some(Side { id, change, counterparty, transfer: self, turn })
+            (change != Balance::default()).then_some(Side {
+                id,
+                change,
+                counterparty,
+                transfer: self,
+                turn,
+            })
         })
     }
 }

@@ -33,7 +33,9 @@ pub struct RecordTransfers {
 impl RecordTransfers {
     /// The assets that are records, and of which it issues more. Each comes with its book.
     pub fn issued_records(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
-        self.of_records(registry).filter(|transfer| transfer.is_issue()).map(|issue| (&issue.book, &issue.asset))
+        self.of_records(registry)
+            .filter(|transfer| transfer.is_issue())
+            .map(|issue| (&issue.book, &issue.asset))
     }
 
     /// If it issues such an asset: the others that it pays or consumes.
@@ -45,8 +47,11 @@ impl RecordTransfers {
     }
 
     fn of_records(&self, registry: &Registry) -> impl Iterator<Item = &Transfer> {
-        let has_records = |book: &Name| registry.books.get(book).is_some_and(|book| book.assets.is_some());
-        self.transfers.iter().filter(move |transfer| transfer.amount > Decimal::ZERO && has_records(&transfer.book))
+        let has_records =
+            |book: &Name| registry.books.get(book).is_some_and(|book| book.assets.is_some());
+        self.transfers
+            .iter()
+            .filter(move |transfer| transfer.amount > Decimal::ZERO && has_records(&transfer.book))
     }
 
     /// The links are those of the record before and after the edit. A private one has none.
@@ -72,15 +77,18 @@ impl RecordTransfers {
         [old, new]: &[Vec<RecordId>; 2],
         registry: &Registry,
     ) -> Result<Self, EditRefusal> {
-        let written = before.transfers.iter().chain(&after.transfers).take_while(|_| !old.is_empty());
+        let written =
+            before.transfers.iter().chain(&after.transfers).take_while(|_| !old.is_empty());
         let written: Vec<String> = written.map(|it| it.asset.clone()).collect();
         let (before, after) = match rules.private {
             None => (before.linked(id, old, registry)?, after.linked(id, new, registry)?),
             Some(_) => (before, after),
         };
-        // Consent compares assets as they are written, so a name that changed its link would move amounts unsigned.
+        // Consent compares assets as they are written, so a name that changed its link would move
+        // amounts unsigned.
         let mut meanings = BTreeMap::new();
-        for (name, Transfer { book, asset, .. }) in written.iter().zip(before.transfers.iter().chain(&after.transfers))
+        for (name, Transfer { book, asset, .. }) in
+            written.iter().zip(before.transfers.iter().chain(&after.transfers))
         {
             if meanings.insert((book, name), asset).is_some_and(|earlier| earlier != asset) {
                 return Err(EditRefusal::UnclearAsset(name.clone()));
@@ -88,7 +96,12 @@ impl RecordTransfers {
         }
         let mut transfers = after.since(&before)?;
         transfers.iter_mut().for_each(|transfer| transfer.defer(registry));
-        Ok(Self { index, record: id.clone(), revision: edit.replaces.unwrap_or(0).saturating_add(1), transfers })
+        Ok(Self {
+            index,
+            record: id.clone(),
+            revision: edit.replaces.unwrap_or(0).saturating_add(1),
+            transfers,
+        })
     }
 }
 
@@ -108,7 +121,12 @@ pub fn movements_under(
 ) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
     let mut sides = Vec::with_capacity(2 * records.len());
     for of in records {
-        sides.extend(of.transfers.iter().flat_map(|transfer| transfer.posted_sides(rules)).map(|side| (side, of)));
+        sides.extend(
+            of.transfers
+                .iter()
+                .flat_map(|transfer| transfer.posted_sides(rules))
+                .map(|side| (side, of)),
+        );
     }
     sides.sort_by_key(|(side, _)| side.turn);
     sides.into_iter().map(move |(side, of)| {
@@ -131,9 +149,12 @@ pub fn movements_under(
     })
 }
 
-/// A record whose issue is spent on its own inputs, through other records of the transaction. Credits come first, so
-/// such a circle could state any amount.
-pub fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -> Option<&'a RecordTransfers> {
+/// A record whose issue is spent on its own inputs, through other records of the transaction.
+/// Credits come first, so such a circle could state any amount.
+pub fn made_of_itself<'a>(
+    records: &'a [RecordTransfers],
+    registry: &Registry,
+) -> Option<&'a RecordTransfers> {
     let issuers: BTreeMap<_, usize> = records
         .iter()
         .enumerate()
@@ -147,10 +168,13 @@ pub fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -
         sources.iter().for_each(|source| users.entry(*source).or_default().push(at));
         inputs.insert(at, sources);
     }
-    let mut sound = Vec::from_iter(inputs.iter().filter(|(_, sources)| sources.is_empty()).map(|(at, _)| *at));
+    let mut sound =
+        Vec::from_iter(inputs.iter().filter(|(_, sources)| sources.is_empty()).map(|(at, _)| *at));
     while let Some(source) = sound.pop() {
         for user in users.remove(&source).unwrap_or_default() {
-            let is_last = inputs.get_mut(&user).is_some_and(|sources| sources.remove(&source) && sources.is_empty());
+            let is_last = inputs
+                .get_mut(&user)
+                .is_some_and(|sources| sources.remove(&source) && sources.is_empty());
             sound.extend(is_last.then_some(user));
         }
     }

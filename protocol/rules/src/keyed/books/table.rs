@@ -1,4 +1,5 @@
-//! Balances in the state. Each has an entry in the tree of records, which commits to all its postings.
+//! Balances in the state. Each has an entry in the tree of records, which commits to all its
+//! postings.
 
 use std::fmt;
 
@@ -33,7 +34,8 @@ pub struct BalanceId {
     pub asset: String,
 }
 
-/// What the state has under the key of a [`BalanceId`]. With the peaks here, adding a posting takes one read.
+/// What the state has under the key of a [`BalanceId`]. With the peaks here, adding a posting takes
+/// one read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BalanceEntry {
@@ -62,17 +64,26 @@ pub struct Movement {
     pub reserved: Decimal,
     /// Its value date. If left out, the day on which it was committed.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Day")]
     pub date: Option<Day>,
     /// Whether the book's authority signed instead of the payer.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "std::ops::Not::not",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub forced: bool,
 }
 
-/// What an account has available, and what a row would change of that. If the account needs more than it loses, because
-/// it pays itself, two entries follow each other: what it needs, and what comes back.
+/// What an account has available, and what a row would change of that. If the account needs more
+/// than it loses, because it pays itself, two entries follow each other: what it needs, and what
+/// comes back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Funds {
     pub book: Name,
@@ -82,12 +93,20 @@ pub struct Funds {
     pub change: Decimal,
     /// The credit limit, which `available` includes.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Decimal")]
     pub limit: Option<Decimal>,
     /// Whether the change is forced, and so cannot use credit.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "std::ops::Not::not",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub forced: bool,
 }
 
@@ -158,13 +177,18 @@ impl BalanceId {
     /// An organisation's name ends with a slash, so that its sub-accounts follow it directly.
     fn under(&self, prefix: &str) -> Vec<u8> {
         let end = if is_organisation(&self.account) { "/\0" } else { "\0" };
-        [prefix, BOOKS, self.book.as_str(), "/", &self.account, end, &self.asset].concat().into_bytes()
+        [prefix, BOOKS, self.book.as_str(), "/", &self.account, end, &self.asset]
+            .concat()
+            .into_bytes()
     }
 
     /// The inverse of [`Self::key`].
     pub fn of_key(key: &[u8]) -> Option<Self> {
-        let (book, rest) =
-            std::str::from_utf8(key).ok()?.strip_prefix(RECORDS)?.strip_prefix(BOOKS)?.split_once('/')?;
+        let (book, rest) = std::str::from_utf8(key)
+            .ok()?
+            .strip_prefix(RECORDS)?
+            .strip_prefix(BOOKS)?
+            .split_once('/')?;
         let (account, asset) = rest.split_once('\0')?;
         Some(Self::new(
             &book.parse().ok()?,
@@ -183,13 +207,18 @@ impl BalanceId {
     }
 
     /// The tree of its postings after a block.
-    pub fn frontier(&self, reader: &(impl StateReader + ?Sized), height: Height) -> Result<Frontier, StateError> {
+    pub fn frontier(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        height: Height,
+    ) -> Result<Frontier, StateError> {
         let latest = BookTable::at(reader, Moment::LATEST).entry(self)?;
         self.frontier_at(reader, latest.map_or(0, |entry| entry.count), height)
     }
 
     pub fn shortfall(&self, available: Decimal, needed: Decimal) -> EditRefusal {
-        let [available, needed] = [available, needed].map(|amount| amount.to_string().into_boxed_str());
+        let [available, needed] =
+            [available, needed].map(|amount| amount.to_string().into_boxed_str());
         let (account, asset) = (self.account.as_str().into(), self.asset.as_str().into());
         EditRefusal::Shortfall { book: self.book.clone(), account, asset, available, needed }
     }
@@ -232,18 +261,30 @@ impl<'a, R: StateReader + ?Sized> BookTable<'a, R> {
         self.back_from(id, state::value(self.reader, u64::MAX, &id.key())?)
     }
 
-    fn back_from(&self, id: &BalanceId, latest: Option<Vec<u8>>) -> Result<Option<BalanceEntry>, StateError> {
-        let is_early = |posting: &Posting| Moment { created: posting.created, height: posting.height } <= self.moment;
+    fn back_from(
+        &self,
+        id: &BalanceId,
+        latest: Option<Vec<u8>>,
+    ) -> Result<Option<BalanceEntry>, StateError> {
+        let is_early = |posting: &Posting| {
+            Moment { created: posting.created, height: posting.height } <= self.moment
+        };
         let count = match latest.as_deref().map(decode::<BalanceEntry>).transpose()? {
-            Some(latest) if !is_early(&latest.last) => id.count_while(self.reader, latest.count, is_early)?,
+            Some(latest) if !is_early(&latest.last) => {
+                id.count_while(self.reader, latest.count, is_early)?
+            }
             unchanged => return Ok(unchanged),
         };
         let Some(last) = count.checked_sub(1) else { return Ok(None) };
-        Ok(Some(BalanceEntry { last: id.posting(self.reader, last)?, count, peaks: id.roots(self.reader, 0, count)? }))
+        Ok(Some(BalanceEntry {
+            last: id.posting(self.reader, last)?,
+            count,
+            peaks: id.roots(self.reader, 0, count)?,
+        }))
     }
 
-    /// At most `limit` balances by account and asset, with `None` for those that were opened later. An organisation
-    /// includes its sub-accounts. [`OUTSTANDING`] is listed only if it is named.
+    /// At most `limit` balances by account and asset, with `None` for those that were opened later.
+    /// An organisation includes its sub-accounts. [`OUTSTANDING`] is listed only if it is named.
     pub fn list(
         &self,
         book: &Name,
@@ -255,10 +296,15 @@ impl<'a, R: StateReader + ?Sized> BookTable<'a, R> {
         if account.is_none_or(is_organisation) {
             prefix.pop();
         }
-        let [first, end] = [u8::from(account.is_none()), u8::MAX].map(|byte| [prefix.as_slice(), &[byte]].concat());
-        let from = after.map(|id| [id.key(), vec![0]].concat()).unwrap_or_default().clamp(first, end.clone());
+        let [first, end] = [u8::from(account.is_none()), u8::MAX]
+            .map(|byte| [prefix.as_slice(), &[byte]].concat());
+        let from = after
+            .map(|id| [id.key(), vec![0]].concat())
+            .unwrap_or_default()
+            .clamp(first, end.clone());
         let row = |(key, value): state::StateRow| {
-            let id = BalanceId::of_key(&key).ok_or_else(|| StateError("a balance has no proper key".into()))?;
+            let id = BalanceId::of_key(&key)
+                .ok_or_else(|| StateError("a balance has no proper key".into()))?;
             self.back_from(&id, value).map(|entry| (id, entry))
         };
         state::range(self.reader, u64::MAX, &from, &end, limit)?.into_iter().map(row).collect()

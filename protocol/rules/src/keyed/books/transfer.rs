@@ -24,12 +24,20 @@ pub struct Transfer {
     pub reserved: Decimal,
     /// Its value date. If left out, the day on which it was committed.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
     #[schemars(with = "Day")]
     pub date: Option<Day>,
     /// Whether the book's authority signed instead of the payer.
     #[cfg(feature = "unstable-types")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    #[serde(
+        default,
+        skip_serializing_if = "std::ops::Not::not",
+        deserialize_with = "crate::optional::true_if_signed"
+    )]
     pub forced: bool,
 }
 
@@ -86,11 +94,14 @@ impl Transfer {
     pub fn sides(&self) -> impl Iterator<Item = (BalanceId, Balance, Option<&String>)> {
         let from = self.from.as_ref();
         let to = self.to.as_ref();
-        let sides = [(from, -self.amount, self.reserved, to), (to, self.amount, Decimal::ZERO, from)];
+        let sides =
+            [(from, -self.amount, self.reserved, to), (to, self.amount, Decimal::ZERO, from)];
         sides.into_iter().filter_map(move |(account, amount, reserved, other)| {
-            let (account, balance) = account.map_or((OUTSTANDING, -amount), |account| (account.as_str(), amount));
+            let (account, balance) =
+                account.map_or((OUTSTANDING, -amount), |account| (account.as_str(), amount));
             let change = Balance { balance, reserved };
-            (change != Balance::default()).then(|| (BalanceId::new(&self.book, account, &self.asset), change, other))
+            (change != Balance::default())
+                .then(|| (BalanceId::new(&self.book, account, &self.asset), change, other))
         })
     }
 

@@ -1,7 +1,9 @@
-//! The salted Merkle tree of one organisation's balances in a private book. The ledger has only its root.
+//! The salted Merkle tree of one organisation's balances in a private book. The ledger has only its
+//! root.
 //!
-//! Leaves are in the order in which the balances were opened, so a path says nothing about other accounts or assets. The
-//! salts come from all contents that the organisation's accounts took part in: whoever knows those knows the balances.
+//! Leaves are in the order in which the balances were opened, so a path says nothing about other
+//! accounts or assets. The salts come from all contents that the organisation's accounts took part
+//! in: whoever knows those knows the balances.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +26,9 @@ use minidlt_core::{
 };
 use minidlt_state::{StateError, StateReader, Writes};
 
-/// A balance after the last decision that changed it. A keeper cannot know the block of its decision, so the postings of
-/// that one have no time here: the ledger has it under the decision's number.
+/// A balance after the last decision that changed it. A keeper cannot know the block of its
+/// decision, so the postings of that one have no time here: the ledger has it under the decision's
+/// number.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BalanceLeaf {
@@ -39,13 +42,21 @@ pub struct BalanceLeaf {
 }
 
 impl BalanceLeaf {
-    /// The balance's entry, if the decision was committed at this moment. `None` if the leaf is malformed.
+    /// The balance's entry, if the decision was committed at this moment. `None` if the leaf is
+    /// malformed.
     pub fn entry(&self, Moment { created, height }: Moment) -> Option<BalanceEntry> {
-        let (mut frontier, mut last) = (Frontier::default().extended(self.count, &self.peaks)?, None);
+        let (mut frontier, mut last) =
+            (Frontier::default().extended(self.count, &self.peaks)?, None);
         for &(digest, balance) in &self.postings {
-            frontier.push(last.insert(Posting { height, created, digest, balance: Some(balance) }).leaf());
+            frontier.push(
+                last.insert(Posting { height, created, digest, balance: Some(balance) }).leaf(),
+            );
         }
-        Some(BalanceEntry { last: last?, count: frontier.count(), peaks: frontier.peaks().to_vec() })
+        Some(BalanceEntry {
+            last: last?,
+            count: frontier.count(),
+            peaks: frontier.peaks().to_vec(),
+        })
     }
 
     fn hash(&self, id: &BalanceId) -> Hash {
@@ -68,9 +79,17 @@ pub struct BalanceOpening {
 impl BalanceOpening {
     /// `None` if the path does not fit the index.
     pub fn root(&self, id: &BalanceId) -> Option<Hash> {
-        let (top, index) = self.beside.iter().fold((self.leaf.hash(id), self.index), |(below, index), beside| {
-            (if index % 2 == 0 { inner_hash(&below, beside) } else { inner_hash(beside, &below) }, index / 2)
-        });
+        let (top, index) =
+            self.beside.iter().fold((self.leaf.hash(id), self.index), |(below, index), beside| {
+                (
+                    if index % 2 == 0 {
+                        inner_hash(&below, beside)
+                    } else {
+                        inner_hash(beside, &below)
+                    },
+                    index / 2,
+                )
+            });
         (index == 0).then(|| blinded(&self.blind, &top))
     }
 }
@@ -115,7 +134,8 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
         for (id, entry, postings) in journal.changes() {
             let index = self.leaf(id)?.map_or(row.leaves, |(index, _)| index);
             row.leaves = row.leaves.max(index + 1);
-            let (count, peaks) = entry.map(|entry| (entry.count, entry.peaks.clone())).unwrap_or_default();
+            let (count, peaks) =
+                entry.map(|entry| (entry.count, entry.peaks.clone())).unwrap_or_default();
             let leaf = BalanceLeaf { salt: row.salt(&id.key()), decision, count, peaks, postings };
             changed.insert(index, leaf.hash(id));
             writes.insert(leaf_key(id), Some(codec::encode(&(index, leaf))));
@@ -125,7 +145,11 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
             for (&index, hash) in &changed {
                 writes.insert(self.node_key(level, index), Some(codec::encode(hash)));
                 if index % 2 == 0 || !changed.contains_key(&(index - 1)) {
-                    let child = |index| changed.get(&index).map_or_else(|| self.node(level, index), |hash| Ok(*hash));
+                    let child = |index| {
+                        changed
+                            .get(&index)
+                            .map_or_else(|| self.node(level, index), |hash| Ok(*hash))
+                    };
                     above.insert(index / 2, inner_hash(&child(index & !1)?, &child(index | 1)?));
                 }
             }
@@ -141,7 +165,8 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
     pub fn remove(&self, balances: &[BalanceId], writes: &mut Writes) -> Result<(), StateError> {
         let Some(row) = self.row()? else { return Ok(()) };
         for level in 0..=row.levels() {
-            writes.extend((0..=row.leaves >> level).map(|index| (self.node_key(level, index), None)));
+            writes
+                .extend((0..=row.leaves >> level).map(|index| (self.node_key(level, index), None)));
         }
         writes.extend(balances.iter().map(leaf_key).chain([self.key()]).map(|key| (key, None)));
         Ok(())
@@ -149,13 +174,18 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
 
     /// `None` before its first extract.
     pub fn root(&self) -> Result<Option<Hash>, StateError> {
-        self.row()?.map(|row| Ok(blinded(&row.salt(BLIND), &self.node(row.levels(), 0)?))).transpose()
+        self.row()?
+            .map(|row| Ok(blinded(&row.salt(BLIND), &self.node(row.levels(), 0)?)))
+            .transpose()
     }
 
-    /// The way to a balance, and the number of the decision whose root it leads to. `None` if it never had a movement.
+    /// The way to a balance, and the number of the decision whose root it leads to. `None` if it
+    /// never had a movement.
     pub fn open(&self, id: &BalanceId) -> Result<Option<(BalanceOpening, u64)>, StateError> {
         let Some((row, (index, leaf))) = self.row()?.zip(self.leaf(id)?) else { return Ok(None) };
-        let beside = (0..row.levels()).map(|level| self.node(level, (index >> level) ^ 1)).collect::<Result<_, _>>()?;
+        let beside = (0..row.levels())
+            .map(|level| self.node(level, (index >> level) ^ 1))
+            .collect::<Result<_, _>>()?;
         Ok(Some((BalanceOpening { leaf, index, beside, blind: row.salt(BLIND) }, row.decision)))
     }
 

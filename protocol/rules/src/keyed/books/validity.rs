@@ -18,9 +18,13 @@ use crate::{
 };
 use minidlt_core::{codec::Json, content::Content, types::Name};
 
-pub fn check_members(transfers: &[Transfer], is_member: impl Fn(&Name) -> bool) -> Result<(), EditRefusal> {
+pub fn check_members(
+    transfers: &[Transfer],
+    is_member: impl Fn(&Name) -> bool,
+) -> Result<(), EditRefusal> {
     let mut accounts = transfers.iter().flat_map(Transfer::accounts);
-    let stranger = accounts.find(|account| organisation_of(account).is_none_or(|name| !is_member(&name)));
+    let stranger =
+        accounts.find(|account| organisation_of(account).is_none_or(|name| !is_member(&name)));
     stranger.map_or(Ok(()), |account| Err(EditRefusal::NotAMember(account.into())))
 }
 
@@ -30,8 +34,9 @@ pub fn check_moves(
     rules: &KeyRules,
     registry: &Registry,
 ) -> Result<(), EditRefusal> {
-    let comes_later =
-        |pointer: &String| rules.steps().flat_map(|step| &step.fields).any(|field| points_into(pointer, field));
+    let comes_later = |pointer: &String| {
+        rules.steps().flat_map(|step| &step.fields).any(|field| points_into(pointer, field))
+    };
     if let Some((pointer, _)) =
         moves.missing.iter().find(|(pointer, each)| !each.iter().chain([pointer]).any(comes_later))
     {
@@ -42,11 +47,15 @@ pub fn check_moves(
     if (1..moves.transfers.len()).contains(&controls) {
         return Err(BookRefusal::ControlWithPayment.into());
     }
-    // Only a name that stands in a reference keeps its link, and so means the same asset in later revisions.
-    let named = if rules.references.is_empty() { BTreeSet::new() } else { references(rules, content)? };
+    // Only a name that stands in a reference keeps its link, and so means the same asset in later
+    // revisions.
+    let named =
+        if rules.references.is_empty() { BTreeSet::new() } else { references(rules, content)? };
     let named: BTreeSet<_> = named.iter().map(|(_, target, name)| (*target, name)).collect();
     for transfer @ Transfer { book, asset, amount, .. } in &moves.transfers {
-        if referenced_type(transfer, id, registry).is_some_and(|assets| !named.contains(&(assets, asset))) {
+        if referenced_type(transfer, id, registry)
+            .is_some_and(|assets| !named.contains(&(assets, asset)))
+        {
             return Err(EditRefusal::UnclearAsset(asset.clone()));
         }
         match registry.books.get(book) {
@@ -64,7 +73,8 @@ pub fn check_moves(
     Ok(())
 }
 
-/// A line takes the record's amount only where lines have none of their own. Otherwise that is their total.
+/// A line takes the record's amount only where lines have none of their own. Otherwise that is
+/// their total.
 pub fn check_lines(of: &RecordType, content: &Content) -> Result<(), EditRefusal> {
     for (one, each) in of.moves().iter().filter_map(|one| Some((one, one.each.as_ref()?))) {
         let record = in_place(content)?;
@@ -73,8 +83,10 @@ pub fn check_lines(of: &RecordType, content: &Content) -> Result<(), EditRefusal
         }
         let lines = items(record, each)?;
         let has_amount = |line: &Json<'_>| find(*line, &one.amount).is_some();
-        let is_declared = || of.schema.shape().declares(pointer_steps(each).chain(pointer_steps(&one.amount)));
-        if let Some(empty) = lines.iter().position(|line| !has_amount(line) && applies(one, *line) != Ok(false))
+        let is_declared =
+            || of.schema.shape().declares(pointer_steps(each).chain(pointer_steps(&one.amount)));
+        if let Some(empty) =
+            lines.iter().position(|line| !has_amount(line) && applies(one, *line) != Ok(false))
             && (lines.iter().any(has_amount) || is_declared())
         {
             return Err(EditRefusal::MoveField(format!("{each}/{empty}{}", one.amount)));

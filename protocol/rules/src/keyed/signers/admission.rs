@@ -1,5 +1,6 @@
-//! Which version of its type an edit may have. What was agreed goes on under its own version, but new business follows
-//! the current one. Otherwise raising an old record would avoid a new check, or a suspension.
+//! Which version of its type an edit may have. What was agreed goes on under its own version, but
+//! new business follows the current one. Otherwise raising an old record would avoid a new check,
+//! or a suspension.
 
 use crate::keyed::{
     derivation::Derivation,
@@ -17,7 +18,9 @@ pub(super) fn check(derivation: &Derivation<'_>) -> Result<(), EditRefusal> {
         return Ok(());
     }
     match edit.before {
-        _ if !current.standing.is_active() => Err(VersionRefusal::Inactive(current.standing).into()),
+        _ if !current.standing.is_active() => {
+            Err(VersionRefusal::Inactive(current.standing).into())
+        }
         None if registry.is_open_version(&edit.record_type, version) => Ok(()),
         Some(_) if !versions.is_upgrade() => {
             Err(VersionRefusal::NeedsUpgrade { version, current: current.terms }.into())

@@ -1,4 +1,5 @@
-//! The consent that an edit with moves must state, and the signatures that follow from the one that it does state.
+//! The consent that an edit with moves must state, and the signatures that follow from the one that
+//! it does state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +31,13 @@ pub struct Approval {
 
 impl Approval {
     pub fn new(parties: BTreeMap<Name, BTreeSet<Role>>, terms: u64) -> Self {
-        Self { parties, required: BTreeSet::new(), policies: BTreeSet::new(), carried: BTreeSet::new(), terms }
+        Self {
+            parties,
+            required: BTreeSet::new(),
+            policies: BTreeSet::new(),
+            carried: BTreeSet::new(),
+            terms,
+        }
     }
 
     pub fn ask(&mut self, reason: impl Into<String>, policy: Policy) {
@@ -57,9 +64,16 @@ impl Approval {
     }
 
     /// The parties that must consent, and those for which it takes no further signature.
-    pub fn proposed_consent(&self, author: &Identity, demands: &[Demand], registry: &Registry) -> RecordConsent {
-        let policies =
-            demands.iter().map(|demand| &demand.policy).chain(self.policies.iter().map(|(_, policy)| policy));
+    pub fn proposed_consent(
+        &self,
+        author: &Identity,
+        demands: &[Demand],
+        registry: &Registry,
+    ) -> RecordConsent {
+        let policies = demands
+            .iter()
+            .map(|demand| &demand.policy)
+            .chain(self.policies.iter().map(|(_, policy)| policy));
         let signs = |party: &Name, role: SignerRole| {
             (*party == author.organisation && registry.has_role(author, role))
                 || policies.clone().any(|policy| requires(policy, party, role))
@@ -67,7 +81,10 @@ impl Approval {
         let parties = self.parties.iter().filter(|(party, roles)| {
             self.required.contains(*party) || roles.iter().all(|role| signs(party, (*role).into()))
         });
-        RecordConsent { terms: self.terms, parties: parties.map(|(party, _)| party.clone()).collect() }
+        RecordConsent {
+            terms: self.terms,
+            parties: parties.map(|(party, _)| party.clone()).collect(),
+        }
     }
 
     /// All policies that the edit must meet if it states this consent.
@@ -81,18 +98,24 @@ impl Approval {
         for party in &new.parties {
             let roles = self.parties.get(party).ok_or(EditRefusal::ConsentForm)?;
             if !self.carried.contains(party) {
-                self.policies.extend(signatures(party, roles).map(|policy| (CONSENT.into(), policy)));
+                self.policies
+                    .extend(signatures(party, roles).map(|policy| (CONSENT.into(), policy)));
             }
             self.required.remove(party);
         }
         if let Some(party) = self.required.pop_first() {
             return Err(EditRefusal::ConsentMissing(party));
         }
-        Ok(self.policies.into_iter().map(|(reason, policy)| Demand::new(edit, reason, policy)).collect())
+        Ok(self
+            .policies
+            .into_iter()
+            .map(|(reason, policy)| Demand::new(edit, reason, policy))
+            .collect())
     }
 }
 
-/// What a holder that joins a private record checks of its own consent. It lacks the old content, in which it had no part.
+/// What a holder that joins a private record checks of its own consent. It lacks the old content,
+/// in which it had no part.
 pub fn check_joining(
     own: &Name,
     moves: &Moves,
@@ -100,11 +123,16 @@ pub fn check_joining(
     registry: &Registry,
 ) -> Result<(), EditRefusal> {
     let is_own = |account: &str| organisation_of(account).as_ref() == Some(own);
-    let pays = moves.since(&Moves::default())?.iter().any(|it| it.consenting_payer().is_some_and(is_own));
+    let pays =
+        moves.since(&Moves::default())?.iter().any(|it| it.consenting_payer().is_some_and(is_own));
     // Every joining holder signs as a submitter.
-    let signs = |role: &Role| *role == Role::Submitter || needs.is_some_and(|it| requires(it, own, (*role).into()));
+    let signs = |role: &Role| {
+        *role == Role::Submitter || needs.is_some_and(|it| requires(it, own, (*role).into()))
+    };
     match consent.parties.contains(own) {
-        true if roles(moves, registry).get(own).is_some_and(|roles| roles.iter().all(signs)) => Ok(()),
+        true if roles(moves, registry).get(own).is_some_and(|roles| roles.iter().all(signs)) => {
+            Ok(())
+        }
         false if !pays => Ok(()),
         _ => Err(EditRefusal::ConsentMissing(own.clone())),
     }
@@ -112,7 +140,8 @@ pub fn check_joining(
 
 /// Whether a policy cannot be met without this signature.
 pub fn requires(policy: &Policy, party: &Name, role: SignerRole) -> bool {
-    !policy.is_met_by_leaves(&|leaf| leaf.role() != Some(role) || leaf.organisation() != Some(party))
+    !policy
+        .is_met_by_leaves(&|leaf| leaf.role() != Some(role) || leaf.organisation() != Some(party))
 }
 
 pub fn member(organisation: &Name, role: Role) -> Policy {
@@ -123,11 +152,13 @@ pub fn signatures(party: &Name, roles: &BTreeSet<Role>) -> impl Iterator<Item = 
     roles.iter().map(move |role| member(party, *role))
 }
 
-/// For each party the `spend` of the books in which it pays, or `submitter` if it only receives. What an authority
-/// does to an account makes its owner no party.
+/// For each party the `spend` of the books in which it pays, or `submitter` if it only receives.
+/// What an authority does to an account makes its owner no party.
 pub fn roles(moves: &Moves, registry: &Registry) -> BTreeMap<Name, BTreeSet<Role>> {
     let mut roles: BTreeMap<Name, BTreeSet<Role>> = BTreeMap::new();
-    let payer = |it: &Transfer| Some((organisation_of(it.consenting_payer()?)?, registry.books.get(&it.book)?.spend));
+    let payer = |it: &Transfer| {
+        Some((organisation_of(it.consenting_payer()?)?, registry.books.get(&it.book)?.spend))
+    };
     for (payer, role) in moves.transfers.iter().filter_map(payer) {
         roles.entry(payer).or_default().insert(role);
     }

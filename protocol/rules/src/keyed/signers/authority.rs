@@ -9,13 +9,16 @@ use minidlt_core::decimal::Decimal;
 
 const AUTHORITY: &str = "authority of book";
 
-/// It signs each change of a limit, a freeze or a forced move. While these count, it also signs as one who has consented.
+/// It signs each change of a limit, a freeze or a forced move. While these count, it also signs as
+/// one who has consented.
 pub(super) fn add(approval: &mut Approval, derivation: &Derivation<'_>) -> Result<(), EditRefusal> {
     let [before, _] = derivation.moves()?;
     let cancels_unposted = derivation.edit.content.is_none() && before.phase != Phase::Posted;
     let has_consented = before.phase != Phase::Idle && !derivation.is_agreed_step();
     let counts = |transfer: &&Transfer| {
-        has_consented && transfer.amount > Decimal::ZERO && (before.phase == Phase::Posted || transfer.is_forced())
+        has_consented
+            && transfer.amount > Decimal::ZERO
+            && (before.phase == Phase::Posted || transfer.is_forced())
     };
     let concerned = before.transfers.iter().filter(counts).chain(derivation.transfers()?);
     for Transfer { book, .. } in concerned.filter(|transfer| transfer.needs_authority()) {
@@ -29,10 +32,13 @@ pub(super) fn add(approval: &mut Approval, derivation: &Derivation<'_>) -> Resul
     Ok(())
 }
 
-/// As the author, it can cancel a record that reserves an amount in its book, or has only limits and freezes. Otherwise an
-/// account's owner could hide a balance in a reservation, or keep a limit. It can freeze any account, so to require a
-/// freeze first would protect nobody.
-pub(super) fn allow_cancellation(derivation: &Derivation<'_>, demands: &mut [Demand]) -> Result<(), EditRefusal> {
+/// As the author, it can cancel a record that reserves an amount in its book, or has only limits
+/// and freezes. Otherwise an account's owner could hide a balance in a reservation, or keep a
+/// limit. It can freeze any account, so to require a freeze first would protect nobody.
+pub(super) fn allow_cancellation(
+    derivation: &Derivation<'_>,
+    demands: &mut [Demand],
+) -> Result<(), EditRefusal> {
     let Derivation { edit, author, registry, .. } = *derivation;
     if edit.content.is_some() {
         return Ok(());
@@ -41,12 +47,20 @@ pub(super) fn allow_cancellation(derivation: &Derivation<'_>, demands: &mut [Dem
     if changes.iter().any(|change| change.amount != Decimal::ZERO && change.control().is_none()) {
         return Ok(());
     }
-    let names_author = |leaf: &Policy| leaf.organisation().is_none_or(|organisation| organisation == author);
-    let authorities = changes.iter().filter_map(|change| registry.books.get(&change.book)?.authority());
-    let mut authorities = Vec::from_iter(authorities.filter(|authority| authority.has_leaf(&names_author)));
+    let names_author =
+        |leaf: &Policy| leaf.organisation().is_none_or(|organisation| organisation == author);
+    let authorities =
+        changes.iter().filter_map(|change| registry.books.get(&change.book)?.authority());
+    let mut authorities =
+        Vec::from_iter(authorities.filter(|authority| authority.has_leaf(&names_author)));
     authorities.dedup();
-    for demand in demands.iter_mut().filter(|demand| !authorities.is_empty() && !demand.rule.starts_with(AUTHORITY)) {
-        demand.policy = Policy::Any { any: authorities.iter().copied().chain([&demand.policy]).cloned().collect() };
+    for demand in demands
+        .iter_mut()
+        .filter(|demand| !authorities.is_empty() && !demand.rule.starts_with(AUTHORITY))
+    {
+        demand.policy = Policy::Any {
+            any: authorities.iter().copied().chain([&demand.policy]).cloned().collect(),
+        };
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
-//! Who must sign an edit, and why. Validators, holders, the audit and the comparison of rows all ask here. Nothing reads
-//! the state: an edit repeats the content and the consent that it replaces, and execution compares those.
+//! Who must sign an edit, and why. Validators, holders, the audit and the comparison of rows all
+//! ask here. Nothing reads the state: an edit repeats the content and the consent that it replaces,
+//! and execution compares those.
 //!
 //! | module | holds |
 //! |---|---|
@@ -31,8 +32,9 @@ use super::{
 use crate::registry::{KeyRules, RecordType, Registry, VERSIONS_SINCE};
 use minidlt_core::types::{Identity, Name, RulesVersion};
 
-/// The policies that an edit by the organisation `author` must meet, each with its reason. It refuses an edit that its
-/// type allows with no signatures, but leaves the schema, the checks and the references to others.
+/// The policies that an edit by the organisation `author` must meet, each with its reason. It
+/// refuses an edit that its type allows with no signatures, but leaves the schema, the checks and
+/// the references to others.
 pub fn required_signatures(
     edit: &Edit,
     id: &RecordId,
@@ -42,7 +44,8 @@ pub fn required_signatures(
     Derivation::new(edit, id, author, registry)?.signatures()
 }
 
-/// The part of [`required_signatures`] that needs no registry: one definition's policies, without its moves.
+/// The part of [`required_signatures`] that needs no registry: one definition's policies, without
+/// its moves.
 pub fn demands(
     edit: &Edit,
     of: &RecordType,
@@ -69,17 +72,28 @@ impl<'a> Derivation<'a> {
         Ok(demands)
     }
 
-    /// The same for an edit that does not state its new consent yet, with the one that this author would state.
-    pub fn proposed_signatures(&self, author: &Identity) -> Result<(Vec<Demand>, Option<RecordConsent>), EditRefusal> {
+    /// The same for an edit that does not state its new consent yet, with the one that this author
+    /// would state.
+    pub fn proposed_signatures(
+        &self,
+        author: &Identity,
+    ) -> Result<(Vec<Demand>, Option<RecordConsent>), EditRefusal> {
         let mut demands = self.by_policies()?;
-        let consent = self.has_moves().then(|| self.propose_consent(author, &mut demands)).transpose()?;
+        let consent =
+            self.has_moves().then(|| self.propose_consent(author, &mut demands)).transpose()?;
         Ok((demands, consent))
     }
 
     pub(super) fn by_policies(&self) -> Result<Vec<Demand>, EditRefusal> {
         let Self { edit, author, versions, registry, .. } = *self;
         if registry.rules < VERSIONS_SINCE {
-            return rules_4::demands(edit, versions.after.record_type, versions.after.rules, author, registry.rules);
+            return rules_4::demands(
+                edit,
+                versions.after.record_type,
+                versions.after.rules,
+                author,
+                registry.rules,
+            );
         }
         admission::check(self)?;
         let mut demands = policies::demands(edit, &self.difference, &versions, author)?;
@@ -88,10 +102,15 @@ impl<'a> Derivation<'a> {
     }
 
     fn by_moves(&self) -> Result<Approval, EditRefusal> {
-        if self.registry.rules < VERSIONS_SINCE { rules_4::approval(self) } else { parties::approval(self) }
+        if self.registry.rules < VERSIONS_SINCE {
+            rules_4::approval(self)
+        } else {
+            parties::approval(self)
+        }
     }
 
-    /// The consent that an edit with moves should state. What that needs is added to the `demands` of its policies.
+    /// The consent that an edit with moves should state. What that needs is added to the `demands`
+    /// of its policies.
     pub(super) fn propose_consent(
         &self,
         author: &Identity,
@@ -104,7 +123,8 @@ impl<'a> Derivation<'a> {
         Ok(consent)
     }
 
-    /// Checks the form of the edit's `consent`. `None` in a type without moves, where it only names versions.
+    /// Checks the form of the edit's `consent`. `None` in a type without moves, where it only names
+    /// versions.
     fn stated_consent(&self) -> Result<Option<&'a RecordConsent>, EditRefusal> {
         let has_moves = self.has_moves();
         let Some(EditConsent { before, after }) = self.edit.consent.as_deref() else {

@@ -38,7 +38,9 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
             check_lines(versions.after.record_type, content)?;
         }
     }
-    check_members(&after.transfers, |name| registry.is_active(name) || before.parties().contains(name))?;
+    check_members(&after.transfers, |name| {
+        registry.is_active(name) || before.parties().contains(name)
+    })?;
 
     let mut approval = Approval::new(roles(after, registry), versions.after.number());
     add_consenting(&mut approval, derivation, before, is_agreed_step)?;
@@ -49,7 +51,8 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
         add_losers(&mut approval, change, registry)?;
     }
     authority::add(&mut approval, derivation)?;
-    let is_asset = || registry.books.values().any(|book| book.assets.as_ref() == Some(&id.record_type));
+    let is_asset =
+        || registry.books.values().any(|book| book.assets.as_ref() == Some(&id.record_type));
     if (versions.is_upgrade() && is_asset()) || after.raises_own_issue(before, id, registry) {
         approval.ask("issue of the record", member(edit.owner(author), Role::Submitter));
     }
@@ -70,7 +73,9 @@ fn add_consenting(
     let Some(consent) = derivation.former_consent() else { return Ok(()) };
     // A removed organisation cannot sign, and must not keep the others' amounts reserved.
     let parties = consent.parties.iter().filter(|party| derivation.registry.is_active(party));
-    approval.required.extend(parties.clone().filter(|party| approval.parties.contains_key(*party)).cloned());
+    approval
+        .required
+        .extend(parties.clone().filter(|party| approval.parties.contains_key(*party)).cloned());
     // Consent from rules 4 may be to a definition that is gone.
     if is_agreed_step && consent.terms == derivation.versions.after.number() {
         approval.carried.extend(parties.cloned());
@@ -85,19 +90,30 @@ fn add_consenting(
 }
 
 fn add_past_issuers(approval: &mut Approval, before: &Moves, registry: &Registry) {
-    let is_issued = |one: &&Transfer| before.phase == Phase::Posted && one.is_issue() && one.amount > Decimal::ZERO;
+    let is_issued = |one: &&Transfer| {
+        before.phase == Phase::Posted && one.is_issue() && one.amount > Decimal::ZERO
+    };
     for Transfer { book, .. } in before.transfers.iter().filter(is_issued) {
-        if let Some(issuer) = issuer(book, registry).filter(|issuer| !issuer.needs_removed(registry)) {
+        if let Some(issuer) =
+            issuer(book, registry).filter(|issuer| !issuer.needs_removed(registry))
+        {
             approval.ask_issuer(book, issuer);
         }
     }
 }
 
-/// Adds whoever loses by a change: its payer or its receiver, and the issuer in place of a missing one.
-fn add_losers(approval: &mut Approval, change: &Transfer, registry: &Registry) -> Result<(), EditRefusal> {
+/// Adds whoever loses by a change: its payer or its receiver, and the issuer in place of a missing
+/// one.
+fn add_losers(
+    approval: &mut Approval,
+    change: &Transfer,
+    registry: &Registry,
+) -> Result<(), EditRefusal> {
     let grows = change.amount.max(change.reserved) > Decimal::ZERO;
     let is_reversed = change.amount < Decimal::ZERO && change.control().is_none();
-    let Some(book) = registry.books.get(&change.book).filter(|_| grows || is_reversed) else { return Ok(()) };
+    let Some(book) = registry.books.get(&change.book).filter(|_| grows || is_reversed) else {
+        return Ok(());
+    };
     check_members(slice::from_ref(change), |name| registry.is_active(name))?;
     let payer = change.consenting_payer().and_then(organisation_of);
     let receiver = change.to.as_deref().and_then(organisation_of);
@@ -116,21 +132,29 @@ fn add_losers(approval: &mut Approval, change: &Transfer, registry: &Registry) -
 
 fn issuer(book: &Name, registry: &Registry) -> Option<Policy> {
     let book = registry.books.get(book)?;
-    book.issuer(registry.rules).or_else(|| book.authority().filter(|_| book.assets.is_none()).cloned())
+    book.issuer(registry.rules)
+        .or_else(|| book.authority().filter(|_| book.assets.is_none()).cloned())
 }
 
-/// To cancel an unposted record, all remaining parties sign in place of a removed organisation. A version never changes,
-/// so it would otherwise reserve their amounts for ever.
-pub(super) fn replace_removed(derivation: &Derivation<'_>, demands: &mut [Demand]) -> Result<(), EditRefusal> {
+/// To cancel an unposted record, all remaining parties sign in place of a removed organisation. A
+/// version never changes, so it would otherwise reserve their amounts for ever.
+pub(super) fn replace_removed(
+    derivation: &Derivation<'_>,
+    demands: &mut [Demand],
+) -> Result<(), EditRefusal> {
     let Derivation { edit, registry, .. } = *derivation;
-    for demand in demands.iter_mut().filter(|demand| edit.content.is_none() && demand.policy.needs_removed(registry)) {
+    for demand in demands
+        .iter_mut()
+        .filter(|demand| edit.content.is_none() && demand.policy.needs_removed(registry))
+    {
         let [before, _] = derivation.moves()?;
         let remaining = before.parties().into_iter().filter(|party| registry.is_active(party));
         let all = Vec::from_iter(remaining.map(|party| member(&party, Role::Submitter)));
         if before.phase != Phase::Posted && !all.is_empty() {
             let parties = Policy::All { all };
-            demand.policy =
-                demand.policy.map_leaves(&|leaf| if leaf.needs_removed(registry) { &parties } else { leaf }.clone());
+            demand.policy = demand.policy.map_leaves(&|leaf| {
+                if leaf.needs_removed(registry) { &parties } else { leaf }.clone()
+            });
         }
     }
     Ok(())

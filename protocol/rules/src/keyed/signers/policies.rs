@@ -9,8 +9,8 @@
 //! | cancellation | `cancel`; without it, as an amendment |
 //! | upgrade | as an amendment under both versions, and as a cancellation under the old one |
 //!
-//! Documents are a change like any other. A policy that looks into records must be met for the old content and for the
-//! new one.
+//! Documents are a change like any other. A policy that looks into records must be met for the old
+//! content and for the new one.
 
 use std::cell::OnceCell;
 
@@ -44,7 +44,12 @@ pub(super) fn demands(
     edit.content.iter().try_for_each(|content| check_paths(versions.after.rules, content))?;
     let Some(before) = &edit.before else { return of_creation(edit, versions.after, author) };
     let rules = versions.before.rules;
-    if rules.key.iter().chain(&rules.fixed).any(|field| field.contains('.') || !difference.keeps(field)) {
+    if rules
+        .key
+        .iter()
+        .chain(&rules.fixed)
+        .any(|field| field.contains('.') || !difference.keeps(field))
+    {
         edit.content.iter().try_for_each(|content| check_fixed(rules, before, content))?;
     }
     let content = edit.content.as_ref().map(LazyValue::new);
@@ -54,13 +59,21 @@ pub(super) fn demands(
         changed: &difference.changed,
         before: &LazyValue::new(before),
         content: content.as_ref(),
-        owner: &Policy::Leaf { organisation: edit.owner(author).clone(), role: Role::Submitter.into() },
+        owner: &Policy::Leaf {
+            organisation: edit.owner(author).clone(),
+            role: Role::Submitter.into(),
+        },
         is_upgrade: versions.is_upgrade(),
     };
     let Some(content) = &content else { return Ok(change.of_cancellation()) };
     let mut demands = change.of_amendment(content)?;
     if versions.is_upgrade() {
-        versions.after.rules.states.iter().try_for_each(|states| check_known_state(states, content.encoded))?;
+        versions
+            .after
+            .rules
+            .states
+            .iter()
+            .try_for_each(|states| check_known_state(states, content.encoded))?;
         demands.extend(Change { version: versions.after, ..change }.of_amendment(content)?);
         if versions.before.rules.cancel.is_some() {
             demands.extend(Change { content: None, ..change }.of_cancellation());
@@ -69,15 +82,24 @@ pub(super) fn demands(
     Ok(demands)
 }
 
-fn of_creation(edit: &Edit, version: TypeVersion<'_>, author: &Name) -> Result<Vec<Demand>, EditRefusal> {
+fn of_creation(
+    edit: &Edit,
+    version: TypeVersion<'_>,
+    author: &Name,
+) -> Result<Vec<Demand>, EditRefusal> {
     let TypeVersion { record_type, rules, .. } = version;
     if edit.owner(author) != author {
         return Err(EditRefusal::OtherOwner(edit.owner(author).clone()));
     }
     let content = edit.content.as_ref().ok_or(EditRefusal::Nothing)?;
-    rules.states.iter().try_for_each(|states| check_first(states, state_value(states, content).as_ref()))?;
-    let policy =
-        record_type.policy.iter().map(|policy| LazyValue::new(content).fill_in(policy, !rules.moves.is_empty()));
+    rules
+        .states
+        .iter()
+        .try_for_each(|states| check_first(states, state_value(states, content).as_ref()))?;
+    let policy = record_type
+        .policy
+        .iter()
+        .map(|policy| LazyValue::new(content).fill_in(policy, !rules.moves.is_empty()));
     Ok(policy.map(|policy| Demand::new(edit, "", policy)).collect())
 }
 
@@ -117,7 +139,9 @@ impl Change<'_> {
         let mut is_amendment = true;
         let step = step_between(states, self.before.encoded, content.encoded)?;
         if let Some(step) = step.filter(|step| step.policy.is_some() || step.is_match()) {
-            demands.extend(step.policy.iter().flat_map(|policy| self.with_parties(&step.name(), policy)));
+            demands.extend(
+                step.policy.iter().flat_map(|policy| self.with_parties(&step.name(), policy)),
+            );
             is_amendment = self.is_upgrade
                 || self.changed.iter().any(|field| !states.may_change(step, field))
                 || (adds_documents && step.documents != Some(true));
@@ -127,7 +151,9 @@ impl Change<'_> {
         }
         // Otherwise one could take a step as oneself, and then put in another's name.
         if states.steps.iter().flat_map(|step| &step.policy).any(Policy::looks_into_records) {
-            for (rule, policy) in steps_with_other_parties(states, self.before.get(), content.get(), self.has_moves()) {
+            for (rule, policy) in
+                steps_with_other_parties(states, self.before.get(), content.get(), self.has_moves())
+            {
                 demands.push(Demand::new(self.edit, rule, policy.with_substitute(self.owner)));
             }
         }
@@ -142,11 +168,13 @@ impl Change<'_> {
         policies.into_iter().flat_map(|policy| self.with_parties(rule, policy)).collect()
     }
 
-    /// A policy for each content. The owner signs for a party that the old one does not name. In a private type, where
-    /// a party can leave, that also holds for the new one; but a step needs its party in one of them.
+    /// A policy for each content. The owner signs for a party that the old one does not name. In a
+    /// private type, where a party can leave, that also holds for the new one; but a step needs its
+    /// party in one of them.
     fn with_parties(&self, rule: &str, policy: &Policy) -> Vec<Demand> {
         let old = self.before.fill_in(policy, self.has_moves());
-        let may_leave = self.version.rules.private.is_some() && (rule == AMEND || !old.looks_into_records());
+        let may_leave =
+            self.version.rules.private.is_some() && (rule == AMEND || !old.looks_into_records());
         let new = self.content.map(|content| content.fill_in(policy, self.has_moves()));
         let new = new.map(|new| if may_leave { new.with_substitute(self.owner) } else { new });
         let both = [old.with_substitute(self.owner)].into_iter().chain(new);
@@ -175,6 +203,10 @@ impl<'a> LazyValue<'a> {
 
     /// A policy with the organisations that this content names.
     fn fill_in(&self, policy: &Policy, has_moves: bool) -> Policy {
-        if policy.looks_into_records() { policy.with_parties(self.get(), has_moves) } else { policy.clone() }
+        if policy.looks_into_records() {
+            policy.with_parties(self.get(), has_moves)
+        } else {
+            policy.clone()
+        }
     }
 }

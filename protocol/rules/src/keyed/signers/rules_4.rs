@@ -1,5 +1,5 @@
-//! Who must sign under versions 3 and 4 of the rules, where the current definition of a type judges all its records.
-//! **Frozen:** old blocks are validated by this code, so its faults stay.
+//! Who must sign under versions 3 and 4 of the rules, where the current definition of a type judges
+//! all its records. **Frozen:** old blocks are validated by this code, so its faults stay.
 
 use serde_json::Value;
 
@@ -12,7 +12,10 @@ use crate::{
         derivation::Derivation,
         edit::Edit,
         refusal::EditRefusal,
-        transition::{check_first, check_fixed, check_paths, keeps_terms, step, step_of, steps_with_other_parties},
+        transition::{
+            check_first, check_fixed, check_paths, keeps_terms, step, step_of,
+            steps_with_other_parties,
+        },
         versions::TypeVersion,
     },
     registry::{KeyRules, Policy, RecordType, Registry, Role, Step, organisation_of},
@@ -23,7 +26,8 @@ use minidlt_core::{
     types::{Name, RulesVersion},
 };
 
-/// Checks one edit against all of its type but the schema, references and moves. Returns the policies that it must meet.
+/// Checks one edit against all of its type but the schema, references and moves. Returns the
+/// policies that it must meet.
 pub fn demands(
     edit: &Edit,
     of: &RecordType,
@@ -41,18 +45,25 @@ pub fn demands(
         (Some(before), Some(content)) => check_fixed(rules, before, content)?,
         _ => {}
     }
-    let decoded = |content: &Content| content.to_json().map_err(|error| EditRefusal::Misfit(error.to_string()));
-    let contents = edit.before.iter().chain(&edit.content).map(decoded).collect::<Result<Vec<_>, _>>()?;
+    let decoded = |content: &Content| {
+        content.to_json().map_err(|error| EditRefusal::Misfit(error.to_string()))
+    };
+    let contents =
+        edit.before.iter().chain(&edit.content).map(decoded).collect::<Result<Vec<_>, _>>()?;
     let of_owner = Policy::Leaf { organisation: owner.clone(), role: Role::Submitter.into() };
     let to_amend = |rule: &str| -> Vec<(String, &Policy)> {
-        let policies =
-            rules.amend.as_ref().map_or_else(|| of.policy.iter().chain([&of_owner]).collect(), |one| vec![one]);
+        let policies = rules
+            .amend
+            .as_ref()
+            .map_or_else(|| of.policy.iter().chain([&of_owner]).collect(), |one| vec![one]);
         policies.into_iter().map(|policy| (rule.to_owned(), policy)).collect()
     };
     let (is_fourth, has_moves) = (version >= RulesVersion::FOURTH, !rules.moves.is_empty());
     let (adds_documents, mut again) = (is_fourth && !edit.documents.is_empty(), vec![]);
     let with_amendment = |own: Option<_>, is_needed: bool| {
-        own.into_iter().chain(if is_needed { to_amend("amend") } else { vec![] }).collect::<Vec<_>>()
+        own.into_iter()
+            .chain(if is_needed { to_amend("amend") } else { vec![] })
+            .collect::<Vec<_>>()
     };
     let policies = match contents.as_slice() {
         [before, content] => {
@@ -64,13 +75,16 @@ pub fn demands(
                 .transpose()?
                 .flatten();
             let is_of_step = |field: &String, step: &Step| {
-                step.fields.contains(field) || rules.states.as_ref().is_some_and(|states| states.field == *field)
+                step.fields.contains(field)
+                    || rules.states.as_ref().is_some_and(|states| states.field == *field)
             };
             if let Some(states) = rules.states.as_ref().filter(|_| is_fourth) {
                 again = steps_with_other_parties(states, before, content, has_moves);
             }
             match step.filter(|step| step.policy.is_some() || step.is_match()) {
-                _ if changed.is_empty() && edit.documents.is_empty() => return Err(EditRefusal::Nothing),
+                _ if changed.is_empty() && edit.documents.is_empty() => {
+                    return Err(EditRefusal::Nothing);
+                }
                 None => to_amend("amend"),
                 Some(step) => {
                     let is_all = changed.iter().all(|change| is_of_step(&change.field, step));
@@ -80,7 +94,10 @@ pub fn demands(
             }
         }
         [content] if edit.before.is_none() => {
-            rules.states.as_ref().map_or(Ok(()), |states| check_first(states, content.get(&states.field)))?;
+            rules
+                .states
+                .as_ref()
+                .map_or(Ok(()), |states| check_first(states, content.get(&states.field)))?;
             of.policy.iter().map(|policy| (String::new(), policy)).collect()
         }
         _ => match &rules.cancel {
@@ -95,13 +112,18 @@ pub fn demands(
     };
     let mut all = Vec::new();
     for (rule, policy) in &policies {
-        let names_all = |content: &Value| !policy.with_parties(content, has_moves).looks_into_records();
+        let names_all =
+            |content: &Value| !policy.with_parties(content, has_moves).looks_into_records();
         let may_be_empty = rules.private.is_some()
             && edit.before.is_some()
             && (rule == "amend" || contents.first().is_some_and(names_all));
         for (at, content) in contents.iter().enumerate() {
             let is_old = at == 0 && edit.before.is_some();
-            all.push(demand(rule, policy.with_parties(content, has_moves), is_fourth && (is_old || may_be_empty)));
+            all.push(demand(
+                rule,
+                policy.with_parties(content, has_moves),
+                is_fourth && (is_old || may_be_empty),
+            ));
         }
     }
     all.extend(again.into_iter().map(|(rule, policy)| demand(&rule, policy, true)));
@@ -115,11 +137,14 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
     let old = derivation.former_consent();
     let [before, after] = Moves::around(rules, id, edit)?;
     let (former, step) = (roles(&before, registry), step_of(rules, edit));
-    edit.content.iter().try_for_each(|content| check_moves(&after, (id, content), rules, registry))?;
+    edit.content
+        .iter()
+        .try_for_each(|content| check_moves(&after, (id, content), rules, registry))?;
     check_members(&after.transfers, |name| former.contains_key(name) || registry.is_active(name))?;
     let (parties, terms) = (roles(&after, registry), of.terms);
     let mut approval = Approval::new(parties, terms);
-    let lasts = old.is_some_and(|old| old.terms == terms) && step.is_some_and(|step| keeps_terms(rules, step, edit));
+    let lasts = old.is_some_and(|old| old.terms == terms)
+        && step.is_some_and(|step| keeps_terms(rules, step, edit));
     // A removed organisation cannot sign, and must not keep the others' amounts reserved.
     for party in old.iter().flat_map(|old| &old.parties).filter(|party| registry.is_active(party)) {
         approval.required.extend(approval.parties.contains_key(party).then(|| party.clone()));
@@ -131,9 +156,12 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
         }
     }
     after.since(&before)?.iter().try_for_each(|change| add(&mut approval, change, registry))?;
-    // Otherwise a majority could name one of its own in `amend`, and raise the amounts of others' records.
+    // Otherwise a majority could name one of its own in `amend`, and raise the amounts of others'
+    // records.
     if after.raises_own_issue(&before, id, registry) {
-        approval.policies.insert(("issue of the record".into(), member(edit.owner(author), Role::Submitter)));
+        approval
+            .policies
+            .insert(("issue of the record".into(), member(edit.owner(author), Role::Submitter)));
     }
     if step.is_some_and(Step::is_match) {
         approval.require_all();
@@ -146,17 +174,23 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
 /// Adds whoever loses by a change.
 fn add(approval: &mut Approval, change: &Transfer, registry: &Registry) -> Result<(), EditRefusal> {
     let Some(book) = registry.books.get(&change.book) else { return Ok(()) };
-    let [payer, receiver] = [&change.from, &change.to].map(|account| organisation_of(account.as_deref()?));
-    let (grows, is_reversed) = (change.amount.max(change.reserved) > Decimal::ZERO, change.amount < Decimal::ZERO);
+    let [payer, receiver] =
+        [&change.from, &change.to].map(|account| organisation_of(account.as_deref()?));
+    let (grows, is_reversed) =
+        (change.amount.max(change.reserved) > Decimal::ZERO, change.amount < Decimal::ZERO);
     if grows || is_reversed {
         check_members(std::slice::from_ref(change), |name| registry.is_active(name))?;
     }
     if (grows && payer.is_none()) || (is_reversed && receiver.is_none()) {
-        approval.policies.extend(book.issue.clone().map(|policy| (format!("issue in book '{}'", change.book), policy)));
+        approval.policies.extend(
+            book.issue.clone().map(|policy| (format!("issue in book '{}'", change.book), policy)),
+        );
     }
     approval.required.extend(payer.filter(|_| grows));
-    approval
-        .policies
-        .extend(receiver.filter(|_| is_reversed).map(|party| ("reversal".to_owned(), member(&party, book.spend))));
+    approval.policies.extend(
+        receiver
+            .filter(|_| is_reversed)
+            .map(|party| ("reversal".to_owned(), member(&party, book.spend))),
+    );
     Ok(())
 }

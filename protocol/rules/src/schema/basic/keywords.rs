@@ -1,6 +1,8 @@
-//! The keywords of basic schemas, and their cost. A schema with any other keyword, or with a misspelt one, is not basic.
+//! The keywords of basic schemas, and their cost. A schema with any other keyword, or with a
+//! misspelt one, is not basic.
 //!
-//! Without references, each part of a schema is applied to each value at most once, so its cost is known in advance.
+//! Without references, each part of a schema is applied to each value at most once, so its cost is
+//! known in advance.
 
 use std::ops::RangeInclusive;
 
@@ -20,8 +22,17 @@ pub const MAX_BASIC_SUBSCHEMAS: usize = 500;
 pub const MAX_BASIC_PATTERN_BYTES: usize = 256;
 
 /// Keywords for people, which check nothing.
-const ANNOTATIONS: &[&str] =
-    &["$schema", "$comment", "title", "description", "default", "examples", "deprecated", "readOnly", "writeOnly"];
+const ANNOTATIONS: &[&str] = &[
+    "$schema",
+    "$comment",
+    "title",
+    "description",
+    "default",
+    "examples",
+    "deprecated",
+    "readOnly",
+    "writeOnly",
+];
 /// Keywords that check the value itself.
 const ASSERTIONS: &[&str] = &[
     "type",
@@ -45,8 +56,8 @@ const ASSERTIONS: &[&str] = &[
 ];
 /// Keywords that compare numbers. The library compares them as 64-bit floats.
 const BOUNDS: &[&str] = &["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"];
-/// From 2^53 to 2^64, several integers become the same float, so bounds are not exact. Below, each integer has its own
-/// float. Above, records have no integers.
+/// From 2^53 to 2^64, several integers become the same float, so bounds are not exact. Below, each
+/// integer has its own float. Above, records have no integers.
 pub const INEXACT: RangeInclusive<f64> = 9_007_199_254_740_992.0..=18_446_744_073_709_551_616.0;
 /// Keywords with one schema for the value itself.
 const IN_PLACE: &[&str] = &["not", "if", "then", "else"];
@@ -62,16 +73,17 @@ const MAPS: &[&str] = &["properties", "patternProperties", "dependentSchemas", "
 /// A bound that the engine cannot apply exactly.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error(
-    "{at} is {bound}: from 9007199254740992 (2^53) on numbers are not compared exactly; leave it out if it says only how many \
-     bits a number has, choose a bound nearer to 0, or keep such numbers as text with a 'pattern'"
+    "{at} is {bound}: from 9007199254740992 (2^53) on numbers are not compared exactly; leave it \
+     out if it says only how many bits a number has, choose a bound nearer to 0, or keep such \
+     numbers as text with a 'pattern'"
 )]
 pub struct InexactBound {
     bound: String,
     at: String,
 }
 
-/// Walks through a schema. Refuses unknown keywords, and returns the cost and the first bound that is not exact. The
-/// library checks whether the value of a keyword has the right form.
+/// Walks through a schema. Refuses unknown keywords, and returns the cost and the first bound that
+/// is not exact. The library checks whether the value of a keyword has the right form.
 pub fn walk(
     schema: &Value,
     compiler: &mut PatternCompiler,
@@ -105,9 +117,13 @@ impl Walk<'_> {
             check_keyword(keyword, value, at)?;
             let at = format!("{at}/{keyword}");
             let own = own(keyword, value, &at, self)?;
-            if BOUNDS.contains(&keyword.as_str()) && value.as_f64().is_some_and(|bound| INEXACT.contains(&bound.abs()))
+            if BOUNDS.contains(&keyword.as_str())
+                && value.as_f64().is_some_and(|bound| INEXACT.contains(&bound.abs()))
             {
-                self.inexact.get_or_insert_with(|| InexactBound { bound: value.to_string(), at: place(&at) });
+                self.inexact.get_or_insert_with(|| InexactBound {
+                    bound: value.to_string(),
+                    at: place(&at),
+                });
             }
             self.patterns += own.patterns;
             if self.patterns > MAX_PATTERNS as u64 {
@@ -125,8 +141,12 @@ impl Walk<'_> {
                         load = load.and(self.schema(part, &format!("{at}/{name}"))?);
                     }
                 }
-                one if EXCLUSIVE.contains(&one) => exclusive = exclusive.or(self.schema(value, &at)?),
-                one if IN_PLACE.contains(&one) || FURTHER.contains(&one) => load = load.and(self.schema(value, &at)?),
+                one if EXCLUSIVE.contains(&one) => {
+                    exclusive = exclusive.or(self.schema(value, &at)?)
+                }
+                one if IN_PLACE.contains(&one) || FURTHER.contains(&one) => {
+                    load = load.and(self.schema(value, &at)?)
+                }
                 _ => {}
             }
         }
@@ -148,7 +168,12 @@ fn check_keyword(keyword: &str, value: &Value, at: &str) -> Result<(), SchemaErr
 }
 
 /// The cost of a keyword without the schemas inside it.
-fn own(keyword: &str, value: &Value, at: &str, walk: &mut Walk<'_>) -> Result<ValidationCost, SchemaError> {
+fn own(
+    keyword: &str,
+    value: &Value,
+    at: &str,
+    walk: &mut Walk<'_>,
+) -> Result<ValidationCost, SchemaError> {
     let checks = match keyword {
         "enum" | "const" | "required" | "dependentRequired" => values(value),
         _ => 0,
@@ -170,7 +195,9 @@ fn own(keyword: &str, value: &Value, at: &str, walk: &mut Walk<'_>) -> Result<Va
 fn parts(value: &Value) -> Vec<(String, &Value)> {
     match value {
         Value::Object(members) => members.iter().map(|(name, part)| (name.clone(), part)).collect(),
-        Value::Array(items) => items.iter().enumerate().map(|(index, part)| (index.to_string(), part)).collect(),
+        Value::Array(items) => {
+            items.iter().enumerate().map(|(index, part)| (index.to_string(), part)).collect()
+        }
         _ => vec![],
     }
 }
@@ -185,8 +212,9 @@ pub fn numbers(value: &mut Value, change: &mut impl FnMut(&mut Number)) {
     }
 }
 
-/// Calls `change` for each number of a schema that is compared with numbers of a record: bounds, and those inside
-/// `const` and `enum`. The others are counts, such as `maxLength`, or are for people.
+/// Calls `change` for each number of a schema that is compared with numbers of a record: bounds,
+/// and those inside `const` and `enum`. The others are counts, such as `maxLength`, or are for
+/// people.
 pub fn compared_numbers(schema: &mut Value, change: &mut impl FnMut(&mut Number)) {
     let Value::Object(members) = schema else { return };
     for (keyword, value) in members {
@@ -206,7 +234,11 @@ pub fn compared_numbers(schema: &mut Value, change: &mut impl FnMut(&mut Number)
 }
 
 fn check_pattern(pattern: &str, at: &str, walk: &mut Walk<'_>) -> Result<(), SchemaError> {
-    let refused = |reason: &str| SchemaError::Pattern { pattern: clip(pattern), at: place(at), reason: clip(reason) };
+    let refused = |reason: &str| SchemaError::Pattern {
+        pattern: clip(pattern),
+        at: place(at),
+        reason: clip(reason),
+    };
     if pattern.len() > MAX_BASIC_PATTERN_BYTES {
         return Err(refused("it is longer than 256 bytes"));
     }

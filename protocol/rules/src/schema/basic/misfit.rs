@@ -1,5 +1,5 @@
-//! Says in words why a record does not fit its schema. The words are only for people. They are in no block, and in no
-//! result that nodes compare.
+//! Says in words why a record does not fit its schema. The words are only for people. They are in
+//! no block, and in no result that nodes compare.
 
 use boon::{ErrorKind, InstanceToken, ValidationError};
 use serde_json::Value;
@@ -11,8 +11,8 @@ use crate::schema::{
 };
 use minidlt_core::codec::clip;
 
-/// All misfits of a record, in the order of the schema. `reason` says in words what is wrong at one place, `schema` what
-/// should be there.
+/// All misfits of a record, in the order of the schema. `reason` says in words what is wrong at one
+/// place, `schema` what should be there.
 pub fn all(
     error: &ValidationError<'_, '_>,
     reason: impl Fn(&ValidationError<'_, '_>) -> ErrorDetail,
@@ -23,7 +23,8 @@ pub fn all(
     let of = |one: &ValidationError<'_, '_>| {
         let (at, mut error) = words(one, &reason);
         error.message.extend(about(one, schema).map(|text| format!(" ({})", clip(&text))));
-        let missing = if let ErrorKind::Required { want } = &one.kind { want.as_slice() } else { &[] };
+        let missing =
+            if let ErrorKind::Required { want } = &one.kind { want.as_slice() } else { &[] };
         Violation { at, error, missing: missing.iter().map(ToString::to_string).collect() }
     };
     SchemaMismatch::of(found.iter().take(MAX_NAMED).map(|one| of(one)), found.len())
@@ -46,8 +47,12 @@ pub fn first(
 pub fn detail(kind: &ErrorKind<'_, '_>) -> ErrorDetail {
     let error = |code| ErrorDetail::new(code, kind);
     let among = |options: &[Value]| {
-        let shown = |option: &Value| option.as_str().map_or_else(|| option.to_string(), |text| format!("'{text}'"));
-        error("enum").with("allowed", &listed(options.iter().map(shown))).with("count", &options.len())
+        let shown = |option: &Value| {
+            option.as_str().map_or_else(|| option.to_string(), |text| format!("'{text}'"))
+        };
+        error("enum")
+            .with("allowed", &listed(options.iter().map(shown)))
+            .with("count", &options.len())
     };
     match kind {
         ErrorKind::Minimum { want, .. } => error("minimum").with("limit", want),
@@ -58,7 +63,9 @@ pub fn detail(kind: &ErrorKind<'_, '_>) -> ErrorDetail {
         ErrorKind::MaxLength { want, .. } => error("maxLength").with("limit", want),
         ErrorKind::MinItems { want, .. } => error("minItems").with("limit", want),
         ErrorKind::MaxItems { want, .. } => error("maxItems").with("limit", want),
-        ErrorKind::UniqueItems { got: [one, other] } => error("uniqueItems").with("first", one).with("second", other),
+        ErrorKind::UniqueItems { got: [one, other] } => {
+            error("uniqueItems").with("first", one).with("second", other)
+        }
         ErrorKind::Enum { want } => among(want),
         ErrorKind::Const { want } => among(std::slice::from_ref(want)),
         ErrorKind::Type { got, want } => {
@@ -69,17 +76,26 @@ pub fn detail(kind: &ErrorKind<'_, '_>) -> ErrorDetail {
     }
 }
 
-fn collect<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>, found: &mut Vec<&'e ValidationError<'s, 'v>>) {
+fn collect<'e, 's, 'v>(
+    error: &'e ValidationError<'s, 'v>,
+    found: &mut Vec<&'e ValidationError<'s, 'v>>,
+) {
     match error.causes.is_empty() || is_choice(&error.kind) {
         true => found.push(error),
         false => error.causes.iter().for_each(|cause| collect(cause, found)),
     }
 }
 
-/// Whether one of several schemas had to fit. The reason is then that none did, together with the first reason of the
-/// first schema.
+/// Whether one of several schemas had to fit. The reason is then that none did, together with the
+/// first reason of the first schema.
 fn is_choice(kind: &ErrorKind<'_, '_>) -> bool {
-    matches!(kind, ErrorKind::AnyOf | ErrorKind::OneOf(_) | ErrorKind::Contains | ErrorKind::MinContains { .. })
+    matches!(
+        kind,
+        ErrorKind::AnyOf
+            | ErrorKind::OneOf(_)
+            | ErrorKind::Contains
+            | ErrorKind::MinContains { .. }
+    )
 }
 
 /// The place of a misfit, and what is wrong there.
@@ -105,16 +121,20 @@ fn words(
 
 /// What the schema tells people about a field that is wrong or missing.
 fn about(error: &ValidationError<'_, '_>, schema: &Value) -> Option<String> {
-    let place = error.instance_location.tokens.iter().try_fold(schema, |schema, token| match token {
-        InstanceToken::Prop(name) => schema.get("properties")?.get(name.as_ref()),
-        InstanceToken::Item(at) => schema.get("prefixItems").and_then(|items| items.get(at)).or(schema.get("items")),
-    })?;
+    let place =
+        error.instance_location.tokens.iter().try_fold(schema, |schema, token| match token {
+            InstanceToken::Prop(name) => schema.get("properties")?.get(name.as_ref()),
+            InstanceToken::Item(at) => {
+                schema.get("prefixItems").and_then(|items| items.get(at)).or(schema.get("items"))
+            }
+        })?;
     let ErrorKind::Required { want } = &error.kind else {
         // Of the whole record, a title would say nothing new.
         return told(place).filter(|_| !error.instance_location.tokens.is_empty());
     };
-    let missing =
-        want.iter().filter_map(|name| Some(format!("{name}: {}", told(place.get("properties")?.get(name)?)?)));
+    let missing = want
+        .iter()
+        .filter_map(|name| Some(format!("{name}: {}", told(place.get("properties")?.get(name)?)?)));
     let missing = missing.collect::<Vec<_>>().join("; ");
     (!missing.is_empty()).then_some(missing)
 }

@@ -1,4 +1,5 @@
-//! Keywords that check a value without applying another schema: whether they hold, what they cost, and why they fail.
+//! Keywords that check a value without applying another schema: whether they hold, what they cost,
+//! and why they fail.
 
 use super::{datum::Datum, decimal::Decimal, format::Format, pattern::Pattern};
 use crate::{
@@ -47,7 +48,11 @@ impl Range {
 
     /// The end that a count is beyond.
     pub fn missed(self, count: usize) -> String {
-        if (count as u64) < self.min { format!("minimum {}", self.min) } else { format!("maximum {}", self.max) }
+        if (count as u64) < self.min {
+            format!("minimum {}", self.min)
+        } else {
+            format!("maximum {}", self.max)
+        }
     }
 }
 
@@ -55,7 +60,11 @@ impl Assertion {
     pub fn holds(&self, value: &Datum<'_>) -> bool {
         match (self, value) {
             (Self::Never, _) => false,
-            (Self::Type(kinds), Datum::Number(number)) if number.is_integer() && kinds.contains(&"integer") => true,
+            (Self::Type(kinds), Datum::Number(number))
+                if number.is_integer() && kinds.contains(&"integer") =>
+            {
+                true
+            }
             (Self::Type(kinds), _) => kinds.contains(&value.kind()),
             (Self::Among { options, .. }, _) => options.binary_search(value).is_ok(),
             (Self::Minimum(bound), Datum::Number(number)) => number >= bound,
@@ -77,7 +86,9 @@ impl Assertion {
     /// The required members that an object lacks.
     pub fn missing<'a>(&'a self, object: &'a Datum<'a>) -> impl Iterator<Item = &'a str> {
         let names = match self {
-            Self::Required { when, names } if when.as_ref().is_none_or(|name| object.has(name)) => names.as_slice(),
+            Self::Required { when, names } if when.as_ref().is_none_or(|name| object.has(name)) => {
+                names.as_slice()
+            }
             _ => &[],
         };
         names.iter().map(String::as_str).filter(|name| !object.has(name))
@@ -86,7 +97,9 @@ impl Assertion {
     /// What it adds to the one look of its part.
     pub fn cost(&self) -> ValidationCost {
         let (checks, patterns) = match self {
-            Self::Among { options, values } => (values * u64::from(options.len().checked_ilog2().unwrap_or(0) + 1), 0),
+            Self::Among { options, values } => {
+                (values * u64::from(options.len().checked_ilog2().unwrap_or(0) + 1), 0)
+            }
             Self::Required { names, .. } => (1 + names.len() as u64, 0),
             Self::Pattern(pattern) => (pattern.reads(), pattern.reads()),
             Self::Format(_) => (2, 1),
@@ -101,10 +114,16 @@ impl Assertion {
     pub fn detail(&self, value: &Datum<'_>, message: &str) -> ErrorDetail {
         let error = |code| ErrorDetail::new(code, &message);
         let counted = |Range { min, max }: &Range, got: usize, few, many| {
-            if (got as u64) < *min { error(few).with("limit", min) } else { error(many).with("limit", max) }
+            if (got as u64) < *min {
+                error(few).with("limit", min)
+            } else {
+                error(many).with("limit", max)
+            }
         };
         match self {
-            Self::Type(kinds) => error("type").with("expected", &kinds.join(",")).with("found", &value.kind()),
+            Self::Type(kinds) => {
+                error("type").with("expected", &kinds.join(",")).with("found", &value.kind())
+            }
             Self::Among { options, .. } if !options.is_empty() => error("enum")
                 .with("allowed", &listed(options.iter().map(Datum::to_string)))
                 .with("count", &options.len()),
@@ -112,7 +131,9 @@ impl Assertion {
             Self::Maximum(bound) => error("maximum").with("limit", bound),
             Self::Above(bound) => error("exclusiveMinimum").with("limit", bound),
             Self::Below(bound) => error("exclusiveMaximum").with("limit", bound),
-            Self::Length(range) => counted(range, value.text().chars().count(), "minLength", "maxLength"),
+            Self::Length(range) => {
+                counted(range, value.text().chars().count(), "minLength", "maxLength")
+            }
             Self::Items(range) => counted(range, value.items().len(), "minItems", "maxItems"),
             _ => error("schema"),
         }
@@ -120,7 +141,9 @@ impl Assertion {
 
     /// Why it does not hold, in the words that basic schemas use.
     pub fn reason(&self, value: &Datum<'_>) -> String {
-        let counted = |range: &Range, got, what| format!("{} {what} required, but got {got} {what}", range.missed(got));
+        let counted = |range: &Range, got, what| {
+            format!("{} {what} required, but got {got} {what}", range.missed(got))
+        };
         match self {
             Self::Never => "not allowed".into(),
             Self::Type(kinds) => format!("want {}, but got {}", kinds.join(" or "), value.kind()),
@@ -140,13 +163,20 @@ impl Assertion {
             },
             Self::Items(range) => counted(range, value.items().len(), "items"),
             Self::Properties(range) => counted(range, value.members().len(), "properties"),
-            Self::Pattern(pattern) => format!("{value} does not match pattern '{}'", clip(&pattern.source)),
-            Self::Format(Format { name, example, .. }) => format!("{value} is not a valid {name}, such as {example}"),
+            Self::Pattern(pattern) => {
+                format!("{value} does not match pattern '{}'", clip(&pattern.source))
+            }
+            Self::Format(Format { name, example, .. }) => {
+                format!("{value} is not a valid {name}, such as {example}")
+            }
             Self::Required { when, .. } => {
                 let missing = listed(self.missing(value).map(|name| format!("'{name}'")));
                 match when {
                     None => format!("missing properties {missing}"),
-                    Some(name) => format!("properties {missing} required, if '{}' property exists", clip(name)),
+                    Some(name) => format!(
+                        "properties {missing} required, if '{}' property exists",
+                        clip(name)
+                    ),
                 }
             }
         }

@@ -16,7 +16,8 @@ pub fn faults<'a>(
     record: &'a Datum<'a>,
     only: Option<&[&str]>,
 ) -> Faults<'a> {
-    let mut check = Check { parts, has_unevaluated, known: BTreeMap::new(), repeats: BTreeMap::new() };
+    let mut check =
+        Check { parts, has_unevaluated, known: BTreeMap::new(), repeats: BTreeMap::new() };
     match only {
         None => check.part(0, record).faults,
         Some(names) => check.fields(0, (record, names), &mut BTreeMap::new()),
@@ -75,7 +76,10 @@ impl<'a> Check<'a> {
             outcome.faults.tell(value, told);
         }
         if part.is_shared {
-            self.known.insert(key, Outcome { faults: outcome.faults.first(), evaluated: outcome.evaluated.clone() });
+            self.known.insert(
+                key,
+                Outcome { faults: outcome.faults.first(), evaluated: outcome.evaluated.clone() },
+            );
         }
         outcome
     }
@@ -90,22 +94,34 @@ impl<'a> Check<'a> {
         if let Some(faults) = known.get(&id) {
             return faults.clone();
         }
-        let (part, mut outcome, mut next) = (&self.parts[id], Outcome::default(), Vec::<PartId>::new());
+        let (part, mut outcome, mut next) =
+            (&self.parts[id], Outcome::default(), Vec::<PartId>::new());
         let missing = part.assertions.iter().flat_map(|assertion| assertion.missing(record));
-        missing.filter(|name| names.contains(name)).for_each(|name| outcome.faults.add(record, Cause::Missing(name)));
+        missing
+            .filter(|name| names.contains(name))
+            .for_each(|name| outcome.faults.add(record, Cause::Missing(name)));
         for applicator in &part.applicators {
             match applicator {
-                Applicator::Members(members) => self.members(members, record, Some(names), &mut outcome),
+                Applicator::Members(members) => {
+                    self.members(members, record, Some(names), &mut outcome)
+                }
                 Applicator::Reference(part) => next.push(*part),
                 Applicator::Dependent(name, part) if record.has(name) => next.push(*part),
                 Applicator::AllOf(parts) => next.extend(parts),
                 Applicator::AnyOf(parts) | Applicator::OneOf(parts) => {
                     next.extend(
-                        parts.iter().find(|part| self.fields(**part, scope, known).is_empty()).or(parts.first()),
+                        parts
+                            .iter()
+                            .find(|part| self.fields(**part, scope, known).is_empty())
+                            .or(parts.first()),
                     );
                 }
                 Applicator::If { condition, then, otherwise } => {
-                    next.extend(if self.part(*condition, record).fits() { then } else { otherwise });
+                    next.extend(if self.part(*condition, record).fits() {
+                        then
+                    } else {
+                        otherwise
+                    });
                 }
                 _ => {}
             }
@@ -125,21 +141,33 @@ impl<'a> Check<'a> {
         }
         if part.has_unique_items
             && value.items().len() > 1
-            && let Some((first, second)) = self.repeats.entry(value.address()).or_insert_with(|| repeat(value.items()))
+            && let Some((first, second)) =
+                self.repeats.entry(value.address()).or_insert_with(|| repeat(value.items()))
         {
             faults.add(value, Cause::Repeated(*first, *second));
         }
         true
     }
 
-    fn apply(&mut self, applicator: &'a Applicator, value: &'a Datum<'a>, outcome: &mut Outcome<'a>) {
+    fn apply(
+        &mut self,
+        applicator: &'a Applicator,
+        value: &'a Datum<'a>,
+        outcome: &mut Outcome<'a>,
+    ) {
         match applicator {
             Applicator::Reference(part) => self.in_place(*part, value, outcome),
-            Applicator::Dependent(name, part) if value.has(name) => self.in_place(*part, value, outcome),
-            Applicator::AllOf(parts) => parts.iter().for_each(|part| self.in_place(*part, value, outcome)),
+            Applicator::Dependent(name, part) if value.has(name) => {
+                self.in_place(*part, value, outcome)
+            }
+            Applicator::AllOf(parts) => {
+                parts.iter().for_each(|part| self.in_place(*part, value, outcome))
+            }
             Applicator::AnyOf(parts) => self.choose(parts, false, value, outcome),
             Applicator::OneOf(parts) => self.choose(parts, true, value, outcome),
-            Applicator::Not(part) if self.part(*part, value).fits() => outcome.faults.add(value, Cause::Not),
+            Applicator::Not(part) if self.part(*part, value).fits() => {
+                outcome.faults.add(value, Cause::Not)
+            }
             Applicator::If { condition, then, otherwise } => {
                 let found = self.part(*condition, value);
                 let next = if found.fits() { then } else { otherwise };
@@ -150,7 +178,10 @@ impl<'a> Check<'a> {
             }
             Applicator::Members(members) => self.members(members, value, None, outcome),
             Applicator::Names(part) => {
-                value.members().iter().for_each(|(name, _)| outcome.faults.append(self.part(*part, name).faults));
+                value
+                    .members()
+                    .iter()
+                    .for_each(|(name, _)| outcome.faults.append(self.part(*part, name).faults));
             }
             Applicator::Items { first, others } => {
                 for (position, (item, part)) in
@@ -168,7 +199,9 @@ impl<'a> Check<'a> {
             Applicator::UnevaluatedMembers(part) => {
                 self.unevaluated(*part, value.members().iter().map(|(_, member)| member), outcome);
             }
-            Applicator::UnevaluatedItems(part) => self.unevaluated(*part, value.items().iter(), outcome),
+            Applicator::UnevaluatedItems(part) => {
+                self.unevaluated(*part, value.items().iter(), outcome)
+            }
             Applicator::Dependent(..) | Applicator::Not(_) | Applicator::Contains(..) => {}
         }
     }
@@ -178,7 +211,13 @@ impl<'a> Check<'a> {
     }
 
     /// Applies a part to the member or item at this position.
-    fn below(&mut self, part: PartId, position: usize, value: &'a Datum<'a>, outcome: &mut Outcome<'a>) {
+    fn below(
+        &mut self,
+        part: PartId,
+        position: usize,
+        value: &'a Datum<'a>,
+        outcome: &mut Outcome<'a>,
+    ) {
         outcome.faults.append(self.part(part, value).faults);
         self.mark(position, outcome);
     }
@@ -191,13 +230,21 @@ impl<'a> Check<'a> {
     }
 
     /// `anyOf`, or `oneOf` if only one may fit.
-    fn choose(&mut self, parts: &[PartId], only_one: bool, value: &'a Datum<'a>, outcome: &mut Outcome<'a>) {
+    fn choose(
+        &mut self,
+        parts: &[PartId],
+        only_one: bool,
+        value: &'a Datum<'a>,
+        outcome: &mut Outcome<'a>,
+    ) {
         let (mut chosen, mut failed) = (None, Alternatives::default());
         for (position, part) in parts.iter().enumerate() {
             let found = self.part(*part, value);
             match chosen {
                 _ if !found.fits() => failed.add(value, &found.faults),
-                Some(first) if only_one => return outcome.faults.add(value, Cause::Ambiguous(first, position)),
+                Some(first) if only_one => {
+                    return outcome.faults.add(value, Cause::Ambiguous(first, position));
+                }
                 _ if !only_one && !self.has_unevaluated => return,
                 _ => {
                     chosen = Some(position);
@@ -221,7 +268,10 @@ impl<'a> Check<'a> {
             if only.is_some_and(|names| !names.contains(&name.text())) {
                 continue;
             }
-            let by_pattern = matched.iter().filter(|(pattern, _)| pattern.matches(name.text())).map(|(_, part)| part);
+            let by_pattern = matched
+                .iter()
+                .filter(|(pattern, _)| pattern.matches(name.text()))
+                .map(|(_, part)| part);
             let mut rest = *others;
             for part in named.get(name.text()).into_iter().chain(by_pattern) {
                 self.below(*part, position, member, outcome);
@@ -245,7 +295,12 @@ impl<'a> Check<'a> {
         count
     }
 
-    fn unevaluated(&mut self, part: PartId, values: impl Iterator<Item = &'a Datum<'a>>, outcome: &mut Outcome<'a>) {
+    fn unevaluated(
+        &mut self,
+        part: PartId,
+        values: impl Iterator<Item = &'a Datum<'a>>,
+        outcome: &mut Outcome<'a>,
+    ) {
         // After a fault, members would be called unknown only because their schema failed.
         if outcome.fits() {
             for (position, value) in values.enumerate() {
@@ -261,5 +316,8 @@ impl<'a> Check<'a> {
 fn repeat(items: &[Datum<'_>]) -> Option<(usize, usize)> {
     let mut order: Vec<usize> = (0..items.len()).collect();
     order.sort_by_key(|position| &items[*position]);
-    order.windows(2).map(|pair| (pair[0], pair[1])).find(|(first, second)| items[*first] == items[*second])
+    order
+        .windows(2)
+        .map(|pair| (pair[0], pair[1]))
+        .find(|(first, second)| items[*first] == items[*second])
 }

@@ -1,4 +1,5 @@
-//! Turns a schema into parts, and each `$ref` into the position of a part. Goes on after a flaw, to find the others.
+//! Turns a schema into parts, and each `$ref` into the position of a part. Goes on after a flaw, to
+//! find the others.
 
 use std::collections::BTreeMap;
 
@@ -20,8 +21,13 @@ pub const MAX_SUBSCHEMAS: usize = 4_000;
 /// Limit: longest `$id` in a schema, in bytes, with what it takes from those around it.
 const MAX_ID_BYTES: usize = 1 << 10;
 
-/// The parts of a schema, and the JSON pointer to each. They may be applied only if no flaw was found.
-pub fn parts(schema: &Value, patterns: &mut PatternCompiler, flaws: &mut Flaws) -> (Vec<Part>, Vec<String>) {
+/// The parts of a schema, and the JSON pointer to each. They may be applied only if no flaw was
+/// found.
+pub fn parts(
+    schema: &Value,
+    patterns: &mut PatternCompiler,
+    flaws: &mut Flaws,
+) -> (Vec<Part>, Vec<String>) {
     let mut compiler = Compiler {
         draft: schema.get("$schema").and_then(Draft::named).unwrap_or(Draft::Of2020),
         parts: Vec::new(),
@@ -84,9 +90,11 @@ impl<'a> Compiler<'a> {
                 let reference = keywords.get("$ref").and_then(Value::as_str);
                 // In draft-07, nothing beside a `$ref` counts. References may still point into it.
                 let is_replaced = self.draft == Draft::Seven && reference.is_some();
-                let base = if is_replaced { base.to_owned() } else { self.identify(id, keywords, base) };
+                let base =
+                    if is_replaced { base.to_owned() } else { self.identify(id, keywords, base) };
                 let part = self.keywords(keywords, &at, &base);
-                self.parts[id] = Part { told: told(schema), ..if is_replaced { Part::default() } else { part } };
+                self.parts[id] =
+                    Part { told: told(schema), ..if is_replaced { Part::default() } else { part } };
                 self.references.extend(reference.map(|reference| (id, base, reference)));
             }
             _ => self.flaws.add(&at, "must be a schema: an object, true or false"),
@@ -97,8 +105,10 @@ impl<'a> Compiler<'a> {
     /// Notes the names of a part, and returns the base of the references in it.
     fn identify(&mut self, id: PartId, keywords: &Map<String, Value>, outer: &str) -> String {
         let text = |keyword| keywords.get(keyword).and_then(Value::as_str);
-        let (base, fragment) = text("$id").map_or((outer.to_owned(), ""), |own| uri::resolve(outer, own));
-        let mut flaw = |keyword, reason: &str| self.flaws.add(&pointer(&self.places[id], keyword), reason);
+        let (base, fragment) =
+            text("$id").map_or((outer.to_owned(), ""), |own| uri::resolve(outer, own));
+        let mut flaw =
+            |keyword, reason: &str| self.flaws.add(&pointer(&self.places[id], keyword), reason);
         if base.len() > MAX_ID_BYTES {
             flaw("$id", &format!("longer than {MAX_ID_BYTES} bytes"));
             return outer.to_owned();
@@ -119,26 +129,38 @@ impl<'a> Compiler<'a> {
 
     fn keywords(&mut self, keywords: &'a Map<String, Value>, place: &str, base: &str) -> Part {
         let has_unique_items = keywords.get("uniqueItems") == Some(&Value::Bool(true));
-        let (mut part, mut siblings) = (Part { has_unique_items, ..Part::default() }, Siblings::default());
+        let (mut part, mut siblings) =
+            (Part { has_unique_items, ..Part::default() }, Siblings::default());
         for (name, value) in keywords {
             let at = pointer(place, name);
-            let (items, members) = (value.as_array().into_iter().flatten(), value.as_object().into_iter().flatten());
+            let (items, members) =
+                (value.as_array().into_iter().flatten(), value.as_object().into_iter().flatten());
             match Keyword::read(name, value, self.draft, &mut self.patterns) {
                 // Of a value of the wrong type, nothing else is worth saying.
-                Ok(Keyword::Assertion(first @ Assertion::Type(_))) => part.assertions.insert(0, first),
+                Ok(Keyword::Assertion(first @ Assertion::Type(_))) => {
+                    part.assertions.insert(0, first)
+                }
                 Ok(Keyword::Assertion(assertion)) => part.assertions.push(assertion),
                 Ok(Keyword::Count(count)) => drop(siblings.counts.insert(name, count)),
-                Ok(Keyword::Schema) => drop(siblings.single.insert(name, self.part(value, at, base))),
+                Ok(Keyword::Schema) => {
+                    drop(siblings.single.insert(name, self.part(value, at, base)))
+                }
                 Ok(Keyword::ListOfSchemas) => {
-                    let parts = items.enumerate().map(|(index, one)| self.part(one, format!("{at}/{index}"), base));
+                    let parts = items
+                        .enumerate()
+                        .map(|(index, one)| self.part(one, format!("{at}/{index}"), base));
                     siblings.lists.insert(name, parts.collect());
                 }
                 Ok(Keyword::MapOfSchemas) => {
-                    let parts = members.map(|(name, one)| (name.clone(), self.part(one, pointer(&at, name), base)));
+                    let parts = members.map(|(name, one)| {
+                        (name.clone(), self.part(one, pointer(&at, name), base))
+                    });
                     siblings.maps.insert(name, parts.collect());
                 }
                 Ok(Keyword::Dependencies) => {
-                    members.for_each(|(name, one)| self.dependency(&mut part, name, one, pointer(&at, name), base));
+                    members.for_each(|(name, one)| {
+                        self.dependency(&mut part, name, one, pointer(&at, name), base)
+                    });
                 }
                 Ok(Keyword::Other) => {}
                 Err(reason) => self.flaws.add(&at, &reason),
@@ -146,28 +168,43 @@ impl<'a> Compiler<'a> {
         }
         part.assertions.extend(siblings.range("minLength", "maxLength").map(Assertion::Length));
         part.assertions.extend(siblings.range("minItems", "maxItems").map(Assertion::Items));
-        part.assertions.extend(siblings.range("minProperties", "maxProperties").map(Assertion::Properties));
+        part.assertions
+            .extend(siblings.range("minProperties", "maxProperties").map(Assertion::Properties));
         part.applicators.extend(self.applicators(siblings, place));
         part
     }
 
-    fn dependency(&mut self, part: &mut Part, name: &str, value: &'a Value, at: String, base: &str) {
+    fn dependency(
+        &mut self,
+        part: &mut Part,
+        name: &str,
+        value: &'a Value,
+        at: String,
+        base: &str,
+    ) {
         match value.is_array().then(|| keyword::names(value)) {
-            Some(Ok(names)) => part.assertions.push(Assertion::Required { when: Some(name.into()), names }),
+            Some(Ok(names)) => {
+                part.assertions.push(Assertion::Required { when: Some(name.into()), names })
+            }
             Some(Err(reason)) => self.flaws.add(&at, reason),
-            None => part.applicators.push(Applicator::Dependent(name.into(), self.part(value, at, base))),
+            None => part
+                .applicators
+                .push(Applicator::Dependent(name.into(), self.part(value, at, base))),
         }
     }
 
     fn applicators(&mut self, siblings: Siblings<'_>, place: &str) -> Vec<Applicator> {
         let Siblings { counts, single, mut lists, mut maps } = siblings;
         let one = |keyword: &str| single.get(keyword).copied();
-        let (named, others) = (maps.remove("properties").unwrap_or_default(), one("additionalProperties"));
+        let (named, others) =
+            (maps.remove("properties").unwrap_or_default(), one("additionalProperties"));
         let mut matched = Vec::new();
         for (source, part) in maps.remove("patternProperties").unwrap_or_default() {
             match self.patterns.compile(&source) {
                 Ok(pattern) => matched.push((pattern, part)),
-                Err(reason) => self.flaws.add(&pointer(&pointer(place, "patternProperties"), &source), &reason),
+                Err(reason) => {
+                    self.flaws.add(&pointer(&pointer(place, "patternProperties"), &source), &reason)
+                }
             }
         }
         let has_members = !named.is_empty() || !matched.is_empty() || others.is_some();
@@ -180,13 +217,18 @@ impl<'a> Compiler<'a> {
         let all = [
             has_members.then_some(Applicator::Members(Members { named, matched, others })),
             one("propertyNames").map(Applicator::Names),
-            (!first.is_empty() || rest.is_some()).then_some(Applicator::Items { first, others: rest }),
+            (!first.is_empty() || rest.is_some())
+                .then_some(Applicator::Items { first, others: rest }),
             one("contains").map(|part| Applicator::Contains(part, contained)),
             lists.remove("allOf").map(Applicator::AllOf),
             lists.remove("anyOf").map(Applicator::AnyOf),
             lists.remove("oneOf").map(Applicator::OneOf),
             one("not").map(Applicator::Not),
-            one("if").map(|condition| Applicator::If { condition, then: one("then"), otherwise: one("else") }),
+            one("if").map(|condition| Applicator::If {
+                condition,
+                then: one("then"),
+                otherwise: one("else"),
+            }),
             one("unevaluatedProperties").map(Applicator::UnevaluatedMembers),
             one("unevaluatedItems").map(Applicator::UnevaluatedItems),
         ];
@@ -195,12 +237,16 @@ impl<'a> Compiler<'a> {
 
     /// Resolves the references, and marks the parts that they share.
     fn link(&mut self) {
-        let by_place: BTreeMap<&[u8], PartId> = self.places.iter().map(String::as_bytes).zip(0..).collect();
+        let by_place: BTreeMap<&[u8], PartId> =
+            self.places.iter().map(String::as_bytes).zip(0..).collect();
         for (id, base, reference) in &self.references {
             let (uri, fragment) = uri::resolve(base, reference);
             let at = || pointer(&self.places[*id], "$ref");
             let Some(document) = self.names.get(&uri) else {
-                self.flaws.add(&at(), &format!("nothing is fetched, so copy into $defs what {uri:?} holds"));
+                self.flaws.add(
+                    &at(),
+                    &format!("nothing is fetched, so copy into $defs what {uri:?} holds"),
+                );
                 continue;
             };
             let target = match uri::decode(fragment) {
@@ -210,7 +256,9 @@ impl<'a> Compiler<'a> {
                 _ => self.names.get(&format!("{uri}#{fragment}")),
             };
             match target {
-                Some(target) => self.parts[*id].applicators.insert(0, Applicator::Reference(*target)),
+                Some(target) => {
+                    self.parts[*id].applicators.insert(0, Applicator::Reference(*target))
+                }
                 None => self.flaws.add(&at(), &format!("there is no schema at {reference:?}")),
             }
         }

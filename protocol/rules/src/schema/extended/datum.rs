@@ -1,5 +1,5 @@
-//! A JSON value as JSON Schema sees it: 1 equals 1.0, and members have no order. All values have an order, so lists of
-//! them can be searched and sorted without hashes.
+//! A JSON value as JSON Schema sees it: 1 equals 1.0, and members have no order. All values have an
+//! order, so lists of them can be searched and sorted without hashes.
 
 use std::{borrow::Cow, fmt, ptr};
 
@@ -29,8 +29,10 @@ impl From<Value> for Datum<'static> {
             Value::String(text) => Self::Text(text.into()),
             Value::Array(items) => Self::List(items.into_iter().map(Self::from).collect()),
             Value::Object(members) => {
-                let mut members: Vec<_> =
-                    members.into_iter().map(|(name, one)| (Self::Text(name.into()), one.into())).collect();
+                let mut members: Vec<_> = members
+                    .into_iter()
+                    .map(|(name, one)| (Self::Text(name.into()), one.into()))
+                    .collect();
                 members.sort_unstable();
                 Self::Object(members)
             }
@@ -54,7 +56,8 @@ impl<'a> Datum<'a> {
             Item::Text(text) => Self::Text(text.into()),
             Item::Array(length) => Self::List((0..length).map(|_| Self::read(cursor)).collect()),
             Item::Map(length) => {
-                let mut members = Vec::from_iter((0..length).map(|_| (Self::read(cursor), Self::read(cursor))));
+                let mut members =
+                    Vec::from_iter((0..length).map(|_| (Self::read(cursor), Self::read(cursor))));
                 members.sort_unstable_by(|(name, _), (other, _)| name.text().cmp(other.text()));
                 Self::Object(members)
             }
@@ -102,14 +105,21 @@ impl<'a> Datum<'a> {
         if ptr::eq(self, wanted) {
             return Some((String::new(), false));
         }
-        let below = |step: &str, (rest, is_name): (String, bool)| (pointer("", step) + &rest, is_name);
+        let below =
+            |step: &str, (rest, is_name): (String, bool)| (pointer("", step) + &rest, is_name);
         let mut items = self.items().iter().enumerate();
-        items.find_map(|(at, item)| item.find(wanted).map(|found| below(&at.to_string(), found))).or_else(|| {
-            self.members().iter().find_map(|(name, member)| {
-                let found = if ptr::eq(name, wanted) { Some((String::new(), true)) } else { member.find(wanted) };
-                found.map(|found| below(name.text(), found))
+        items
+            .find_map(|(at, item)| item.find(wanted).map(|found| below(&at.to_string(), found)))
+            .or_else(|| {
+                self.members().iter().find_map(|(name, member)| {
+                    let found = if ptr::eq(name, wanted) {
+                        Some((String::new(), true))
+                    } else {
+                        member.find(wanted)
+                    };
+                    found.map(|found| below(name.text(), found))
+                })
             })
-        })
     }
 }
 
@@ -138,7 +148,10 @@ mod tests {
     proptest! {
         #[test]
         fn datum_is_the_same_in_place_and_decoded(double: f64, single: f32, whole: i64, text: String) {
-            let value = json!({"z": [double, single, 0.5, whole, u64::MAX, null, []], text.clone(): {"a": true, "b": text}});
+            let value = json!({
+                "z": [double, single, 0.5, whole, u64::MAX, null, []],
+                text.clone(): {"a": true, "b": text},
+            });
             let content = Content::from_json(&value);
             let in_place = Datum::read(&mut content.in_place().unwrap().cursor());
             prop_assert_eq!(in_place, Datum::from(content.to_json().unwrap()));

@@ -1,5 +1,5 @@
-//! Numbers as people write them. A float stands for the shortest decimal that is read as it, so 19.99 is exactly 1999
-//! hundredths.
+//! Numbers as people write them. A float stands for the shortest decimal that is read as it, so
+//! 19.99 is exactly 1999 hundredths.
 
 use std::{cmp::Ordering, fmt};
 
@@ -25,11 +25,15 @@ impl From<&Number> for Decimal {
                 return Self::new(float < 0.0, digits, -4);
             }
         }
-        // The text of a float is pinned, because contracts read it. It has at most 17 digits, and perhaps ".0".
+        // The text of a float is pinned, because contracts read it. It has at most 17 digits, and
+        // perhaps ".0".
         let text = number.to_string();
         let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));
         let decimals = mantissa.split_once('.').map_or(0, |(_, decimals)| decimals.len() as i32);
-        let digits = mantissa.bytes().filter(u8::is_ascii_digit).fold(0, |sum, one| 10 * sum + u64::from(one - b'0'));
+        let digits = mantissa
+            .bytes()
+            .filter(u8::is_ascii_digit)
+            .fold(0, |sum, one| 10 * sum + u64::from(one - b'0'));
         Self::new(text.starts_with('-'), digits, exponent.parse().unwrap_or(0) - decimals)
     }
 }
@@ -71,7 +75,10 @@ impl Decimal {
     /// The power of ten of its first digit, and its digits filled up to 20.
     fn magnitude(self) -> (i32, u128) {
         let further = self.digits.checked_ilog10().unwrap_or(0);
-        (self.exponent + further as i32, u128::from(self.digits) * u128::from(10u64.pow(19 - further)))
+        (
+            self.exponent + further as i32,
+            u128::from(self.digits) * u128::from(10u64.pow(19 - further)),
+        )
     }
 }
 

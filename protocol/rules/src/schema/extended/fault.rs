@@ -1,5 +1,5 @@
-//! What a check found wrong. It becomes words only at the end, since most faults are those of an alternative or a
-//! condition, and are dropped.
+//! What a check found wrong. It becomes words only at the end, since most faults are those of an
+//! alternative or a condition, and are dropped.
 
 use std::{iter::successors, ptr, rc::Rc};
 
@@ -57,7 +57,11 @@ impl<'a> Faults<'a> {
     }
 
     pub fn add(&mut self, value: &'a Datum<'a>, cause: Cause<'a>) {
-        if self.named.len() < MAX_NAMED { self.named.push(Fault { value, cause, told: None }) } else { self.more += 1 }
+        if self.named.len() < MAX_NAMED {
+            self.named.push(Fault { value, cause, told: None })
+        } else {
+            self.more += 1
+        }
     }
 
     pub fn append(&mut self, other: Self) {
@@ -75,9 +79,13 @@ impl<'a> Faults<'a> {
         Self { named: self.named.iter().take(1).cloned().collect(), more: 0 }
     }
 
-    /// Gives the faults of a value the words of a part. Outer parts come later, and know the field better.
+    /// Gives the faults of a value the words of a part. Outer parts come later, and know the field
+    /// better.
     pub fn tell(&mut self, value: &Datum<'_>, told: &'a str) {
-        self.named.iter_mut().filter(|fault| ptr::eq(fault.value, value)).for_each(|fault| fault.told = Some(told));
+        self.named
+            .iter_mut()
+            .filter(|fault| ptr::eq(fault.value, value))
+            .for_each(|fault| fault.told = Some(told));
     }
 
     pub fn explain(&self, parts: &[Part], record: &Datum<'_>) -> SchemaMismatch {
@@ -102,10 +110,15 @@ pub struct Alternatives<'a> {
 
 impl<'a> Alternatives<'a> {
     pub fn add(&mut self, value: &Datum<'_>, faults: &Faults<'a>) {
-        // Another type, or another constant in a member, shows that the record means another alternative.
+        // Another type, or another constant in a member, shows that the record means another
+        // alternative.
         let closeness = |fault: &Fault<'_>| match (&fault.cause, ptr::eq(fault.value, value)) {
             (Cause::Assertion(_, Assertion::Type(_)), true) => 0,
-            (Cause::Assertion(_, Assertion::Among { options, .. }), false) if options.len() == 1 => 1,
+            (Cause::Assertion(_, Assertion::Among { options, .. }), false)
+                if options.len() == 1 =>
+            {
+                1
+            }
             _ => 2,
         };
         let Some(fault) = faults.named.iter().min_by_key(|fault| closeness(fault)) else { return };
@@ -113,7 +126,11 @@ impl<'a> Alternatives<'a> {
             *self = Self { faults: Vec::new(), closeness: closeness(fault) };
         }
         if closeness(fault) == self.closeness {
-            let inner = if let Cause::Choice(_, inner) = &fault.cause { inner } else { std::slice::from_ref(fault) };
+            let inner = if let Cause::Choice(_, inner) = &fault.cause {
+                inner
+            } else {
+                std::slice::from_ref(fault)
+            };
             self.faults.extend(inner.iter().take(MAX_ALTERNATIVES - self.faults.len()).cloned());
         }
     }
@@ -129,7 +146,11 @@ impl Fault<'_> {
         // Of the whole record, a title would say nothing new.
         let told = self.missing(parts).or(self.told.filter(|_| !at.is_empty()).map(clip));
         let told = told.map(|told| format!(" ({told})")).unwrap_or_default();
-        let reason = format!("{}{}{told}", if is_name { "its name: " } else { "" }, self.reason(parts, record));
+        let reason = format!(
+            "{}{}{told}",
+            if is_name { "its name: " } else { "" },
+            self.reason(parts, record)
+        );
         let error = match &self.cause {
             Cause::Assertion(_, assertion) if !is_name => assertion.detail(self.value, &reason),
             Cause::Repeated(one, other) => {
@@ -162,11 +183,16 @@ impl Fault<'_> {
                 reasons.dedup();
                 format!("{keyword} failed: {}", reasons.join(", or "))
             }
-            Cause::Ambiguous(first, second) => format!("oneOf failed, subschemas {first}, {second} matched"),
+            Cause::Ambiguous(first, second) => {
+                format!("oneOf failed, subschemas {first}, {second} matched")
+            }
             Cause::Missing(name) => format!("missing property '{name}'"),
             Cause::Not => "it fits the schema of 'not'".into(),
             Cause::Contains(range, count) => {
-                format!("{} items required to match contains schema, but found {count}", range.missed(*count))
+                format!(
+                    "{} items required to match contains schema, but found {count}",
+                    range.missed(*count)
+                )
             }
             Cause::Repeated(first, second) => format!("items at {first} and {second} are equal"),
         }
@@ -177,10 +203,12 @@ impl Fault<'_> {
         let Cause::Assertion(part, assertion) = self.cause else { return None };
         let behind = |part| successors(Some(part), |part: &&Part| parts.get(part.target()?));
         let told = |name: &str| {
-            let member = behind(part).find_map(|part| parts.get(*part.members()?.named.get(name)?))?;
+            let member =
+                behind(part).find_map(|part| parts.get(*part.members()?.named.get(name)?))?;
             Some(format!("{name}: {}", behind(member).find_map(|part| part.told.as_ref())?))
         };
-        let missing: Vec<String> = assertion.missing(self.value).filter_map(told).take(MAX_NAMED).collect();
+        let missing: Vec<String> =
+            assertion.missing(self.value).filter_map(told).take(MAX_NAMED).collect();
         (!missing.is_empty()).then(|| clip(&missing.join("; ")))
     }
 }

@@ -15,7 +15,11 @@ pub struct Flaws(BTreeMap<String, Vec<String>>);
 impl Flaws {
     /// `at` is a JSON pointer into the schema.
     pub fn add(&mut self, at: &str, reason: &str) {
-        self.0.entry(clip(reason)).or_default().push(if at.is_empty() { "its top".into() } else { clip(at) });
+        self.0.entry(clip(reason)).or_default().push(if at.is_empty() {
+            "its top".into()
+        } else {
+            clip(at)
+        });
     }
 
     pub fn is_empty(&self) -> bool {

@@ -1,4 +1,5 @@
-//! The formats that are checked. All are ASCII, and each is read in linear time. Other formats are annotations.
+//! The formats that are checked. All are ASCII, and each is read in linear time. Other formats are
+//! annotations.
 
 use super::uri::{self, Uri};
 
@@ -21,7 +22,8 @@ pub static FORMATS: [Format; 6] = [
 fn numbers<const N: usize>(text: &str, separator: char, widths: [usize; N]) -> Option<[i32; N]> {
     let (mut pieces, mut numbers) = (text.split(separator), [0; N]);
     for (number, width) in numbers.iter_mut().zip(widths) {
-        *number = pieces.next().filter(|piece| piece.len() == width && is_digits(piece))?.parse().ok()?;
+        *number =
+            pieces.next().filter(|piece| piece.len() == width && is_digits(piece))?.parse().ok()?;
     }
     pieces.next().is_none().then_some(numbers)
 }
@@ -54,7 +56,9 @@ fn is_date(text: &str) -> bool {
 
 /// `full-time` of RFC 3339. A leap second ends a day in UTC.
 fn is_time(text: &str) -> bool {
-    let Some((time, zone)) = text.find(['Z', 'z', '+', '-']).map(|at| text.split_at(at)) else { return false };
+    let Some((time, zone)) = text.find(['Z', 'z', '+', '-']).map(|at| text.split_at(at)) else {
+        return false;
+    };
     let ahead = match (zone.split_at(1), numbers(&zone[1..], ':', [2, 2])) {
         (("Z" | "z", ""), _) => 0,
         (("+", _), Some([hours @ 0..24, minutes @ 0..60])) => 60 * hours + minutes,
@@ -62,7 +66,10 @@ fn is_time(text: &str) -> bool {
         _ => return false,
     };
     let (whole, fraction) = time.split_once('.').unwrap_or((time, "0"));
-    let Some([hour @ 0..24, minute @ 0..60, second @ 0..=60]) = numbers(whole, ':', [2, 2, 2]) else { return false };
+    let Some([hour @ 0..24, minute @ 0..60, second @ 0..=60]) = numbers(whole, ':', [2, 2, 2])
+    else {
+        return false;
+    };
     is_digits(fraction) && (second < 60 || (60 * hour + minute + 1 - ahead) % (24 * 60) == 0)
 }
 
@@ -82,8 +89,9 @@ fn is_email(text: &str) -> bool {
         Some(quoted) => is_quoted(quoted),
         None => local.split('.').all(|atom| !atom.is_empty() && is_of(atom, "!#$%&'*+-/=?^_`{|}~")),
     };
-    let is_label =
-        |label: &str| (1..=63).contains(&label.len()) && is_of(label, "-") && label.trim_matches('-') == label;
+    let is_label = |label: &str| {
+        (1..=63).contains(&label.len()) && is_of(label, "-") && label.trim_matches('-') == label
+    };
     let is_domain = || match between(domain, '[', ']') {
         Some(address) => match address.split_at_checked(5) {
             Some((tag, address)) if tag.eq_ignore_ascii_case("IPv6:") => is_ipv6(address),
@@ -101,7 +109,8 @@ fn between(text: &str, first: char, last: char) -> Option<&str> {
 fn is_quoted(text: &str) -> bool {
     let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {
-        let meant = if byte == b'\\' { bytes.next() } else { Some(byte).filter(|byte| *byte != b'"') };
+        let meant =
+            if byte == b'\\' { bytes.next() } else { Some(byte).filter(|byte| *byte != b'"') };
         if !matches!(meant, Some(b' '..=b'~')) {
             return false;
         }
@@ -111,18 +120,24 @@ fn is_quoted(text: &str) -> bool {
 
 // The standard library has changed what it takes for an address, so it does not decide here.
 fn is_ipv4(text: &str) -> bool {
-    let is_byte = |one: &str| is_digits(one) && (one == "0" || !one.starts_with('0')) && one.parse::<u8>().is_ok();
+    let is_byte = |one: &str| {
+        is_digits(one) && (one == "0" || !one.starts_with('0')) && one.parse::<u8>().is_ok()
+    };
     text.split('.').count() == 4 && text.split('.').all(is_byte)
 }
 
 fn is_ipv6(text: &str) -> bool {
     let groups = |text: &str| match text {
         "" => Some(0),
-        _ => text.split(':').try_fold(0, |count, one| (one.len() <= 4 && is_hexadecimal(one)).then_some(count + 1)),
+        _ => text
+            .split(':')
+            .try_fold(0, |count, one| (one.len() <= 4 && is_hexadecimal(one)).then_some(count + 1)),
     };
     match (text.rsplit_once(':'), text.split_once("::")) {
         (Some((start, end)), _) if is_ipv4(end) => is_ipv6(&format!("{start}:0:0")),
-        (_, Some((start, end))) => groups(start).zip(groups(end)).is_some_and(|(start, end)| start + end < 8),
+        (_, Some((start, end))) => {
+            groups(start).zip(groups(end)).is_some_and(|(start, end)| start + end < 8)
+        }
         (_, None) => groups(text) == Some(8),
     }
 }
@@ -130,9 +145,13 @@ fn is_ipv6(text: &str) -> bool {
 /// `URI` of RFC 3986: it has a scheme.
 fn is_uri(text: &str) -> bool {
     let Uri { scheme, authority, path, query, fragment } = Uri::split(text);
-    scheme.is_some_and(|scheme| scheme.starts_with(|first: char| first.is_ascii_alphabetic()) && is_of(scheme, "+-."))
-        && authority.is_none_or(is_authority)
-        && [Some(path), query, fragment].into_iter().flatten().all(|one| is_of(one, "/:.-_~%!$&'()*+,;=@?"))
+    scheme.is_some_and(|scheme| {
+        scheme.starts_with(|first: char| first.is_ascii_alphabetic()) && is_of(scheme, "+-.")
+    }) && authority.is_none_or(is_authority)
+        && [Some(path), query, fragment]
+            .into_iter()
+            .flatten()
+            .all(|one| is_of(one, "/:.-_~%!$&'()*+,;=@?"))
         && (!text.contains('%') || uri::decode(text).is_some())
 }
 

@@ -1,4 +1,5 @@
-//! A compiled schema is a list of parts, one for each schema in it. Parts name each other by their position.
+//! A compiled schema is a list of parts, one for each schema in it. Parts name each other by their
+//! position.
 
 use std::collections::BTreeMap;
 
@@ -87,7 +88,10 @@ impl Part {
                     edges.further.extend(members.matched.iter().map(|(_, part)| part));
                 }
                 Items { first, others } => edges.exclusive.extend(first.iter().chain(others)),
-                Names(part) | Contains(part, _) | UnevaluatedMembers(part) | UnevaluatedItems(part) => {
+                Names(part)
+                | Contains(part, _)
+                | UnevaluatedMembers(part)
+                | UnevaluatedItems(part) => {
                     edges.further.push(*part);
                 }
             }
@@ -96,17 +100,24 @@ impl Part {
     }
 
     pub fn members(&self) -> Option<&Members> {
-        self.applicators
-            .iter()
-            .find_map(|one| if let Applicator::Members(members) = one { Some(members) } else { None })
+        self.applicators.iter().find_map(|one| {
+            if let Applicator::Members(members) = one { Some(members) } else { None }
+        })
     }
 
     /// The part that its `$ref` names.
     pub fn target(&self) -> Option<PartId> {
-        if let Some(Applicator::Reference(target)) = self.applicators.first() { Some(*target) } else { None }
+        if let Some(Applicator::Reference(target)) = self.applicators.first() {
+            Some(*target)
+        } else {
+            None
+        }
     }
 
     pub fn has_unevaluated(&self) -> bool {
-        matches!(self.applicators.last(), Some(Applicator::UnevaluatedMembers(_) | Applicator::UnevaluatedItems(_)))
+        matches!(
+            self.applicators.last(),
+            Some(Applicator::UnevaluatedMembers(_) | Applicator::UnevaluatedItems(_))
+        )
     }
 }

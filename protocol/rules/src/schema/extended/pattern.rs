@@ -1,6 +1,6 @@
-//! Patterns that may begin with look-aheads. `^(?!a)(?=b)c` is three patterns that all begin at the start of the text:
-//! `a` must not match, `b` and `c` must. So nothing backtracks. From version 4 of the rules on, a piece may have further
-//! look-aheads anywhere.
+//! Patterns that may begin with look-aheads. `^(?!a)(?=b)c` is three patterns that all begin at the
+//! start of the text: `a` must not match, `b` and `c` must. So nothing backtracks. From version 4
+//! of the rules on, a piece may have further look-aheads anywhere.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -12,8 +12,8 @@ use crate::schema::{
 /// Limit: longest pattern, in bytes.
 pub const MAX_PATTERN_BYTES: usize = 1 << 10;
 
-const MISPLACED: &str =
-    "before version 4 of the rules, a look-ahead is taken only right after a leading ^, as in ^(?!a)(?:b|c)";
+const MISPLACED: &str = "before version 4 of the rules, a look-ahead is taken only right after a \
+                         leading ^, as in ^(?!a)(?:b|c)";
 
 pub struct Pattern {
     pub source: String,
@@ -42,16 +42,20 @@ impl minidlt_cel::Pattern for Pattern {
     }
 }
 
-/// Compiles the patterns in the checks of one type. New ones spend from `looks`; those on a ledger have no limit.
+/// Compiles the patterns in the checks of one type. New ones spend from `looks`; those on a ledger
+/// have no limit.
 pub fn with_patterns<T>(
     looks: Option<&mut u64>,
     compile: impl FnOnce(&mut minidlt_cel::PatternCompiler<'_>) -> T,
 ) -> T {
-    let mut compiler = PatternCompiler::new(if looks.is_some() { Mode::Metered } else { Mode::Accepted });
-    compiler.budget.spent = looks.as_deref().map_or(0, |looks| MAX_COMPILE_COST.saturating_sub(*looks));
+    let mut compiler =
+        PatternCompiler::new(if looks.is_some() { Mode::Metered } else { Mode::Accepted });
+    compiler.budget.spent =
+        looks.as_deref().map_or(0, |looks| MAX_COMPILE_COST.saturating_sub(*looks));
     let mut patterns = Patterns::new(&mut compiler);
-    let compiled =
-        compile(&mut |source: &str| patterns.compile(source).map(|it| Box::new(it) as Box<dyn minidlt_cel::Pattern>));
+    let compiled = compile(&mut |source: &str| {
+        patterns.compile(source).map(|it| Box::new(it) as Box<dyn minidlt_cel::Pattern>)
+    });
     if let Some(looks) = looks {
         *looks = MAX_COMPILE_COST.saturating_sub(compiler.budget.spent);
     }
@@ -87,7 +91,9 @@ impl<'a> Patterns<'a> {
         }
         let only_leading = self.compiler.mode == Mode::Sized;
         let compile = |piece: &String| match self.compiler.compile(piece) {
-            Err(_) if only_leading && (piece.contains("(?!") || piece.contains("(?=")) => Err(MISPLACED.into()),
+            Err(_) if only_leading && (piece.contains("(?!") || piece.contains("(?=")) => {
+                Err(MISPLACED.into())
+            }
             compiled => compiled.map(Arc::new),
         };
         self.known.entry(piece).or_insert_with_key(compile).clone()

@@ -12,23 +12,30 @@ pub struct Uri<'a> {
 
 impl<'a> Uri<'a> {
     pub fn split(text: &'a str) -> Self {
-        let tail = |text: &'a str, mark| text.split_once(mark).map_or((text, None), |(head, tail)| (head, Some(tail)));
+        let tail = |text: &'a str, mark| {
+            text.split_once(mark).map_or((text, None), |(head, tail)| (head, Some(tail)))
+        };
         let (rest, fragment) = tail(text, '#');
         let (rest, query) = tail(rest, '?');
         let (scheme, rest) = match rest.split_once(':') {
-            Some((scheme, rest)) if !scheme.is_empty() && !scheme.contains('/') => (Some(scheme), rest),
+            Some((scheme, rest)) if !scheme.is_empty() && !scheme.contains('/') => {
+                (Some(scheme), rest)
+            }
             _ => (None, rest),
         };
-        let (authority, path) =
-            match rest.strip_prefix("//").map(|rest| rest.split_at(rest.find('/').unwrap_or(rest.len()))) {
-                Some((authority, path)) => (Some(authority), path),
-                None => (None, rest),
-            };
+        let (authority, path) = match rest
+            .strip_prefix("//")
+            .map(|rest| rest.split_at(rest.find('/').unwrap_or(rest.len())))
+        {
+            Some((authority, path)) => (Some(authority), path),
+            None => (None, rest),
+        };
         Self { scheme, authority, path, query, fragment }
     }
 }
 
-/// Resolves a reference against a base (section 5.2). Returns the URI without its fragment, and the fragment.
+/// Resolves a reference against a base (section 5.2). Returns the URI without its fragment, and the
+/// fragment.
 pub fn resolve<'a>(base: &str, reference: &'a str) -> (String, &'a str) {
     let (base, own) = (Uri::split(base), Uri::split(reference));
     let (authority, path, query) = if own.scheme.is_some() || own.authority.is_some() {

@@ -7,7 +7,9 @@ use std::{
 
 use minidlt_protocol::{
     consensus,
-    governance::{Change, ChangeNode, ChangeUser, RemoveOrganisation, SetPolicy, SetRecordType, apply, permit},
+    governance::{
+        Change, ChangeNode, ChangeUser, RemoveOrganisation, SetPolicy, SetRecordType, apply, permit,
+    },
     registry::{MemberStatus, NodeRole, Policy, Registry, Role, policies},
     state,
     transaction::Content,
@@ -61,12 +63,23 @@ impl Step {
     }
 
     fn standing(&self) -> MemberStatus {
-        [MemberStatus::Active, MemberStatus::Suspended, MemberStatus::Revoked][usize::from(self.choice % 3)]
+        [MemberStatus::Active, MemberStatus::Suspended, MemberStatus::Revoked]
+            [usize::from(self.choice % 3)]
     }
 
     fn roles(&self) -> BTreeSet<Role> {
-        let all = [Role::Admin, Role::UserInvoker, Role::NodeInvoker, Role::PolicyInvoker, Role::Submitter];
-        all.into_iter().enumerate().filter(|(at, _)| self.choice >> (at % 3) & 1 == 1).map(|(_, role)| role).collect()
+        let all = [
+            Role::Admin,
+            Role::UserInvoker,
+            Role::NodeInvoker,
+            Role::PolicyInvoker,
+            Role::Submitter,
+        ];
+        all.into_iter()
+            .enumerate()
+            .filter(|(at, _)| self.choice >> (at % 3) & 1 == 1)
+            .map(|(_, role)| role)
+            .collect()
     }
 
     fn change(&self, registry: &Registry) -> Change {
@@ -74,7 +87,8 @@ impl Step {
         let stale = u64::from(self.stale);
         let revision = registry.users.get(&user).map_or(0, |user| user.revision) + stale;
         let of_node = registry.nodes.get(&node).map_or(0, |node| node.revision) + stale;
-        let of_organisation = registry.organisations.get(&self.organisation()).map_or(0, |one| one.revision) + stale;
+        let of_organisation =
+            registry.organisations.get(&self.organisation()).map_or(0, |one| one.revision) + stale;
         let change = ChangeUser { user: user.clone(), ..change_user("x@Org01", revision) };
         let changed_node = change_node(node.clone(), of_node);
         let roles: BTreeSet<NodeRole> = match self.choice % 3 {
@@ -97,8 +111,10 @@ impl Step {
                 name: name("t"),
                 revision: registry.record_types.get(&name("t")).map(|entry| entry.revision + stale),
                 schema: Content::from_json(&serde_json::json!({"maxLength": self.seed})),
-                policy: (self.choice > 3)
-                    .then(|| Policy::Leaf { organisation: self.organisation(), role: Role::Admin.into() }),
+                policy: (self.choice > 3).then(|| Policy::Leaf {
+                    organisation: self.organisation(),
+                    role: Role::Admin.into(),
+                }),
                 standing: Some(self.standing()),
                 keyed: None,
                 indexes: vec![],
@@ -110,13 +126,17 @@ impl Step {
                 Change::SetPolicy(SetPolicy {
                     revision: registry.policies.get(&name).map(|entry| entry.revision),
                     name,
-                    policy: Policy::Leaf { organisation: self.organisation(), role: Role::Admin.into() },
+                    policy: Policy::Leaf {
+                        organisation: self.organisation(),
+                        role: Role::Admin.into(),
+                    },
                 })
             }
         }
     }
 
-    /// Any admin as the author, and some others as endorsers. Many of them are not permitted to make the change.
+    /// Any admin as the author, and some others as endorsers. Many of them are not permitted to
+    /// make the change.
     fn signers(&self, registry: &Registry) -> Vec<Identity> {
         let author = Identity::new(name("admin"), self.organisation());
         let endorsers = registry.users.values().filter(|user| user.name == name("admin"));
@@ -129,14 +149,23 @@ impl Step {
 fn check_invariants(registry: &Registry) {
     for organisation in registry.active_organisations() {
         let admin = |user: &minidlt_protocol::registry::User| {
-            user.organisation == *organisation && user.standing.is_active() && user.roles.contains(&Role::Admin)
+            user.organisation == *organisation
+                && user.standing.is_active()
+                && user.roles.contains(&Role::Admin)
         };
         assert!(registry.users.values().any(admin), "{organisation} has an admin who can act");
     }
-    assert!(registry.orderers().quorum() >= 1 && !registry.orderers().as_slice().is_empty(), "somebody votes");
+    assert!(
+        registry.orderers().quorum() >= 1 && !registry.orderers().as_slice().is_empty(),
+        "somebody votes"
+    );
     let keys = registry.users.values().map(|user| user.public_key);
     let keys: Vec<_> = keys.chain(registry.nodes.values().map(|node| node.public_key)).collect();
-    assert_eq!(keys.iter().collect::<BTreeSet<_>>().len(), keys.len(), "each member has a key of its own");
+    assert_eq!(
+        keys.iter().collect::<BTreeSet<_>>().len(),
+        keys.len(),
+        "each member has a key of its own"
+    );
     let everybody: Vec<_> = registry.users.keys().chain(registry.nodes.keys()).cloned().collect();
     let unused = registry.rules.is_first().then_some(UNUSED_POLICY);
     let named = policies::ALL.into_iter().chain([policies::PURGE]).chain(unused);
@@ -144,8 +173,15 @@ fn check_invariants(registry: &Registry) {
     let types = registry.record_types.values().filter(|one| one.standing.is_active());
     for policy in named.chain(types.filter_map(|one| one.policy.clone())) {
         let contents = [];
-        let case = minidlt_protocol::registry::PolicyContext { registry, signers: &everybody, contents: &contents };
-        assert!(policy.explain(&case).met, "if all sign, every policy that must be possible to meet is met");
+        let case = minidlt_protocol::registry::PolicyContext {
+            registry,
+            signers: &everybody,
+            contents: &contents,
+        };
+        assert!(
+            policy.explain(&case).met,
+            "if all sign, every policy that must be possible to meet is met"
+        );
     }
     for user in registry.users.values().filter(|user| !registry.is_active(&user.organisation)) {
         assert!(!user.standing.is_active(), "nobody of a removed organisation acts");
@@ -155,8 +191,8 @@ fn check_invariants(registry: &Registry) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
-    /// Random changes by random users, in blocks. The invariants hold after each change. No user makes a change without
-    /// a role that permits it. The registry can be read back from the state.
+    /// Random changes by random users, in blocks. The invariants hold after each change. No user
+    /// makes a change without a role that permits it. The registry can be read back from the state.
     #[test]
     #[ignore = "ci"]
     fn invariants_hold_after_random_changes(blocks in steps(), rules in 1..=RulesVersion::LATEST.get()) {

@@ -14,7 +14,9 @@ use minidlt_protocol::{
 };
 
 use super::{change_node, change_user, enrol, public};
-use crate::common::{ADMIN, ADMINS, Ledger, Network, TRADER, identity, key, network, node, node_key};
+use crate::common::{
+    ADMIN, ADMINS, Ledger, Network, TRADER, identity, key, network, node, node_key,
+};
 
 /// A chain of blocks with changes of the registry.
 pub struct Run {
@@ -54,7 +56,8 @@ impl Run {
         signed
     }
 
-    /// Commits these transactions, also if they fail. The validators of the height certify the block with `keys`.
+    /// Commits these transactions, also if they fail. The validators of the height certify the
+    /// block with `keys`.
     pub fn commit(
         &mut self,
         signed: &[SignedTransaction],
@@ -65,19 +68,24 @@ impl Run {
         let proposer = validators.proposer(height, Round::ZERO).unwrap().identity.clone();
         let created = self.ledger.head.created.plus_millis(1_000);
         let shared = |signed: &SignedTransaction| {
-            let parsed = Transaction::parse(TransactionBytes::from(signed), &self.network.id).unwrap();
+            let parsed =
+                Transaction::parse(TransactionBytes::from(signed), &self.network.id).unwrap();
             Arc::new(parsed.verify(&self.ledger.registry).unwrap())
         };
         let shared: Vec<_> = signed.iter().map(shared).collect();
-        let header = block::build(&self.ledger.head, self.rules, Round::ZERO, proposer, created, &shared).header;
+        let header =
+            block::build(&self.ledger.head, self.rules, Round::ZERO, proposer, created, &shared)
+                .header;
         let block = header.hash(&self.network.id);
-        let digest = Vote { phase: Phase::Precommit, height, round: Round::ZERO, block: Some(block) };
+        let digest =
+            Vote { phase: Phase::Precommit, height, round: Round::ZERO, block: Some(block) };
         let digest = digest.statement(&self.network.id);
         let signatures = validators.as_slice().iter().map(|voter| {
             let signature = keys[&voter.identity].sign(&digest);
             CommitSignature { voter: voter.identity.clone(), signature }
         });
-        let certificate = Certificate { height, round: Round::ZERO, block, signatures: signatures.collect() };
+        let certificate =
+            Certificate { height, round: Round::ZERO, block, signatures: signatures.collect() };
         let transactions = shared.iter().map(|transaction| transaction.bytes.clone()).collect();
         let certified = CertifiedBlock { block: Block { header, transactions }, certificate };
         let outcomes = self.ledger.take(&self.network, &certified).outcomes;
@@ -101,8 +109,10 @@ pub fn failed(outcome: &ExecutionResult) -> &str {
 fn first_of_two_conflicting_changes_wins() {
     let mut run = Run::new(ConsensusMode::Bft);
     let roles = |role| ChangeUser { roles: Some([role].into()), ..change_user(TRADER.0, 0) };
-    let both = [Role::Auditor, Role::Submitter].map(|role| run.sign(Change::ChangeUser(roles(role)), &ADMINS[..1]));
-    let twice = [51, 52].map(|seed| run.sign(enrol("new@Org01", seed, &[Role::Submitter]), &ADMINS[..1]));
+    let both = [Role::Auditor, Role::Submitter]
+        .map(|role| run.sign(Change::ChangeUser(roles(role)), &ADMINS[..1]));
+    let twice =
+        [51, 52].map(|seed| run.sign(enrol("new@Org01", seed, &[Role::Submitter]), &ADMINS[..1]));
     // Enrols another admin, who takes a role from the first one below.
     let second = run.sign(enrol("boss@Org01", 53, &[Role::Admin, Role::UserInvoker]), &ADMINS[..1]);
     let list: Vec<_> = [&both[..1], &twice[..], &[second]].concat();
@@ -119,7 +129,8 @@ fn first_of_two_conflicting_changes_wins() {
     let outcomes = run.commit(&both[1..], &voters_keys());
     assert_eq!(
         failed(&outcomes[0]),
-        "user/trader@Org01 has revision 1 by now, this is a change of revision 0; look at it and sign anew"
+        "user/trader@Org01 has revision 1 by now, this is a change of revision 0; look at it and \
+         sign anew"
     );
     let off = ChangeUser { roles: Some([Role::Submitter].into()), ..change_user(ADMIN.0, 0) };
     let off = run.sign(Change::ChangeUser(off), &[("boss@Org01", 53)]);
@@ -129,8 +140,8 @@ fn first_of_two_conflicting_changes_wins() {
     assert!(failed(&outcomes[1]).contains("has none of the roles"), "{outcomes:?}");
 }
 
-/// Who votes at a height far ahead may still change, and so may its key. A node that verifies the evidence after the change
-/// must come to the same result as one that did before.
+/// Who votes at a height far ahead may still change, and so may its key. A node that verifies the
+/// evidence after the change must come to the same result as one that did before.
 #[test]
 fn evidence_about_a_later_height_is_refused_once_the_key_was_replaced() {
     let mut run = Run::new(ConsensusMode::Bft);
@@ -152,7 +163,8 @@ fn enrolled_user_may_submit_in_the_next_block_until_revoked() {
     let mut run = Run::new(ConsensusMode::Bft);
     let record = |run: &Run, who: &str, seed: u8, nonce: u64| {
         let created = run.ledger.head.created;
-        let body = Body { created, expires: created.plus_millis(60_000), ..run.network.body(who, nonce) };
+        let body =
+            Body { created, expires: created.plus_millis(60_000), ..run.network.body(who, nonce) };
         let signed = SignedTransaction::sign(&body, &key(seed));
         Transaction::parse(TransactionBytes::from(&signed), &run.network.id).unwrap()
     };
@@ -168,13 +180,17 @@ fn enrolled_user_may_submit_in_the_next_block_until_revoked() {
     let rotate = ChangeUser { public_key: Some(public(51)), ..change_user("new@Org01", 0) };
     let rotate = run.sign(Change::ChangeUser(rotate), &ADMINS[..1]);
     run.commit(&[rotate], &voters_keys());
-    assert_eq!(held.check_keys(&run.ledger.registry), Err(Refusal::KeyReplaced(identity("new@Org01"))));
+    assert_eq!(
+        held.check_keys(&run.ledger.registry),
+        Err(Refusal::KeyReplaced(identity("new@Org01")))
+    );
     let list = [Arc::new(held)];
     let header = run.network.certified(&run.ledger.head, &list, &[]).block.header;
     let refused = header.check_transactions(list.iter().map(|t| &***t), &run.ledger.registry);
     assert!(refused.unwrap_err().to_string().contains("was replaced"));
 
-    let revoke = ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("new@Org01", 1) };
+    let revoke =
+        ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("new@Org01", 1) };
     let revoke = run.sign(Change::ChangeUser(revoke), &ADMINS[..1]);
     run.commit(&[revoke], &voters_keys());
     let late = record(&run, "new@Org01", 51, 1_001);

@@ -12,7 +12,8 @@ use minidlt_protocol::{
 use super::{add_organisation, admins, attempt, registry};
 use crate::common::name;
 
-/// Certificates with a title each, made with `openssl req -x509` and `openssl x509 -req`. They are valid for 100 years.
+/// Certificates with a title each, made with `openssl req -x509` and `openssl x509 -req`. They are
+/// valid for 100 years.
 const CERTIFICATES: &str = include_str!("cas.pem");
 
 const GOOD: &str = "A CA with a P-256 key";
@@ -73,7 +74,11 @@ fn text_of_a_ca_holds_one_certificate_and_no_private_key() {
         ("no base64", good.replace("MII", "M*I"), Err(CaRefused::Unreadable)),
         ("no DER", pem(b"junk"), Err(CaRefused::Unreadable)),
         ("an empty block", pem(b""), Err(CaRefused::Unreadable)),
-        ("more after the certificate", pem(&[&der(GOOD)[..], &[5, 0]].concat()), Err(CaRefused::Unreadable)),
+        (
+            "more after the certificate",
+            pem(&[&der(GOOD)[..], &[5, 0]].concat()),
+            Err(CaRefused::Unreadable),
+        ),
     ];
     for (title, text, expected) in cases {
         assert_eq!(check(&text), expected, "{title}");
@@ -84,7 +89,11 @@ fn text_of_a_ca_holds_one_certificate_and_no_private_key() {
 fn part_of_a_certificate_is_none() {
     let whole = der(GOOD);
     for length in 0..whole.len() {
-        assert_eq!(check(&pem(&whole[..length])), Err(CaRefused::Unreadable), "the first {length} bytes");
+        assert_eq!(
+            check(&pem(&whole[..length])),
+            Err(CaRefused::Unreadable),
+            "the first {length} bytes"
+        );
     }
 }
 
@@ -113,7 +122,10 @@ fn organisations_get_only_good_cas_from_the_second_version_of_the_rules_on() {
     let cases = [
         (add_organisation("Org05", 80), refused("Org05", CaRefused::None)),
         (change("junk"), refused("Org01", CaRefused::None)),
-        (change(certificate("A certificate that is no CA")), refused("Org01", CaRefused::NotMarked)),
+        (
+            change(certificate("A certificate that is no CA")),
+            refused("Org01", CaRefused::NotMarked),
+        ),
         (change(certificate(GOOD)), Ok(())),
     ];
     for (change, expected) in cases {

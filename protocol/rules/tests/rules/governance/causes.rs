@@ -1,5 +1,5 @@
-//! Results hold the codes of causes, which are found by their phrases. If a test here fails after a rewording, the hashes
-//! of blocks would change: restore the phrase.
+//! Results hold the codes of causes, which are found by their phrases. If a test here fails after a
+//! rewording, the hashes of blocks would change: restore the phrase.
 
 use std::collections::BTreeMap;
 
@@ -23,9 +23,15 @@ fn read<T: DeserializeOwned>(json: Value) -> T {
 
 /// The codes and values that a result holds for one of its texts.
 fn stored(error: &ErrorDetail, text: &str) -> String {
-    let ExecutionResult::Failed { reason } = ExecutionResult::failed(error, RulesVersion::FOURTH) else { panic!() };
+    let ExecutionResult::Failed { reason } = ExecutionResult::failed(error, RulesVersion::FOURTH)
+    else {
+        panic!()
+    };
     let values: BTreeMap<String, String> = serde_json::from_str(&reason).unwrap();
-    Vec::from_iter(values.into_iter().filter(|(name, _)| name.starts_with(text)).map(|(_, value)| value)).join(" ")
+    Vec::from_iter(
+        values.into_iter().filter(|(name, _)| name.starts_with(text)).map(|(_, value)| value),
+    )
+    .join(" ")
 }
 
 fn admins(organisation: &str, count: usize) -> Value {
@@ -39,10 +45,16 @@ fn causes_of_policies_keep_their_codes() {
     for (policy, expected) in [
         (admins("Org02", 2), "members 2 Org02 admin 0"),
         (json!({"majority": "admin"}), "majority 512 257 admin 0"),
-        (json!({"all": vec![admins("Org02", 1); 9]}), &("member Org02 admin ".repeat(8) + "more 1")),
+        (
+            json!({"all": vec![admins("Org02", 1); 9]}),
+            &("member Org02 admin ".repeat(8) + "more 1"),
+        ),
     ] {
         let missing = read::<Policy>(policy).explain(&case).missing();
-        assert_eq!(stored(&ChangeRefused::Policy { name: "p", missing }.detail(), "missing"), expected);
+        assert_eq!(
+            stored(&ChangeRefused::Policy { name: "p", missing }.detail(), "missing"),
+            expected
+        );
     }
     for (policy, expected) in [
         (json!({"organisation": "Org02", "role": "cook"}), "no-member Org02 cook"),
@@ -65,12 +77,22 @@ fn causes_of_contracts_keep_their_codes() {
     let (mut registry, author) = (super::registry(), identity(AUDITOR.0));
     let module = json!({"hash": Hash::ZERO, "bytes": 1, "work": 1, "functions": ["f"]});
     let entry = json!({
-        "version": "1", "module": module, "standing": "active", "policy": admins("Org02", 2), "author": author,
+        "version": "1",
+        "module": module,
+        "standing": "active",
+        "policy": admins("Org02", 2),
+        "author": author,
         "revision": 1, "proposal": Hash::ZERO,
     });
     registry.contracts.insert(name("c"), read(entry));
     let needs = Some(read(admins("Org02", 2)));
-    let call = Invocation { contract: name("c"), function: name("f"), input: "null".into(), fuel: 1, needs };
+    let call = Invocation {
+        contract: name("c"),
+        function: name("f"),
+        input: "null".into(),
+        fuel: 1,
+        needs,
+    };
     let refused = contract::permit_call(&call, &[author], &registry).unwrap_err();
     assert_eq!(stored(&refused.detail(), "missing"), "role contractinvoker");
 
@@ -80,10 +102,18 @@ fn causes_of_contracts_keep_their_codes() {
         json!({"enable": {"name": "c", "revision": 1}}),
         json!({"withdraw": {"name": "c", "proposal": Hash::ZERO}}),
     ];
-    let of_changes = changes.map(|change| contract::explain(&read(change), &[], &registry).unwrap());
+    let of_changes =
+        changes.map(|change| contract::explain(&read(change), &[], &registry).unwrap());
     let all = contract::explain_call(&call, &[], &registry).into_iter().chain(of_changes);
-    let codes = all.map(|(of, _)| stored(&ContractRefused::Policy { of, missing: String::new() }.detail(), "of"));
-    let expected =
-        ["contract c", "call", "contract-or-policy c organisations", "contract-and-policy c organisations", "network"];
+    let codes = all.map(|(of, _)| {
+        stored(&ContractRefused::Policy { of, missing: String::new() }.detail(), "of")
+    });
+    let expected = [
+        "contract c",
+        "call",
+        "contract-or-policy c organisations",
+        "contract-and-policy c organisations",
+        "network",
+    ];
     assert_eq!(Vec::from_iter(codes), expected);
 }

@@ -7,7 +7,9 @@ use minidlt_protocol::{
 };
 use serde_json::{Value, json};
 
-use super::{NETWORK, admins, attempt, cas::certificate, change_node, change_user, enrol, enrol_node, public};
+use super::{
+    NETWORK, admins, attempt, cas::certificate, change_node, change_user, enrol, enrol_node, public,
+};
 
 use crate::common::{NOW, identity, key, name, node};
 
@@ -15,7 +17,11 @@ const RECOVERY: u8 = 99;
 
 fn hosted(organisation: &str, seed: u8) -> JoinRequest {
     let request = json!({
-        "network": NETWORK.id, "created": NOW, "organisation": organisation, "admin": "admin", "admin_key": public(seed),
+        "network": NETWORK.id,
+        "created": NOW,
+        "organisation": organisation,
+        "admin": "admin",
+        "admin_key": public(seed),
         "host": "Org01", "recovery_key": public(RECOVERY),
     });
     serde_json::from_value(request).unwrap()
@@ -48,7 +54,11 @@ fn bad_request_is_refused_whole() {
     let (registry, new) = (with_farm(), || hosted("Dairy", 81));
     let cases = [
         (new(), 82, "was altered"),
-        (JoinRequest { created: NOW.minus_millis(31 * 86_400_000), ..new() }, 81, "older than 30 days"),
+        (
+            JoinRequest { created: NOW.minus_millis(31 * 86_400_000), ..new() },
+            81,
+            "older than 30 days",
+        ),
         (JoinRequest { created: NOW.plus_millis(86_400_000), ..new() }, 81, "in the future"),
         (JoinRequest { recovery_key: None, ..new() }, 81, "either a host and a recovery key"),
         (JoinRequest { host: Some(name("Org04")), ..new() }, 81, "only members of Org04"),
@@ -61,7 +71,12 @@ fn bad_request_is_refused_whole() {
         refuses(&registry, &signed(request, seed), &admins(3), cause);
     }
     let by_farm = [vec![identity("admin@Farm")], admins(3)].concat();
-    refuses(&registry, &signed(JoinRequest { host: Some(name("Farm")), ..new() }, 81), &by_farm, "cannot be a host");
+    refuses(
+        &registry,
+        &signed(JoinRequest { host: Some(name("Farm")), ..new() }, 81),
+        &by_farm,
+        "cannot be a host",
+    );
     refuses(&registry, &enrol_node("node@Farm", 90, &[NodeRole::Peer]), &by_farm, "Farm is hosted");
 }
 
@@ -69,15 +84,25 @@ fn bad_request_is_refused_whole() {
 fn host_admits_by_its_own_policy_and_gains_no_vote() {
     let mut registry = with_farm();
     refuses(&registry, &signed(hosted("Dairy", 81), 81), &admins(1), "'organisations' is not met");
-    let policy =
-        json!({"set_policy": {"name": "hosted-members", "policy": {"organisation": "Org01", "role": "admin"}}});
+    let policy = json!({
+        "set_policy": {
+            "name": "hosted-members",
+            "policy": {"organisation": "Org01", "role": "admin"},
+        },
+    });
     attempt(&mut registry, &change(policy), &admins(3)).unwrap();
     let mut puppets = admins(1);
     for seed in 81..90 {
-        attempt(&mut registry, &signed(hosted(&format!("Farm{seed}"), seed), seed), &admins(1)).unwrap();
+        attempt(&mut registry, &signed(hosted(&format!("Farm{seed}"), seed), seed), &admins(1))
+            .unwrap();
         puppets.push(identity(&format!("admin@Farm{seed}")));
     }
-    refuses(&registry, &signed(JoinRequest { votes: true, ..hosted("Dairy", 90) }, 90), &puppets, "3 of the 4");
+    refuses(
+        &registry,
+        &signed(JoinRequest { votes: true, ..hosted("Dairy", 90) }, 90),
+        &puppets,
+        "3 of the 4",
+    );
     let vote = change(json!({"set_vote": {"organisation": "Farm", "revision": 0, "votes": true}}));
     refuses(&registry, &vote, &puppets, "3 of the 4");
     attempt(&mut registry, &vote, &admins(3)).unwrap();
@@ -88,12 +113,20 @@ fn host_admits_by_its_own_policy_and_gains_no_vote() {
 fn host_signs_for_a_member_only_as_its_peer() {
     let (registry, signers) = (with_farm(), [node(0), identity("admin@Org01")]);
     let is_met = |role| {
-        Policy::Leaf { organisation: name("Farm"), role }.is_met(&PolicyContext::without_content(&signers, &registry))
+        Policy::Leaf { organisation: name("Farm"), role }
+            .is_met(&PolicyContext::without_content(&signers, &registry))
     };
-    assert_eq!([NodeRole::Peer.into(), NodeRole::Orderer.into(), Role::Admin.into()].map(is_met), [true, false, false]);
+    assert_eq!(
+        [NodeRole::Peer.into(), NodeRole::Orderer.into(), Role::Admin.into()].map(is_met),
+        [true, false, false]
+    );
     refuses(&registry, &enrol("spy@Farm", 90, &[Role::Admin]), &admins(4), "only members of Farm");
-    let forged =
-        JoinRequest { moves: true, created: NOW.plus_millis(1), recovery_key: Some(public(91)), ..hosted("Farm", 90) };
+    let forged = JoinRequest {
+        moves: true,
+        created: NOW.plus_millis(1),
+        recovery_key: Some(public(91)),
+        ..hosted("Farm", 90)
+    };
     refuses(&registry, &signed(forged, 91), &admins(4), "not the recovery key");
 }
 
@@ -103,9 +136,14 @@ fn member_leaves_a_host_that_has_stolen_its_keys() {
     attempt(&mut registry, &enrol("spy@Farm", 81, &[Role::Admin]), &stolen).unwrap();
     let policy = json!({"organisation": "Farm", "role": "admin", "count": 2});
     let mut bound = registry.clone();
-    attempt(&mut bound, &change(json!({"set_record_type": {"name": "t", "schema": {}, "policy": policy}})), &admins(3))
-        .unwrap();
-    let revoke = ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("admin@Farm", 0) };
+    attempt(
+        &mut bound,
+        &change(json!({"set_record_type": {"name": "t", "schema": {}, "policy": policy}})),
+        &admins(3),
+    )
+    .unwrap();
+    let revoke =
+        ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("admin@Farm", 0) };
     attempt(&mut registry, &Change::ChangeUser(revoke), &stolen).unwrap();
     let to = |host, seed| {
         signed(
@@ -119,7 +157,10 @@ fn member_leaves_a_host_that_has_stolen_its_keys() {
         )
     };
     attempt(&mut registry, &to("Org02", 82), &admins(2)[1..]).unwrap();
-    assert_eq!(["admin@Farm", "spy@Farm"].map(|user| registry.key_of(&identity(user))), [Some(public(82)), None]);
+    assert_eq!(
+        ["admin@Farm", "spy@Farm"].map(|user| registry.key_of(&identity(user))),
+        [Some(public(82)), None]
+    );
     attempt(&mut registry, &to("Org03", 83), &admins(3)[2..]).unwrap();
     refuses(&registry, &to("Org02", 82), &admins(2)[1..], "or a later one, was approved");
     assert_eq!(registry.host_of(&name("Farm")), &name("Org03"));
@@ -131,12 +172,21 @@ fn member_leaves_a_host_that_has_stolen_its_keys() {
 #[test]
 fn only_an_approved_node_makes_itself_a_validator_and_only_once() {
     let (new, roles) = ([identity("node@Mill")], Some([NodeRole::Peer, NodeRole::Orderer].into()));
-    let promotion = |revision| ChangeNode { roles: roles.clone(), ..change_node(new[0].clone(), revision) };
+    let promotion =
+        |revision| ChangeNode { roles: roles.clone(), ..change_node(new[0].clone(), revision) };
     for validator in [false, true] {
         let (mut registry, ca) = (with_farm(), certificate("A CA with a P-256 key").into());
-        let first_node =
-            Some(FirstNode { name: name("node"), public_key: public(90), ca, address: String::new(), validator });
-        let join = signed(JoinRequest { host: None, recovery_key: None, first_node, ..hosted("Mill", 81) }, 81);
+        let first_node = Some(FirstNode {
+            name: name("node"),
+            public_key: public(90),
+            ca,
+            address: String::new(),
+            validator,
+        });
+        let join = signed(
+            JoinRequest { host: None, recovery_key: None, first_node, ..hosted("Mill", 81) },
+            81,
+        );
         assert_eq!(join.policies(&registry).contains(&"orderers"), validator);
         attempt(&mut registry, &join, &admins(3)).unwrap();
         refuses(
@@ -145,7 +195,10 @@ fn only_an_approved_node_makes_itself_a_validator_and_only_once() {
             &new,
             "not a user",
         );
-        assert_eq!(attempt(&mut registry, &Change::ChangeNode(promotion(0)), &new).is_ok(), validator);
+        assert_eq!(
+            attempt(&mut registry, &Change::ChangeNode(promotion(0)), &new).is_ok(),
+            validator
+        );
         assert_eq!(registry.orderers().as_slice().len(), 4 + usize::from(validator));
         refuses(&registry, &Change::ChangeNode(promotion(1)), &new, "not a user");
     }
@@ -155,7 +208,8 @@ fn only_an_approved_node_makes_itself_a_validator_and_only_once() {
 fn removed_member_reads_only_at_its_own_nodes_and_only_by_its_active_users() {
     let (mut registry, own) = (with_farm(), &admins(4)[3..]);
     attempt(&mut registry, &enrol("gone@Org04", 81, &[Role::Auditor]), own).unwrap();
-    let suspend = ChangeUser { standing: Some(MemberStatus::Suspended), ..change_user("gone@Org04", 0) };
+    let suspend =
+        ChangeUser { standing: Some(MemberStatus::Suspended), ..change_user("gone@Org04", 0) };
     attempt(&mut registry, &Change::ChangeUser(suspend), own).unwrap();
     attempt(
         &mut registry,
@@ -165,7 +219,10 @@ fn removed_member_reads_only_at_its_own_nodes_and_only_by_its_active_users() {
     .unwrap();
     let reads = |(user, at)| registry.reader_at(user, &name(at)).is_some();
     let gone = identity("gone@Org04");
-    assert_eq!([(&own[0], "Org04"), (&own[0], "Org01"), (&gone, "Org04")].map(reads), [true, false, false]);
+    assert_eq!(
+        [(&own[0], "Org04"), (&own[0], "Org01"), (&gone, "Org04")].map(reads),
+        [true, false, false]
+    );
 }
 
 #[test]
@@ -176,8 +233,12 @@ fn request_keeps_its_signed_form() {
         NETWORK.id,
         NOW.millis()
     );
-    let parts: [&[u8]; 4] =
-        [b"minidlt/join/v1\0", NETWORK.id.as_bytes(), &(text.len() as u64).to_be_bytes(), text.as_bytes()];
+    let parts: [&[u8]; 4] = [
+        b"minidlt/join/v1\0",
+        NETWORK.id.as_bytes(),
+        &(text.len() as u64).to_be_bytes(),
+        text.as_bytes(),
+    ];
     assert_eq!(request.statement().message(), parts.concat());
 }
 
@@ -187,10 +248,17 @@ fn replaced_admins_lose_their_certificates_from_version_5() {
         for admin in ["admin", "successor"] {
             let mut registry = with_farm();
             registry.rules = rules;
-            let request =
-                JoinRequest { moves: true, created: NOW.plus_millis(1), admin: name(admin), ..hosted("Farm", 81) };
+            let request = JoinRequest {
+                moves: true,
+                created: NOW.plus_millis(1),
+                admin: name(admin),
+                ..hosted("Farm", 81)
+            };
             attempt(&mut registry, &signed(request, RECOVERY), &admins(1)).unwrap();
-            assert_eq!(registry.revocations(&identity("admin@Farm")).unwrap().issued_before, revoked);
+            assert_eq!(
+                registry.revocations(&identity("admin@Farm")).unwrap().issued_before,
+                revoked
+            );
         }
     }
 }
@@ -214,7 +282,12 @@ fn lost_recovery_key_is_replaced_by_the_member_together_with_the_others() {
     refuses(&registry, &replacement, &admins(4), "only members of Farm");
     // A host that has stolen the admin's key.
     refuses(&registry, &replacement, &all[..2], "'organisations' is not met");
-    refuses(&registry, &signed(JoinRequest { host: Some(name("Org02")), ..request }, 98), &all, "ask for a new one");
+    refuses(
+        &registry,
+        &signed(JoinRequest { host: Some(name("Org02")), ..request }, 98),
+        &all,
+        "ask for a new one",
+    );
     let users = registry.users.clone();
     attempt(&mut registry, &replacement, &all).unwrap();
     assert_eq!(registry.users, users);

@@ -17,18 +17,21 @@ use std::{
 use minidlt_protocol::{
     crypto::PublicKey,
     governance::{
-        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode, EnrolUser,
-        FirstAdmin, FormerKeyFor, RemoveOrganisation, SetPolicy, apply, permit,
+        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser,
+        EnrolNode, EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation, SetPolicy, apply,
+        permit,
     },
     limits::{MAX_ENDORSEMENTS, MAX_GATEWAYS, MAX_MEMBERS, MAX_USERS_PER_ORGANISATION},
     registry::{
-        Entry, EntryKey, MemberStatus, NodeRole, Organisation, Policy, Registry, Role, SignerRole, User,
-        VALIDATOR_UPDATE_DELAY, ValidatorEpoch, default_policy,
+        Entry, EntryKey, MemberStatus, NodeRole, Organisation, Policy, Registry, Role, SignerRole,
+        User, VALIDATOR_UPDATE_DELAY, ValidatorEpoch, default_policy,
     },
     types::{Height, Identity, RulesVersion, Timestamp},
 };
 
-use crate::common::{ADMIN, ADMINS, AUDITOR, BROKER, NOW, Network, TRADER, identity, key, name, node, node_key};
+use crate::common::{
+    ADMIN, ADMINS, AUDITOR, BROKER, NOW, Network, TRADER, identity, key, name, node, node_key,
+};
 
 static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
 
@@ -42,7 +45,12 @@ fn admins(count: usize) -> Vec<Identity> {
 
 fn enrol(who: &str, seed: u8, roles: &[Role]) -> Change {
     let (user, gateways) = (identity(who), BTreeSet::from([node(0)]));
-    Change::EnrolUser(EnrolUser { user, public_key: public(seed), roles: roles.iter().copied().collect(), gateways })
+    Change::EnrolUser(EnrolUser {
+        user,
+        public_key: public(seed),
+        roles: roles.iter().copied().collect(),
+        gateways,
+    })
 }
 
 pub fn change_user(who: &str, revision: u64) -> ChangeUser {
@@ -52,12 +60,25 @@ pub fn change_user(who: &str, revision: u64) -> ChangeUser {
 
 fn change_node(who: Identity, revision: u64) -> ChangeNode {
     let node = who;
-    ChangeNode { node, revision, public_key: None, former_key: None, roles: None, address: None, standing: None }
+    ChangeNode {
+        node,
+        revision,
+        public_key: None,
+        former_key: None,
+        roles: None,
+        address: None,
+        standing: None,
+    }
 }
 
 fn enrol_node(who: &str, seed: u8, roles: &[NodeRole]) -> Change {
     let (node, address) = (identity(who), format!("127.0.0.1:{}", 5_000 + u16::from(seed)));
-    Change::EnrolNode(EnrolNode { node, public_key: public(seed), roles: roles.iter().copied().collect(), address })
+    Change::EnrolNode(EnrolNode {
+        node,
+        public_key: public(seed),
+        roles: roles.iter().copied().collect(),
+        address,
+    })
 }
 
 fn add_organisation(organisation: &str, seed: u8) -> Change {
@@ -67,7 +88,11 @@ fn add_organisation(organisation: &str, seed: u8) -> Change {
         roles: [Role::NodeInvoker, Role::UserInvoker].into(),
         gateways: [node(0)].into(),
     };
-    Change::AddOrganisation(AddOrganisation { organisation: name(organisation), ca: "its certificate\n".into(), admin })
+    Change::AddOrganisation(AddOrganisation {
+        organisation: name(organisation),
+        ca: "its certificate\n".into(),
+        admin,
+    })
 }
 
 /// A registry in which the admin of each organisation has all roles for changes.
@@ -83,7 +108,11 @@ pub fn registry() -> Registry {
 }
 
 /// Makes a change by these signers, if they may. The first one is the author.
-fn attempt(registry: &mut Registry, change: &Change, signers: &[Identity]) -> Result<Vec<EntryKey>, ChangeRefused> {
+fn attempt(
+    registry: &mut Registry,
+    change: &Change,
+    signers: &[Identity],
+) -> Result<Vec<EntryKey>, ChangeRefused> {
     permit(change, signers, registry)?;
     apply(change, registry, NOW)
 }
@@ -113,11 +142,15 @@ fn users_are_enrolled_changed_suspended_and_revoked() {
     let resume = ChangeUser { standing: Some(MemberStatus::Active), ..change_user("new@Org01", 1) };
     attempt(&mut registry, &Change::ChangeUser(resume), &by).unwrap();
     assert_eq!(registry.active_user(&who).map(|user| user.public_key), Some(public(51)));
-    let revoke = ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("new@Org01", 2) };
+    let revoke =
+        ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("new@Org01", 2) };
     attempt(&mut registry, &Change::ChangeUser(revoke), &by).unwrap();
     let again = ChangeUser { standing: Some(MemberStatus::Active), ..change_user("new@Org01", 3) };
     let key = || EntryKey::User(who.clone());
-    assert_eq!(attempt(&mut registry, &Change::ChangeUser(again), &by), Err(ChangeRefused::Revoked(key())));
+    assert_eq!(
+        attempt(&mut registry, &Change::ChangeUser(again), &by),
+        Err(ChangeRefused::Revoked(key()))
+    );
     let anew = enrol("new@Org01", 52, &[Role::Submitter]);
     assert_eq!(attempt(&mut registry, &anew, &by), Err(ChangeRefused::Exists(key())));
 }
@@ -128,18 +161,31 @@ fn roles_are_needed_to_change_a_user() {
     let role = |author: &str, roles| ChangeRefused::Role { author: identity(author), roles };
     let users: &[Role] = &[Role::UserInvoker, Role::Admin];
     assert_eq!(refused(&new(&[Role::Submitter]), &[identity(TRADER.0)]), role(TRADER.0, users));
-    let other = ChangeRefused::OtherOrganisation { author: identity("admin@Org02"), organisation: name("Org01") };
+    let other = ChangeRefused::OtherOrganisation {
+        author: identity("admin@Org02"),
+        organisation: name("Org01"),
+    };
     assert_eq!(refused(&new(&[Role::Submitter]), &[identity("admin@Org02")]), other);
     let nobody = identity("nobody@Org01");
-    assert_eq!(refused(&new(&[Role::Submitter]), std::slice::from_ref(&nobody)), ChangeRefused::Author(nobody.clone()));
+    assert_eq!(
+        refused(&new(&[Role::Submitter]), std::slice::from_ref(&nobody)),
+        ChangeRefused::Author(nobody.clone())
+    );
     let endorsed = [identity(TRADER.0), identity(ADMIN.0)];
-    assert_eq!(refused(&new(&[Role::Submitter]), &endorsed), role(TRADER.0, users), "an endorser is no author");
+    assert_eq!(
+        refused(&new(&[Role::Submitter]), &endorsed),
+        role(TRADER.0, users),
+        "an endorser is no author"
+    );
 
     // Only admins may give the role of an admin, or change the key of one.
     let mut registry = registry();
     attempt(&mut registry, &enrol("clerk@Org01", 60, &[Role::UserInvoker]), &admins(1)).unwrap();
     let clerk = [identity("clerk@Org01")];
-    assert_eq!(attempt(&mut registry, &new(&[Role::Submitter]), &clerk).map(|keys| keys.len()), Ok(1));
+    assert_eq!(
+        attempt(&mut registry, &new(&[Role::Submitter]), &clerk).map(|keys| keys.len()),
+        Ok(1)
+    );
     let alone = Err(role("clerk@Org01", &[Role::Admin]));
     assert_eq!(attempt(&mut registry, &enrol("x@Org01", 61, &[Role::Admin]), &clerk), alone);
     let promote = ChangeUser { roles: Some([Role::Admin].into()), ..change_user("clerk@Org01", 0) };
@@ -160,16 +206,33 @@ fn changes_of_users_have_named_refusals() {
     assert_eq!(refused(&enrol("new@Org01", 50, &[]), &by), ChangeRefused::NoRole);
     let stale = ChangeUser { standing: Some(MemberStatus::Suspended), ..change_user(TRADER.0, 1) };
     let key = || EntryKey::User(identity(TRADER.0));
-    assert_eq!(refused(&Change::ChangeUser(stale), &by), ChangeRefused::Stale { key: key(), named: 1, found: 0 });
-    assert_eq!(refused(&Change::ChangeUser(change_user(TRADER.0, 0)), &by), ChangeRefused::Nothing(key()));
+    assert_eq!(
+        refused(&Change::ChangeUser(stale), &by),
+        ChangeRefused::Stale { key: key(), named: 1, found: 0 }
+    );
+    assert_eq!(
+        refused(&Change::ChangeUser(change_user(TRADER.0, 0)), &by),
+        ChangeRefused::Nothing(key())
+    );
     let missing = Change::ChangeUser(change_user("who@Org01", 0));
-    assert_eq!(refused(&missing, &by), ChangeRefused::Missing(EntryKey::User(identity("who@Org01"))));
-    let gateway = ChangeUser { gateways: Some([identity("node9@Org01")].into()), ..change_user(TRADER.0, 0) };
-    assert_eq!(refused(&Change::ChangeUser(gateway), &by), ChangeRefused::Gateway(identity("node9@Org01")));
+    assert_eq!(
+        refused(&missing, &by),
+        ChangeRefused::Missing(EntryKey::User(identity("who@Org01")))
+    );
+    let gateway =
+        ChangeUser { gateways: Some([identity("node9@Org01")].into()), ..change_user(TRADER.0, 0) };
+    assert_eq!(
+        refused(&Change::ChangeUser(gateway), &by),
+        ChangeRefused::Gateway(identity("node9@Org01"))
+    );
     let (what, count, limit) = ("gateways of a user", MAX_GATEWAYS + 1, MAX_GATEWAYS);
     let gateways = Some((0..count).map(|n| identity(&format!("node{n}@Org01"))).collect());
-    let many = refused(&Change::ChangeUser(ChangeUser { gateways, ..change_user(TRADER.0, 0) }), &by);
-    assert_eq!((many.kind(), many.clone()), ("too-many", ChangeRefused::TooMany { what, count, limit }));
+    let many =
+        refused(&Change::ChangeUser(ChangeUser { gateways, ..change_user(TRADER.0, 0) }), &by);
+    assert_eq!(
+        (many.kind(), many.clone()),
+        ("too-many", ChangeRefused::TooMany { what, count, limit })
+    );
     for last in [
         ChangeUser { standing: Some(MemberStatus::Suspended), ..change_user(ADMIN.0, 0) },
         ChangeUser { roles: Some([Role::Submitter].into()), ..change_user(ADMIN.0, 0) },
@@ -178,7 +241,10 @@ fn changes_of_users_have_named_refusals() {
     }
     let text = serde_json::json!({"enrol_user": {"user": {"name": "x", "organisation": "Org01"},
         "public_key": public(50), "roles": ["King"], "gateways": []}});
-    assert!(serde_json::from_value::<Change>(text).unwrap_err().to_string().contains("King"), "no role has capitals");
+    assert!(
+        serde_json::from_value::<Change>(text).unwrap_err().to_string().contains("King"),
+        "no role has capitals"
+    );
 }
 
 #[test]
@@ -191,7 +257,9 @@ fn changes_of_nodes_need_endorsements_only_for_validators() {
         ..change_node(identity("node4@Org01"), 0)
     };
     let to_orderer = Change::ChangeNode(to_orderer);
-    let Err(ChangeRefused::Policy { name: "orderers", missing }) = attempt(&mut registry, &to_orderer, &alone) else {
+    let Err(ChangeRefused::Policy { name: "orderers", missing }) =
+        attempt(&mut registry, &to_orderer, &alone)
+    else {
         panic!("it needs endorsements");
     };
     assert_eq!(missing, "admin of 3 of the 4 organisations (1 signed)");
@@ -203,12 +271,20 @@ fn changes_of_nodes_need_endorsements_only_for_validators() {
     let quorum = |height| registry.validators_at(Height::new(height)).quorum();
     assert_eq!((quorum(6), quorum(7)), (3, 4), "in force two heights later");
 
-    let moved = ChangeNode { address: Some("host:1".into()), ..change_node(identity("node4@Org01"), 1) };
-    attempt(&mut registry, &Change::ChangeNode(moved), &alone).expect("its address is its own affair");
-    let suspended = ChangeNode { standing: Some(MemberStatus::Suspended), ..change_node(identity("node4@Org01"), 2) };
+    let moved =
+        ChangeNode { address: Some("host:1".into()), ..change_node(identity("node4@Org01"), 1) };
+    attempt(&mut registry, &Change::ChangeNode(moved), &alone)
+        .expect("its address is its own affair");
+    let suspended = ChangeNode {
+        standing: Some(MemberStatus::Suspended),
+        ..change_node(identity("node4@Org01"), 2)
+    };
     let suspended = Change::ChangeNode(suspended);
     let refused = attempt(&mut registry, &suspended, &alone);
-    assert!(matches!(refused, Err(ChangeRefused::Policy { .. })), "it takes a vote away: {refused:?}");
+    assert!(
+        matches!(refused, Err(ChangeRefused::Policy { .. })),
+        "it takes a vote away: {refused:?}"
+    );
     attempt(&mut registry, &suspended, &majority).unwrap();
     assert_eq!(registry.node_at("host:1"), Some(&identity("node4@Org01")));
 }
@@ -226,14 +302,22 @@ fn changes_of_nodes_have_named_refusals() {
     let taken = ChangeRefused::AddressTaken { address: "127.0.0.1:3412".into(), owner: node(1) };
     assert_eq!(bad_address("127.0.0.1:3412"), taken);
     let until = |millis| Some(FormerKeyFor { until: Timestamp::from_millis(millis) });
-    let past = ChangeNode { public_key: Some(public(71)), former_key: until(NOW.millis()), ..change_node(node(0), 0) };
+    let past = ChangeNode {
+        public_key: Some(public(71)),
+        former_key: until(NOW.millis()),
+        ..change_node(node(0), 0)
+    };
     assert_eq!(refused(&Change::ChangeNode(past), &by), ChangeRefused::FormerKey);
     let no_new = ChangeNode { former_key: until(u64::MAX), ..change_node(node(0), 0) };
     assert_eq!(refused(&Change::ChangeNode(no_new), &by), ChangeRefused::FormerKey);
 
     let mut registry = registry();
-    let revoke =
-        |at: u8| Change::ChangeNode(ChangeNode { standing: Some(MemberStatus::Revoked), ..change_node(node(at), 0) });
+    let revoke = |at: u8| {
+        Change::ChangeNode(ChangeNode {
+            standing: Some(MemberStatus::Revoked),
+            ..change_node(node(at), 0)
+        })
+    };
     for at in [3, 2, 1] {
         let mut by = admins(4);
         by.swap(0, usize::from(at));
@@ -286,10 +370,18 @@ fn organisations_are_added_changed_and_removed() {
     let nothing = attempt(&mut registry, &change(2, None), &admins(3));
     assert_eq!(nothing, Err(ChangeRefused::Nothing(EntryKey::Organisation(name("Org01")))));
 
-    let remove = |of: &str| Change::RemoveOrganisation(RemoveOrganisation { organisation: name(of), revision: 0 });
-    assert!(matches!(attempt(&mut registry, &remove("Org02"), &admins(2)), Err(ChangeRefused::Policy { .. })));
+    let remove = |of: &str| {
+        Change::RemoveOrganisation(RemoveOrganisation { organisation: name(of), revision: 0 })
+    };
+    assert!(matches!(
+        attempt(&mut registry, &remove("Org02"), &admins(2)),
+        Err(ChangeRefused::Policy { .. })
+    ));
     attempt(&mut registry, &remove("Org02"), &admins(3)).unwrap();
-    assert_eq!((registry.active_node(&node(1)), registry.active_user(&identity(BROKER.0))), (None, None));
+    assert_eq!(
+        (registry.active_node(&node(1)), registry.active_user(&identity(BROKER.0))),
+        (None, None)
+    );
     assert_eq!(registry.orderers().as_slice().len(), 3);
     let enrol = Change::EnrolUser(EnrolUser {
         user: identity("x@Org02"),
@@ -306,7 +398,10 @@ fn organisations_are_added_changed_and_removed() {
 
 #[test]
 fn policy_that_nobody_can_meet_is_refused() {
-    let leaf = |organisation: &str, role: SignerRole| Policy::Leaf { organisation: name(organisation), role };
+    let leaf = |organisation: &str, role: SignerRole| Policy::Leaf {
+        organisation: name(organisation),
+        role,
+    };
     let set = |policy| Change::SetPolicy(SetPolicy { name: name("p"), revision: None, policy });
     for bad in [
         leaf("Org09", Role::Admin.into()),
@@ -332,11 +427,15 @@ fn policy_that_nobody_can_meet_is_refused() {
     let mut newer = registry.clone();
     newer.rules = RulesVersion::SECOND;
     attempt(&mut newer, &Change::ChangeUser(gone.clone()), &by).unwrap();
-    let removed = Change::RemoveOrganisation(RemoveOrganisation { organisation: name("Org03"), revision: 0 });
+    let removed =
+        Change::RemoveOrganisation(RemoveOrganisation { organisation: name("Org03"), revision: 0 });
     let refused = attempt(&mut registry, &removed, &admins(4)).unwrap_err();
     assert!(refused.to_string().contains("Org03 is no organisation"), "{refused}");
-    let again =
-        Change::SetPolicy(SetPolicy { name: name("p"), revision: Some(0), policy: leaf("Org01", Role::Admin.into()) });
+    let again = Change::SetPolicy(SetPolicy {
+        name: name("p"),
+        revision: Some(0),
+        policy: leaf("Org01", Role::Admin.into()),
+    });
     attempt(&mut registry, &again, &admins(3)).unwrap();
     attempt(&mut registry, &removed, &admins(4)).expect("nothing needs it any more");
 }
@@ -345,11 +444,14 @@ fn policy_that_nobody_can_meet_is_refused() {
 fn with_organisations(count: usize, rules: RulesVersion) -> Registry {
     let mut registry = registry();
     registry.rules = rules;
-    let (organisation, admin) =
-        (registry.organisations[&name("Org01")].clone(), registry.users[&identity(ADMIN.0)].clone());
+    let (organisation, admin) = (
+        registry.organisations[&name("Org01")].clone(),
+        registry.users[&identity(ADMIN.0)].clone(),
+    );
     for at in registry.organisations.len()..count {
         let named = name(&format!("More{at}"));
-        registry.put(Entry::Organisation(Organisation { name: named.clone(), ..organisation.clone() }));
+        registry
+            .put(Entry::Organisation(Organisation { name: named.clone(), ..organisation.clone() }));
         registry.put(Entry::User(User { organisation: named, ..admin.clone() }));
     }
     registry
@@ -362,10 +464,16 @@ fn network_stops_growing_before_no_majority_fits_a_transaction() {
     assert_eq!(refusal(most, RulesVersion::SECOND), Ok(()));
     let refused = refusal(most + 1, RulesVersion::SECOND).unwrap_err().to_string();
     assert!(
-        refused.ends_with("a majority of 512 organisations is 257, and a transaction can have 256 endorsements"),
+        refused.ends_with(
+            "a majority of 512 organisations is 257, and a transaction can have 256 endorsements"
+        ),
         "{refused}"
     );
-    assert_eq!(refusal(most + 1, RulesVersion::FIRST), Ok(()), "blocks by the first rules stay valid");
+    assert_eq!(
+        refusal(most + 1, RulesVersion::FIRST),
+        Ok(()),
+        "blocks by the first rules stay valid"
+    );
 }
 
 #[test]
@@ -375,17 +483,23 @@ fn members_of_an_organisation_with_too_many_can_still_be_revoked() {
     for at in 0..=MAX_USERS_PER_ORGANISATION {
         registry.put(Entry::User(User { name: name(&format!("user{at}")), ..first.clone() }));
     }
-    let revoke = ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("user7@Org02", 0) };
-    let by = identity(ADMINS[1].0);
     let revoke =
-        |registry: &mut Registry| attempt(registry, &Change::ChangeUser(revoke.clone()), std::slice::from_ref(&by));
+        ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user("user7@Org02", 0) };
+    let by = identity(ADMINS[1].0);
+    let revoke = |registry: &mut Registry| {
+        attempt(registry, &Change::ChangeUser(revoke.clone()), std::slice::from_ref(&by))
+    };
     assert!(
         matches!(revoke(&mut registry), Err(ChangeRefused::TooMany { .. })),
         "blocks by the first rules stay valid"
     );
     registry.rules = RulesVersion::SECOND;
     assert!(revoke(&mut registry).is_ok());
-    let one_more = attempt(&mut registry, &enrol("new@Org02", 50, &[Role::Submitter]), &[identity(ADMINS[1].0)]);
+    let one_more = attempt(
+        &mut registry,
+        &enrol("new@Org02", 50, &[Role::Submitter]),
+        &[identity(ADMINS[1].0)],
+    );
     assert!(matches!(one_more, Err(ChangeRefused::TooMany { .. })), "{one_more:?}");
 }
 
@@ -413,7 +527,8 @@ fn keys_of_validators_cannot_be_replaced_without_end_by_one_organisation() {
 #[test]
 fn members_who_left_leave_room_for_others() {
     let mut registry = registry();
-    let former = User { standing: MemberStatus::Revoked, ..registry.users[&identity(BROKER.0)].clone() };
+    let former =
+        User { standing: MemberStatus::Revoked, ..registry.users[&identity(BROKER.0)].clone() };
     for at in registry.users.len()..MAX_MEMBERS {
         registry.put(Entry::User(User { name: name(&format!("former{at}")), ..former.clone() }));
     }
@@ -421,6 +536,9 @@ fn members_who_left_leave_room_for_others() {
     let mut newer = registry.clone();
     newer.rules = RulesVersion::SECOND;
     let (what, count, limit) = ("users", MAX_MEMBERS + 1, MAX_MEMBERS);
-    assert_eq!(attempt(&mut registry, &new, &admins(1)), Err(ChangeRefused::TooMany { what, count, limit }));
+    assert_eq!(
+        attempt(&mut registry, &new, &admins(1)),
+        Err(ChangeRefused::TooMany { what, count, limit })
+    );
     assert!(attempt(&mut newer, &new, &admins(1)).is_ok());
 }

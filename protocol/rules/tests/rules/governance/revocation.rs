@@ -13,8 +13,12 @@ use crate::common::{NOW, identity, node};
 fn by_rules(rules: RulesVersion) -> Registry {
     let mut registry = registry();
     registry.rules = rules;
-    attempt(&mut registry, &enrol("clerk@Org01", 50, &[Role::UserInvoker, "treasurer".parse().unwrap()]), &admins(1))
-        .unwrap();
+    attempt(
+        &mut registry,
+        &enrol("clerk@Org01", 50, &[Role::UserInvoker, "treasurer".parse().unwrap()]),
+        &admins(1),
+    )
+    .unwrap();
     registry
 }
 
@@ -30,12 +34,20 @@ fn neither_a_policy_nor_the_thief_prevents_a_suspension() {
     };
     for rules in [RulesVersion::THIRD, RulesVersion::FOURTH] {
         let mut registry = by_rules(rules);
-        let policy =
-            json!({"set_policy": {"name": "orderers", "policy": {"organisation": "Org01", "role": "treasurer"}}});
+        let policy = json!({
+            "set_policy": {
+                "name": "orderers",
+                "policy": {"organisation": "Org01", "role": "treasurer"},
+            },
+        });
         attempt(&mut registry, &change(policy), &admins(3)).unwrap();
-        let theft = change(json!({"change_user": {"user": clerk, "revision": 0, "public_key": public(51)}}));
+        let theft = change(
+            json!({"change_user": {"user": clerk, "revision": 0, "public_key": public(51)}}),
+        );
         attempt(&mut registry, &theft, std::slice::from_ref(&clerk)).unwrap();
-        let mut refusal = |change| attempt(&mut registry, &change, &admins(1)).err().map(|refused| refused.kind());
+        let mut refusal = |change| {
+            attempt(&mut registry, &change, &admins(1)).err().map(|refused| refused.kind())
+        };
         if rules == RulesVersion::THIRD {
             assert_eq!(
                 [set(0, "suspended"), set(1, "suspended")].map(refusal),
@@ -56,24 +68,35 @@ fn revocations_only_grow_and_need_the_role_for_changing_the_member() {
     let (mut registry, clerk) = (by_rules(RulesVersion::FOURTH), [identity("clerk@Org01")]);
     let revoke = |member, time, count: u8| {
         let serials = Vec::from_iter((0..count).map(|n| format!("{n:x}")));
-        change(
-            json!({"revoke_certificates": {"member": member, "issued_before": NOW.plus_millis(time), "serials": serials}}),
-        )
+        change(json!({
+            "revoke_certificates": {
+                "member": member,
+                "issued_before": NOW.plus_millis(time),
+                "serials": serials,
+            },
+        }))
     };
     let (admin, own_node) = (admins(1).remove(0), node(0));
     for member in [&admin, &own_node] {
-        assert!(matches!(attempt(&mut registry, &revoke(member, 1, 0), &clerk), Err(ChangeRefused::Role { .. })));
+        assert!(matches!(
+            attempt(&mut registry, &revoke(member, 1, 0), &clerk),
+            Err(ChangeRefused::Role { .. })
+        ));
         assert!(matches!(
             attempt(&mut registry, &revoke(member, 1, 0), &admins(4)[1..]),
             Err(ChangeRefused::OtherOrganisation { .. })
         ));
         attempt(&mut registry, &revoke(member, 1, 32), &admins(1)).unwrap();
-        assert!(matches!(attempt(&mut registry, &revoke(member, 0, 0), &admins(1)), Err(ChangeRefused::Nothing(_))));
+        assert!(matches!(
+            attempt(&mut registry, &revoke(member, 0, 0), &admins(1)),
+            Err(ChangeRefused::Nothing(_))
+        ));
         assert!(matches!(
             attempt(&mut registry, &revoke(member, 1, 33), &admins(1)),
             Err(ChangeRefused::TooMany { .. })
         ));
-        attempt(&mut registry, &revoke(member, 2, 0), &admins(1)).expect("a full list prevents no revocation by time");
+        attempt(&mut registry, &revoke(member, 2, 0), &admins(1))
+            .expect("a full list prevents no revocation by time");
     }
 }
 
@@ -89,12 +112,28 @@ fn serial_is_typed_in_any_usual_form_and_signed_in_one() {
 #[test]
 fn ca_stands_in_for_users_whom_a_thief_has_suspended() {
     let mut registry = by_rules(RulesVersion::FOURTH);
-    let policy =
-        json!({"set_policy": {"name": "organisations", "policy": {"organisation": "Org01", "role": "treasurer"}}});
-    let suspend = json!({"change_user": {"user": identity("clerk@Org01"), "revision": 0, "standing": "suspended"}});
-    [policy, suspend].into_iter().for_each(|one| drop(attempt(&mut registry, &change(one), &admins(3)).unwrap()));
-    let request = json!({"network": super::NETWORK.id, "revision": 0, "admin": admins(1)[0], "public_key": public(52)});
+    let policy = json!({
+        "set_policy": {
+            "name": "organisations",
+            "policy": {"organisation": "Org01", "role": "treasurer"},
+        },
+    });
+    let suspend = json!({
+        "change_user": {"user": identity("clerk@Org01"), "revision": 0, "standing": "suspended"},
+    });
+    [policy, suspend]
+        .into_iter()
+        .for_each(|one| drop(attempt(&mut registry, &change(one), &admins(3)).unwrap()));
+    let request = json!({
+        "network": super::NETWORK.id,
+        "revision": 0,
+        "admin": admins(1)[0],
+        "public_key": public(52),
+    });
     let replace = change(json!({"replace_admin": {"request": request, "certificate": ""}}));
     assert_eq!(super::permit(&replace, &admins(2)[1..], &registry), Ok(()));
-    assert!(matches!(super::permit(&replace, &admins(1), &registry), Err(ChangeRefused::Approval(_))));
+    assert!(matches!(
+        super::permit(&replace, &admins(1), &registry),
+        Err(ChangeRefused::Approval(_))
+    ));
 }

@@ -1,4 +1,5 @@
-//! Another version of the rules: who agrees on it, which blocks may have it, and that old blocks stay as they were.
+//! Another version of the rules: who agrees on it, which blocks may have it, and that old blocks
+//! stay as they were.
 
 use std::sync::Arc;
 
@@ -11,7 +12,9 @@ use minidlt_protocol::{
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Schema},
     registry::{Agreement, Entry, EntryKey, Registry, Role, UnfitRules, policies},
     state::{self, ExecutionResult},
-    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    transaction::{
+        Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+    },
     types::{Height, Round, RulesVersion},
     vote::ConsensusMode,
 };
@@ -28,7 +31,11 @@ const UNKNOWN: RulesVersion = RulesVersion::new(RulesVersion::LATEST.get() + 1);
 
 /// Sets a policy by the admins of most organisations.
 fn set(run: &mut Run, policy: &str) {
-    let set = SetPolicy { name: name(policy), revision: None, policy: minidlt_protocol::registry::default_policy() };
+    let set = SetPolicy {
+        name: name(policy),
+        revision: None,
+        policy: minidlt_protocol::registry::default_policy(),
+    };
     let signed = run.sign(Change::SetPolicy(set), &ADMINS[..3]);
     assert_eq!(run.commit(&[signed], &voters_keys()), [ExecutionResult::Ok]);
 }
@@ -50,11 +57,18 @@ fn rules_come_in_force_by_consent_and_stay() {
     let mut run = Run::new(ConsensusMode::Bft);
     assert_eq!(next_by(&run, SECOND), Err(UnfitRules::NotAgreed(SECOND)));
     set(&mut run, "rules.2.from.4");
-    assert_eq!((run.ledger.head.height, next_by(&run, SECOND)), (Height::new(1), Err(UnfitRules::NotAgreed(SECOND))));
+    assert_eq!(
+        (run.ledger.head.height, next_by(&run, SECOND)),
+        (Height::new(1), Err(UnfitRules::NotAgreed(SECOND)))
+    );
     run.commit(&[], &voters_keys());
     assert_eq!(next_by(&run, SECOND), Err(UnfitRules::NotAgreed(SECOND)), "height 3 is too early");
     run.commit(&[], &voters_keys());
-    assert_eq!((next_by(&run, SECOND), next_by(&run, RulesVersion::FIRST)), (Ok(()), Ok(())), "nobody has to hurry");
+    assert_eq!(
+        (next_by(&run, SECOND), next_by(&run, RulesVersion::FIRST)),
+        (Ok(()), Ok(())),
+        "nobody has to hurry"
+    );
     assert_eq!(run.ledger.registry.rules, RulesVersion::FIRST);
 
     run.rules = SECOND;
@@ -68,7 +82,9 @@ fn rules_come_in_force_by_consent_and_stay() {
     assert_eq!(run.ledger.head.state_version, before + 1, "it is written once");
     assert_eq!(run.ledger.registry.agreed_rules().next(), None);
 
-    let read = state::registry(&run.ledger.state, run.ledger.head.state_version, ConsensusMode::Bft).unwrap();
+    let read =
+        state::registry(&run.ledger.state, run.ledger.head.state_version, ConsensusMode::Bft)
+            .unwrap();
     assert_eq!(read, *run.ledger.registry);
     let mut replayed = run.network.ledger();
     run.chain.iter().for_each(|block| drop(replayed.take(&run.network, block)));
@@ -112,19 +128,34 @@ fn rules_that_this_program_does_not_know_are_refused_by_name() {
     assert_eq!(refused, UnfitRules::Unknown(UNKNOWN));
     let takes = format!("install minidlt {} or later", UNKNOWN.release());
     assert!(refused.to_string().ends_with(&takes), "{refused}");
-    assert_eq!(next_by(&run, SECOND), Err(UnfitRules::NotAgreed(SECOND)), "who agreed on one agreed on no other");
+    assert_eq!(
+        next_by(&run, SECOND),
+        Err(UnfitRules::NotAgreed(SECOND)),
+        "who agreed on one agreed on no other"
+    );
 }
 
 #[test]
 fn agreement_on_rules_has_one_name() {
     let mut run = Run::new(ConsensusMode::Bft);
-    for other in ["rules.02", "rules.2.from.0", "rules.2.from.07", "rules.2.from", "rules.2.5", "rules.x", "rules"] {
+    for other in [
+        "rules.02",
+        "rules.2.from.0",
+        "rules.2.from.07",
+        "rules.2.from",
+        "rules.2.5",
+        "rules.x",
+        "rules",
+    ] {
         set(&mut run, other);
         assert_eq!(next_by(&run, SECOND), Err(UnfitRules::NotAgreed(SECOND)), "{other}");
     }
     let agreed = Agreement { version: SECOND, from: Height::new(9_000) };
     let (name, policy) = agreed.policy();
-    assert_eq!((name.as_str(), Some(policy)), ("rules.2.from.9000", run.ledger.registry.policy(policies::POLICIES)));
+    assert_eq!(
+        (name.as_str(), Some(policy)),
+        ("rules.2.from.9000", run.ledger.registry.policy(policies::POLICIES))
+    );
     set(&mut run, &name);
     assert_eq!(run.ledger.registry.agreed_rules().collect::<Vec<_>>(), [agreed]);
 }
@@ -144,9 +175,11 @@ fn first_block_of_a_version_is_empty() {
     let record = run.network.transaction(TRADER, 1);
     let header = |rules| {
         let head = &run.ledger.head;
-        block::build(head, rules, Round::ZERO, node(0), head.created, std::slice::from_ref(&record)).header
+        block::build(head, rules, Round::ZERO, node(0), head.created, std::slice::from_ref(&record))
+            .header
     };
-    let check = |rules| header(rules).check_transactions([&**record].into_iter(), &run.ledger.registry);
+    let check =
+        |rules| header(rules).check_transactions([&**record].into_iter(), &run.ledger.registry);
     assert_eq!(check(SECOND), Err(UnfitRules::NotEmpty(SECOND).into()));
     assert_eq!(check(RulesVersion::FIRST), Ok(()));
 }
@@ -178,7 +211,8 @@ fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
     let mut pool = Mempool::new(Bounds::default());
     let ids = [bound, bound + 1].map(|amount| {
         let contents = vec![Content::from_json(&json!({ "amount": amount }))];
-        let operation = Operation::Record { record_type: Some(name("large")), contents, documents: vec![] };
+        let operation =
+            Operation::Record { record_type: Some(name("large")), contents, documents: vec![] };
         let body = Body { operation, ..network.body(TRADER.0, amount) };
         let signed = SignedTransaction::sign(&body, &key(TRADER.1));
         let parsed = Transaction::parse(TransactionBytes::from(&signed), &network.id).unwrap();
@@ -195,13 +229,19 @@ fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
 fn keys_of_other_kinds_need_the_second_version() {
     let mut run = Run::new(ConsensusMode::Bft);
     for kind in [KeyKind::Ed25519, KeyKind::P256] {
-        let Change::EnrolUser(mut enrol) = enrol("new@Org01", 50, &[Role::Submitter]) else { unreachable!() };
+        let Change::EnrolUser(mut enrol) = enrol("new@Org01", 50, &[Role::Submitter]) else {
+            unreachable!()
+        };
         enrol.public_key = SecretKey::of_kind(kind, &[5; 32]).unwrap().public_key();
         let signed = run.sign(Change::EnrolUser(enrol), &ADMINS[..1]);
         let parsed = Transaction::parse(TransactionBytes::from(&signed), &run.network.id).unwrap();
         let mut registry = Registry::clone(&run.ledger.registry);
         let refused = ChangeRefused::KeyKind { kind, in_force: RulesVersion::FIRST };
-        assert_eq!(parsed.check_rules(&registry), Err(refused.into()), "the first release cannot read it");
+        assert_eq!(
+            parsed.check_rules(&registry),
+            Err(refused.into()),
+            "the first release cannot read it"
+        );
         registry.rules = SECOND;
         assert_eq!(parsed.authorise(&registry, None), Ok(()));
     }
@@ -223,8 +263,13 @@ fn users_replace_their_own_key_from_the_second_version_on() {
         Transaction::parse(TransactionBytes::from(&signed), &run.network.id).unwrap()
     });
     let mut registry = Registry::clone(&run.ledger.registry);
-    let refused = |who: &str| Err(Refusal::NotPermitted { author: identity(who), role: Role::UserInvoker });
-    assert_eq!(own.authorise(&registry, None), refused(TRADER.0), "the first release would refuse the block");
+    let refused =
+        |who: &str| Err(Refusal::NotPermitted { author: identity(who), role: Role::UserInvoker });
+    assert_eq!(
+        own.authorise(&registry, None),
+        refused(TRADER.0),
+        "the first release would refuse the block"
+    );
     registry.rules = SECOND;
     assert_eq!(promoted.authorise(&registry, None), refused(TRADER.0));
     assert_eq!(of_other.authorise(&registry, None), refused(AUDITOR.0));
@@ -233,18 +278,25 @@ fn users_replace_their_own_key_from_the_second_version_on() {
     run.rules = SECOND;
     run.commit(&[], &voters_keys());
     let signed = |run: &mut Run, revision, seed, by| {
-        let change = ChangeUser { public_key: Some(public(seed)), ..change_user(TRADER.0, revision) };
+        let change =
+            ChangeUser { public_key: Some(public(seed)), ..change_user(TRADER.0, revision) };
         run.sign(Change::ChangeUser(change), &[(TRADER.0, by)])
     };
     let first = signed(&mut run, 0, 50, TRADER.1);
     assert_eq!(run.commit(&[first], &voters_keys()), [ExecutionResult::Ok]);
     assert_eq!(run.ledger.registry.key_of(&identity(TRADER.0)), Some(public(50)));
     let next = signed(&mut run, 1, 51, 50);
-    assert_eq!(run.commit(&[next], &voters_keys()), [ExecutionResult::Ok], "the new key signs the next change");
+    assert_eq!(
+        run.commit(&[next], &voters_keys()),
+        [ExecutionResult::Ok],
+        "the new key signs the next change"
+    );
 }
 
 #[test]
 fn release_that_knows_a_version_of_the_rules_is_not_before_the_one_that_is_named() {
-    let parts = |version: &str| version.split('.').map(|part| part.parse::<u32>().unwrap()).collect::<Vec<_>>();
+    let parts = |version: &str| {
+        version.split('.').map(|part| part.parse::<u32>().unwrap()).collect::<Vec<_>>()
+    };
     assert!(parts(env!("CARGO_PKG_VERSION")) >= parts(&RulesVersion::LATEST.release()));
 }

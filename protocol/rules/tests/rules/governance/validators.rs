@@ -18,8 +18,8 @@ use super::{
 };
 use crate::common::{ADMINS, Ledger, identity, name};
 
-/// Org05 joins, its node becomes a validator, and Org04 leaves. The receipts of all blocks verify from the genesis of
-/// four organisations.
+/// Org05 joins, its node becomes a validator, and Org04 leaves. The receipts of all blocks verify
+/// from the genesis of four organisations.
 #[test]
 fn receipts_verify_across_changes_of_validators() {
     for mode in [ConsensusMode::Bft, ConsensusMode::FullConsent] {
@@ -41,11 +41,14 @@ fn receipts_verify_across_changes_of_validators() {
         for _ in 0..3 {
             run.commit(&[], &keys);
         }
-        let counts: Vec<_> = run.chain.iter().map(|block| block.certificate.signatures.len()).collect();
+        let counts: Vec<_> =
+            run.chain.iter().map(|block| block.certificate.signatures.len()).collect();
         assert_eq!(counts, [4, 4, 4, 5, 5, 4, 4, 4]);
         for at in [0, 1, 3, 4] {
             let receipt = receipt(&run, at);
-            receipt.verify(&run.network.genesis).unwrap_or_else(|error| panic!("block {}: {error}", at + 1));
+            receipt
+                .verify(&run.network.genesis)
+                .unwrap_or_else(|error| panic!("block {}: {error}", at + 1));
             let changes = receipt.voter_changes.len();
             assert_eq!(changes, [0, 0, 0, 1, 2][at]);
             if changes > 0 {
@@ -59,7 +62,10 @@ fn receipts_verify_across_changes_of_validators() {
             other.signers[0] = run_at(&run, at).prove("user/trader@Org01");
             let error = other.verify(&run.network.genesis).unwrap_err().to_string();
             let who = identity(parsed_author(&run, at));
-            assert_eq!(error, format!("signers[0]: user/trader@Org01 is no entry of {who} in good standing"));
+            assert_eq!(
+                error,
+                format!("signers[0]: user/trader@Org01 is no entry of {who} in good standing")
+            );
         }
     }
 }
@@ -115,6 +121,9 @@ fn changes_of_validators_that_do_not_fit_are_refused() {
     );
     let proven = NETWORK.ledger().prove(&EntryKey::ValidatorSet(Height::new(2)).to_string());
     let absent = ValidatorSetChange { header, proven };
-    assert!(genesis.follow(std::slice::from_ref(&absent), Height::new(9)).is_err(), "there is no such entry");
+    assert!(
+        genesis.follow(std::slice::from_ref(&absent), Height::new(9)).is_err(),
+        "there is no such entry"
+    );
     assert!(genesis.follow(&[absent], Height::new(1)).is_err(), "it is not needed");
 }

@@ -36,25 +36,39 @@ fn cost_of_records_is_computed_from_schema_and_policy() {
         let run = run_with(schema, policy);
         parsed(&run, &record(&run, TRADER, 1, contents)).validation_cost(&run.ledger.registry)
     };
-    // For the list and each of its two items: the schema, the schema of items, and the four values of an enum with
-    // three.
+    // For the list and each of its two items: the schema, the schema of items, and the four values
+    // of an enum with three.
     let schema = json!({"items": {"enum": [1, 2, 3]}});
     assert_eq!(validation_cost(&schema, None, &[json!([1, 1])]), 3 * (1 + 1 + 4));
     assert_eq!(validation_cost(&schema, None, &[json!([1, 1]), json!([])]), 4 * (1 + 1 + 4));
-    assert_eq!(validation_cost(&json!({}), None, &[json!({"a": {"b": 1}})]), 3, "its keys are no values");
+    assert_eq!(
+        validation_cost(&json!({}), None, &[json!({"a": {"b": 1}})]),
+        3,
+        "its keys are no values"
+    );
     let text = json!("x".repeat(797));
-    assert_eq!(validation_cost(&json!({"pattern": "^x"}), None, std::slice::from_ref(&text)), 1 + 800 / 8);
+    assert_eq!(
+        validation_cost(&json!({"pattern": "^x"}), None, std::slice::from_ref(&text)),
+        1 + 800 / 8
+    );
     let patterns = json!({"allOf": [{"pattern": "^x"}, {"pattern": "x$"}]});
     assert_eq!(validation_cost(&patterns, None, &[text]), 3 + 2 * 800 / 8);
-    // The record is parsed once more. Each organisation is looked up, and one of the pointers has two steps.
+    // The record is parsed once more. Each organisation is looked up, and one of the pointers has
+    // two steps.
     let named = |at: &str| Policy::Named { organisation_in: at.into(), role: Role::Admin.into() };
-    let policy = Policy::Any { any: vec![named("/a"), named("/b/c"), both_sides(Role::Admin).parts()[0].clone()] };
+    let policy = Policy::Any {
+        any: vec![named("/a"), named("/b/c"), both_sides(Role::Admin).parts()[0].clone()],
+    };
     assert_eq!(
         validation_cost(&json!({}), Some(policy), &[json!(1), json!(2)]),
         2 + 2 + 2 * ((3 + 1) + (3 + 2) + (3 + 1))
     );
     let deep = named(&"/a".repeat(1_000));
-    assert_eq!(validation_cost(&json!({}), Some(deep), &[json!(1)]), 1 + 1 + 3 + 32, "no record is as deep");
+    assert_eq!(
+        validation_cost(&json!({}), Some(deep), &[json!(1)]),
+        1 + 1 + 3 + 32,
+        "no record is as deep"
+    );
 
     let run = Run::new(ConsensusMode::Bft);
     let untyped = parsed(&run, &run.network.signed(TRADER, 1));
@@ -72,11 +86,17 @@ fn block_that_costs_too_much_to_check_is_refused() {
     assert!((MAX_CHECKS - MAX_CHECKS / 10..=MAX_CHECKS).contains(&each), "{each}");
     let all: Vec<_> = slow.iter().map(|signed| parsed(&run, signed)).collect();
     assert_eq!(check_block(&run, &all[..8]), Ok(()));
-    assert_eq!(check_block(&run, &all[..9]), Err(BlockError::TooCostly { validation_cost: 9 * each }));
+    assert_eq!(
+        check_block(&run, &all[..9]),
+        Err(BlockError::TooCostly { validation_cost: 9 * each })
+    );
     let odd = parsed(&run, &record(&run, BROKER, 1, &[json!([-1])]));
     let with_odd = [&[odd], &all[..9]].concat();
     let refused = check_block(&run, &with_odd);
-    assert!(matches!(refused, Err(BlockError::TooCostly { .. })), "it is told before any is looked at: {refused:?}");
+    assert!(
+        matches!(refused, Err(BlockError::TooCostly { .. })),
+        "it is told before any is looked at: {refused:?}"
+    );
 
     let mut pool = Mempool::default();
     let created = run.ledger.head.created;
@@ -100,20 +120,31 @@ fn cost_of_records_counts_towards_a_users_share_of_a_block() {
     let run = run_with(&SLOW, None);
     let (mut pool, created) = (Mempool::default(), run.ledger.head.created);
     for nonce in 0..12 {
-        pool.insert(admit(&run, &slow(&run, TRADER, nonce)).unwrap(), created).expect("there is room");
+        pool.insert(admit(&run, &slow(&run, TRADER, nonce)).unwrap(), created)
+            .expect("there is room");
     }
     // A block has room for five of these.
     let text = json!("x".repeat(350_000));
     for nonce in 0..6 {
-        let body = Body { created, ..run.network.body_of(BROKER.0, nonce, &[text.clone(), text.clone()]) };
-        pool.insert(admit(&run, &SignedTransaction::sign(&body, &key(BROKER.1))).unwrap(), created).expect("room");
+        let body =
+            Body { created, ..run.network.body_of(BROKER.0, nonce, &[text.clone(), text.clone()]) };
+        pool.insert(admit(&run, &SignedTransaction::sign(&body, &key(BROKER.1))).unwrap(), created)
+            .expect("room");
     }
     let picked = pool.pick(BlockBudget::UNLIMITED, created, &run.ledger.registry);
     let is_brokers = |one: &SharedTransaction| one.author == identity(BROKER.0);
     let last = picked.iter().rposition(is_brokers).expect("some are the broker's");
     let of_broker = picked.iter().filter(|one| is_brokers(one)).count();
-    assert_eq!((last + 1 - of_broker, of_broker), (6, 5), "by bytes alone, the trader's would all come first");
-    assert_eq!(picked.len() - of_broker, 8, "when the broker's next one has no room, the trader gets the rest");
+    assert_eq!(
+        (last + 1 - of_broker, of_broker),
+        (6, 5),
+        "by bytes alone, the trader's would all come first"
+    );
+    assert_eq!(
+        picked.len() - of_broker,
+        8,
+        "when the broker's next one has no room, the trader gets the rest"
+    );
 }
 
 #[test]
@@ -125,5 +156,8 @@ fn block_may_set_only_a_few_record_types() {
     });
     let all = sets.each_ref().map(|signed| parsed(&run, signed));
     assert_eq!(check_block(&run, &all[..2]), Ok(()));
-    assert_eq!(check_block(&run, &all), Err(BlockError::TooCostly { validation_cost: 3 * SCHEMA_CHECK_COST }));
+    assert_eq!(
+        check_block(&run, &all),
+        Err(BlockError::TooCostly { validation_cost: 3 * SCHEMA_CHECK_COST })
+    );
 }

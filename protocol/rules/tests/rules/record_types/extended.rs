@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use minidlt_protocol::{
     governance::apply,
-    record_type::{MAX_BASIC_SCHEMA_BYTES, MAX_CHECKS, MAX_PATTERNS, MAX_SUBSCHEMAS, Schema, SchemaMismatch},
+    record_type::{
+        MAX_BASIC_SCHEMA_BYTES, MAX_CHECKS, MAX_PATTERNS, MAX_SUBSCHEMAS, Schema, SchemaMismatch,
+    },
     registry::Registry,
     transaction::Content,
     types::RulesVersion,
@@ -26,7 +28,8 @@ use crate::{
 const DRAFT_7: &str = "http://json-schema.org/draft-07/schema#";
 
 fn compile(json: &Value) -> Result<Schema, String> {
-    Schema::compile_by(&Content::from_json(json), RulesVersion::THIRD).map_err(|error| error.to_string())
+    Schema::compile_by(&Content::from_json(json), RulesVersion::THIRD)
+        .map_err(|error| error.to_string())
 }
 
 pub fn misfit(json: &Value, value: &Value) -> Option<String> {
@@ -36,8 +39,13 @@ pub fn misfit(json: &Value, value: &Value) -> Option<String> {
 
 /// A schema with parts 0 to `last`. Each but the last is made from a reference to the next.
 fn chain(last: usize, link: impl Fn(Value) -> Value, end: Value) -> Value {
-    let links = (0..last).map(|n| (n.to_string(), link(json!({"$ref": format!("#/$defs/{}", n + 1)}))));
-    json!({"$ref": "#/$defs/0", "$defs": links.chain([(last.to_string(), end)]).collect::<Map<_, _>>()})
+    let links =
+        (0..last).map(|n| (n.to_string(), link(json!({"$ref": format!("#/$defs/{}", n + 1)}))));
+    json!({
+        "$ref": "#/$defs/0",
+        "$defs": links.chain([(last.to_string(), end)]).collect::<Map<_,
+        _>>(),
+    })
 }
 
 fn nested(depth: usize, leaf: Value) -> Value {
@@ -47,9 +55,10 @@ fn nested(depth: usize, leaf: Value) -> Value {
 #[test]
 fn extended_schemas_need_the_third_version() {
     let large = json!({"description": "x".repeat(MAX_BASIC_SCHEMA_BYTES)});
-    for (schema, before) in
-        [(large, "at most 16384 are possible"), (json!({"format": "date"}), "\"format\" at its top")]
-    {
+    for (schema, before) in [
+        (large, "at most 16384 are possible"),
+        (json!({"format": "date"}), "\"format\" at its top"),
+    ] {
         let mut run = Run::new(ConsensusMode::Bft);
         let change = change(set(None, &schema, None));
         let signed = run.sign(change.clone(), &ADMINS[..3]);
@@ -57,14 +66,24 @@ fn extended_schemas_need_the_third_version() {
             Arc::make_mut(&mut run.ledger.registry).rules = rules;
             let said = admit(&run, &signed).unwrap_err().to_string();
             assert!(said.contains("`minidlt rules adopt 3`") && said.contains(before), "{said}");
-            assert!(parsed(&run, &signed).check_rules(&run.ledger.registry).is_err(), "a rule of blocks");
-            let result = apply(&change, &mut Registry::clone(&run.ledger.registry), NOW).unwrap_err().to_string();
-            assert!(result.contains(before) && !result.contains("adopt"), "results keep their words: {result}");
+            assert!(
+                parsed(&run, &signed).check_rules(&run.ledger.registry).is_err(),
+                "a rule of blocks"
+            );
+            let result = apply(&change, &mut Registry::clone(&run.ledger.registry), NOW)
+                .unwrap_err()
+                .to_string();
+            assert!(
+                result.contains(before) && !result.contains("adopt"),
+                "results keep their words: {result}"
+            );
         }
         Arc::make_mut(&mut run.ledger.registry).rules = RulesVersion::THIRD;
         admit(&run, &signed).unwrap();
         apply(&change, Arc::make_mut(&mut run.ledger.registry), NOW).unwrap();
-        let fits = |day: &str| parsed(&run, &record(&run, TRADER, 1, &[json!(day)])).check_rules(&run.ledger.registry);
+        let fits = |day: &str| {
+            parsed(&run, &record(&run, TRADER, 1, &[json!(day)])).check_rules(&run.ledger.registry)
+        };
         assert_eq!(fits("2026-12-31"), Ok(()));
         assert_eq!(fits("2026-13-45").is_err(), schema.get("format").is_some());
     }
@@ -75,7 +94,10 @@ fn extended_keywords_are_checked() {
     let tree = json!({"properties": {"kg": {"minimum": 0}, "parts": {"items": {"$ref": "#"}}}});
     let named = json!({
         "$id": "https://example.org/a/b.json",
-        "prefixItems": [{"$ref": "../c.json#kg"}, {"$ref": "https://example.org/c.json#/$defs/a~1b%20c"}],
+        "prefixItems": [
+            {"$ref": "../c.json#kg"},
+            {"$ref": "https://example.org/c.json#/$defs/a~1b%20c"},
+        ],
         "$defs": {"c": {"$id": "/c.json", "$defs": {"a/b c": {"$anchor": "kg", "type": "number"}}}},
     });
     let closed = json!({
@@ -96,16 +118,31 @@ fn extended_keywords_are_checked() {
             json!({"parts": [{"parts": [{"kg": -0.5}]}]}),
             "/parts/0/parts/0/kg: must be >=0, but got -0.5",
         ),
-        (named, json!([1, 2]), json!(["1", null]), "/0: want number, but got string; at /1: want number, but got null"),
+        (
+            named,
+            json!([1, 2]),
+            json!(["1", null]),
+            "/0: want number, but got string; at /1: want number, but got null",
+        ),
         (closed, json!({"a": 0, "b": 1, "c": 2}), json!({"b": 2, "c": 2}), "/b: not allowed"),
-        (seven, json!([1, {}]), json!([1, {"a": 1}]), "/1: properties 'b' required, if 'a' property exists"),
+        (
+            seven,
+            json!([1, {}]),
+            json!([1, {"a": 1}]),
+            "/1: properties 'b' required, if 'a' property exists",
+        ),
         (
             json!({"prefixItems": [true], "contains": {"const": 1}, "unevaluatedItems": false}),
             json!([0, 1, 1]),
             json!([0, 1, 2]),
             "/2: not allowed",
         ),
-        (json!({"multipleOf": 0.01}), json!(19.99), json!(19.999), "/: 19.999 is not a multiple of 0.01"),
+        (
+            json!({"multipleOf": 0.01}),
+            json!(19.99),
+            json!(19.999),
+            "/: 19.999 is not a multiple of 0.01",
+        ),
         (json!({"multipleOf": 2.5}), json!(1e300), json!(6), "/: 6 is not a multiple of 2.5"),
         (
             json!({"x-unit": {"$ref": 1}, "maximum": 1_u64 << 53}),
@@ -145,7 +182,12 @@ fn extended_keywords_are_checked() {
 
 #[test]
 fn misfits_behind_references_repeat_what_the_schema_tells() {
-    let by = |kind: &str, field: &str| json!({"properties": {"kind": {"const": kind}}, "required": [field]});
+    let by = |kind: &str, field: &str| {
+        json!({
+            "properties": {"kind": {"const": kind}},
+            "required": [field],
+        })
+    };
     let schema = json!({
         "properties": {
             "packed": {"$ref": "#/$defs/day"},
@@ -154,14 +196,22 @@ fn misfits_behind_references_repeat_what_the_schema_tells() {
             "by": {"oneOf": [by("ship", "vessel"), by("lorry", "plate")]},
         },
         "required": ["packed"],
-        "$defs": {"day": {"title": "Day", "description": "as on the label", "type": "string", "format": "date"}},
+        "$defs": {
+            "day": {
+                "title": "Day",
+                "description": "as on the label",
+                "type": "string",
+                "format": "date",
+            },
+        },
     });
     let said = |record: Value| misfit(&schema, &record).expect("it does not fit");
     assert_eq!(said(json!({})), "at /: missing properties 'packed' (packed: Day: as on the label)");
     assert_eq!(
         said(json!({"packed": 1, "sent": "soon", "by": {"kind": "lorry"}})),
-        "at /by: oneOf failed: missing properties 'plate'; at /packed: want string, but got number (Day: as on the label); \
-         at /sent: anyOf failed: 'soon' is not a valid date, such as 2026-12-31 (Dispatch)"
+        "at /by: oneOf failed: missing properties 'plate'; at /packed: want string, but got number \
+         (Day: as on the label); at /sent: anyOf failed: 'soon' is not a valid date, such as \
+         2026-12-31 (Dispatch)"
     );
     assert!(said(json!({"packed": "2026-12-31", "due": 1})).ends_with("got number (Payment)"));
     let many = misfit(&json!({"items": {"format": "uuid"}}), &json!(vec!["x"; 300])).unwrap();
@@ -182,15 +232,20 @@ fn all_flaws_of_a_schema_are_named_at_once() {
     assert_eq!(
         compile(&schema).unwrap_err().split("; ").collect::<Vec<_>>(),
         [
-            "at /$defs/a/anyOf/0: it refers to itself without end: a $ref may lead back only from a member or an item",
-            "at /properties/a/$ref: nothing is fetched, so copy into $defs what \"https://example.org/a.json\" holds",
+            "at /$defs/a/anyOf/0: it refers to itself without end: a $ref may lead back only from \
+             a member or an item",
+            "at /properties/a/$ref: nothing is fetched, so copy into $defs what \
+             \"https://example.org/a.json\" holds",
             "at /properties/b/$ref: there is no schema at \"#/$defs/b\"",
-            "at /properties/b/nullable, /requierd: not a known keyword: correct it, or begin it with x- if it checks nothing",
+            "at /properties/b/nullable, /requierd: not a known keyword: correct it, or begin it \
+             with x- if it checks nothing",
             "at /properties/c/multipleOf: must be more than 0",
-            "at /properties/c/pattern: before version 4 of the rules, a look-ahead is taken only right after a leading ^, as in ^(?!a)(?:b|c)",
+            "at /properties/c/pattern: before version 4 of the rules, a look-ahead is taken only \
+             right after a leading ^, as in ^(?!a)(?:b|c)",
         ]
     );
-    let patterns: Vec<_> = (0..=MAX_PATTERNS).map(|n| json!({"pattern": format!("^{n}")})).collect();
+    let patterns: Vec<_> =
+        (0..=MAX_PATTERNS).map(|n| json!({"pattern": format!("^{n}")})).collect();
     for (schema, says) in [
         (json!({"$ref": "#"}), "at its top: it refers to itself"),
         (json!({"$schema": DRAFT_7, "prefixItems": [true]}), "not a keyword of draft-07"),
@@ -203,7 +258,10 @@ fn all_flaws_of_a_schema_are_named_at_once() {
         (json!({"allOf": patterns}), "more than 64 different patterns"),
         (json!({"allOf": vec![true; MAX_SUBSCHEMAS]}), "more than 4000 schemas"),
         (chain(300, |next| next, json!(true)), "more than 256 schemas can apply within each other"),
-        (chain(8, |next| next, json!({"items": {"$ref": "#"}})), "more than 256 schemas can apply within each other"),
+        (
+            chain(8, |next| next, json!({"items": {"$ref": "#"}})),
+            "more than 256 schemas can apply within each other",
+        ),
     ] {
         let said = compile(&schema).unwrap_err();
         assert!(said.contains(says), "{says}: {said}");
@@ -216,9 +274,10 @@ fn cost_of_shared_parts_grows_only_with_the_size_of_the_schema() {
     let doubling = chain(80, |next| json!({"allOf": [next, next]}), json!({"type": "string"}));
     let back = json!({"items": {"$ref": "#"}});
     let branching = json!({"type": "array", "anyOf": [back, back]});
-    for (schema, fits, does_not, most) in
-        [(doubling, json!("a"), json!(1), 1_000), (branching, nested(30, json!([])), nested(30, json!(1)), 20)]
-    {
+    for (schema, fits, does_not, most) in [
+        (doubling, json!("a"), json!(1), 1_000),
+        (branching, nested(30, json!([])), nested(30, json!(1)), 20),
+    ] {
         assert_eq!(misfit(&schema, &fits), None);
         assert!(misfit(&schema, &does_not).is_some_and(|said| said.len() < 2_000));
         let looks = compile(&schema).unwrap().load().checks;
@@ -235,14 +294,16 @@ fn cost_of_shared_parts_grows_only_with_the_size_of_the_schema() {
 fn deepest_check_fits_the_stack_of_a_browser() {
     let schema = chain(126, |next| json!({"anyOf": [next]}), json!(false));
     let check = move || misfit(&schema, &json!(1));
-    let said = std::thread::Builder::new().stack_size(1 << 20).spawn(check).unwrap().join().unwrap();
+    let said =
+        std::thread::Builder::new().stack_size(1 << 20).spawn(check).unwrap().join().unwrap();
     assert_eq!(said.as_deref(), Some("at /: anyOf failed: not allowed"));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
-    /// Adding an extended keyword hands a schema to another engine. The other keywords keep their meaning.
+    /// Adding an extended keyword hands a schema to another engine. The other keywords keep their
+    /// meaning.
     #[test]
     #[ignore = "ci"]
     fn both_engines_agree(schema in any_schema(), values in prop::collection::vec(any_json(), 4)) {
@@ -260,21 +321,45 @@ proptest! {
 fn both_engines_give_the_same_details() {
     let cases = [
         (json!({"required": ["a/b"]}), json!({}), "required", json!({})),
-        (json!({"minimum": 9_007_199_254_740_993_u64}), json!(1), "minimum", json!({"limit": "9007199254740993"})),
+        (
+            json!({"minimum": 9_007_199_254_740_993_u64}),
+            json!(1),
+            "minimum",
+            json!({"limit": "9007199254740993"}),
+        ),
         (json!({"exclusiveMaximum": 0.5}), json!(1), "exclusiveMaximum", json!({"limit": "0.5"})),
         (json!({"minLength": 1, "maxLength": 2}), json!("abc"), "maxLength", json!({"limit": "2"})),
         (json!({"minItems": 1}), json!([]), "minItems", json!({"limit": "1"})),
-        (json!({"type": "integer"}), json!(1.5), "type", json!({"expected": "integer", "found": "number"})),
-        (json!({"enum": ["a", "b"]}), json!(1), "enum", json!({"allowed": "'a', 'b'", "count": "2"})),
+        (
+            json!({"type": "integer"}),
+            json!(1.5),
+            "type",
+            json!({"expected": "integer", "found": "number"}),
+        ),
+        (
+            json!({"enum": ["a", "b"]}),
+            json!(1),
+            "enum",
+            json!({"allowed": "'a', 'b'", "count": "2"}),
+        ),
         (json!({"not": true}), json!(1), "schema", json!({})),
     ];
     for (part, value, code, values) in cases {
         let extended = json!({"properties": {"x": {"$ref": "#/$defs/x"}}, "$defs": {"x": part}});
         for whole in [json!({"properties": {"x": part}}), extended] {
             let schema = Schema::compile(&Content::from_json(&whole)).unwrap();
-            let details = schema.check_exactly(&[Content::from_json(&json!({"x": value}))]).unwrap_err().1.details();
-            let found: Vec<_> = details.iter().map(|one| json!([one.code, one.field, one.values])).collect();
-            assert_eq!(found, [json!([code, if code == "required" { "/x/a~1b" } else { "/x" }, values])], "{whole}");
+            let details = schema
+                .check_exactly(&[Content::from_json(&json!({"x": value}))])
+                .unwrap_err()
+                .1
+                .details();
+            let found: Vec<_> =
+                details.iter().map(|one| json!([one.code, one.field, one.values])).collect();
+            assert_eq!(
+                found,
+                [json!([code, if code == "required" { "/x/a~1b" } else { "/x" }, values])],
+                "{whole}"
+            );
         }
     }
 }

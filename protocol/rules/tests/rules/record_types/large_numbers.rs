@@ -35,7 +35,12 @@ fn large_bounds_are_compared_exactly() {
             json!(FIRST + 1),
             "at /: must be <=9007199254740992, but got 9007199254740993",
         ),
-        (json!({"minimum": FIRST}), json!(1e300), json!(0.5), "at /: must be >=9007199254740992, but got 0.5"),
+        (
+            json!({"minimum": FIRST}),
+            json!(1e300),
+            json!(0.5),
+            "at /: must be >=9007199254740992, but got 0.5",
+        ),
         (
             json!({"exclusiveMinimum": FIRST}),
             json!(FIRST + 1),
@@ -105,12 +110,20 @@ fn large_bounds_are_exact_in_each_part_of_a_schema() {
         (json!({"anyOf": [above, {"type": "null"}]}), json!(high), json!(low)),
         (json!({"oneOf": [above, {"maximum": low}]}), json!(high), json!(null)),
         (json!({"not": above}), json!(low), json!(high)),
-        (json!({"if": above, "then": {"const": high}, "else": {"maximum": 0}}), json!(high), json!(low)),
+        (
+            json!({"if": above, "then": {"const": high}, "else": {"maximum": 0}}),
+            json!(high),
+            json!(low),
+        ),
         (json!({"properties": {"a/b": above}}), json!({"a/b": high}), json!({"a/b": low})),
         (json!({"properties": {"const": above}}), json!({"const": high}), json!({"const": low})),
         (json!({"patternProperties": {"^a": above}}), json!({"ab": high}), json!({"ab": low})),
         (json!({"additionalProperties": above}), json!({"a": high}), json!({"a": low})),
-        (json!({"dependentSchemas": {"a": {"properties": {"a": above}}}}), json!({"a": high}), json!({"a": low})),
+        (
+            json!({"dependentSchemas": {"a": {"properties": {"a": above}}}}),
+            json!({"a": high}),
+            json!({"a": low}),
+        ),
         (json!({"prefixItems": [above]}), json!([high]), json!([low])),
         (json!({"items": above}), json!([high, high]), json!([high, low])),
         (json!({"contains": above}), json!([low, high]), json!([low, low])),
@@ -128,7 +141,12 @@ fn other_keywords_beside_large_bounds_keep_their_meaning() {
     };
     for (keywords, fits, does_not, reason) in [
         (json!({"type": "integer"}), json!(1e19), json!("a"), "at /: want integer, but got string"),
-        (json!({"const": u64::MAX}), json!(u64::MAX), json!(BEYOND), "at /: value must be 18446744073709551615"),
+        (
+            json!({"const": u64::MAX}),
+            json!(u64::MAX),
+            json!(BEYOND),
+            "at /: value must be 18446744073709551615",
+        ),
         (
             json!({"const": 1e19}),
             json!(10_000_000_000_000_000_000_u64),
@@ -139,10 +157,21 @@ fn other_keywords_beside_large_bounds_keep_their_meaning() {
             json!({"enum": ["9007199254740994", FIRST + 1, 1, BEYOND]}),
             json!(FIRST + 1),
             json!(FIRST + 2),
-            "at /: value must be one of '9007199254740994', 9007199254740993, 1, 1.8446744073709552e+19",
+            "at /: value must be one of '9007199254740994', 9007199254740993, 1, \
+             1.8446744073709552e+19",
         ),
-        (json!({"const": {"a": [FIRST + 1]}}), json!({"a": [FIRST + 1]}), json!({"a": [FIRST]}), "at /: const failed"),
-        (json!({"minLength": 1, "maxLength": u64::MAX}), json!("a"), json!(""), "at /: length must be >=1, but got 0"),
+        (
+            json!({"const": {"a": [FIRST + 1]}}),
+            json!({"a": [FIRST + 1]}),
+            json!({"a": [FIRST]}),
+            "at /: const failed",
+        ),
+        (
+            json!({"minLength": 1, "maxLength": u64::MAX}),
+            json!("a"),
+            json!(""),
+            "at /: length must be >=1, but got 0",
+        ),
         (
             json!({"minItems": u64::MAX}),
             json!(FIRST),
@@ -203,9 +232,18 @@ fn fits(keyword: &str, number: i128, wanted: i128) -> bool {
 
 /// A schema that compares with numbers, or any other.
 fn any_numeric_schema() -> impl Strategy<Value = Value> {
-    let keywords = vec!["const", "minimum", "exclusiveMaximum", "minLength", "maxLength", "minItems", "minProperties"];
+    let keywords = vec![
+        "const",
+        "minimum",
+        "exclusiveMaximum",
+        "minLength",
+        "maxLength",
+        "minItems",
+        "minProperties",
+    ];
     let number = prop_oneof![(-3..3_i64).prop_map(Value::from), any::<u64>().prop_map(Value::from)];
-    let numeric = (prop::sample::select(keywords), number).prop_map(|(keyword, number)| json!({ keyword: number }));
+    let numeric = (prop::sample::select(keywords), number)
+        .prop_map(|(keyword, number)| json!({ keyword: number }));
     prop_oneof![numeric, any_schema()]
 }
 
@@ -217,7 +255,8 @@ fn with_large_bound(schema: &Value) -> Value {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
-    /// Each item of the record is compared with a number of its own, so the first misfit tells all results before it.
+    /// Each item of the record is compared with a number of its own, so the first misfit tells all
+    /// results before it.
     #[test]
     #[ignore = "ci"]
     fn random_numbers_are_compared_like_integers(
@@ -242,8 +281,8 @@ proptest! {
         prop_assert_eq!(place, first.map(|index| format!("/{index}")));
     }
 
-    /// The engine compares the numbers of these schemas exactly by itself, so stand-ins must change nothing, not even
-    /// the reason.
+    /// The engine compares the numbers of these schemas exactly by itself, so stand-ins must change
+    /// nothing, not even the reason.
     #[test]
     #[ignore = "ci"]
     fn random_schemas_without_large_bounds_give_the_same_answer_exactly(json in any_numeric_schema(), value in any_json()) {

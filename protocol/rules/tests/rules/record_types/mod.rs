@@ -1,4 +1,5 @@
-//! Record types: whose consent a record needs, and that a block with a record that does not fit is invalid.
+//! Record types: whose consent a record needs, and that a block with a record that does not fit is
+//! invalid.
 
 mod costs;
 mod extended;
@@ -17,7 +18,9 @@ use minidlt_protocol::{
     record_type::{DRAFT, MAX_SCHEMA_BYTES, RecordType, Schema, TypeRefused},
     registry::{Entry, EntryKey, MemberStatus, Policy, Registry, Role},
     state::{self, ExecutionResult},
-    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    transaction::{
+        Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+    },
     types::RulesVersion,
     vote::ConsensusMode,
 };
@@ -53,7 +56,8 @@ fn trade(seller: &str, buyer: &str) -> Value {
 
 /// Compiles a basic schema.
 fn schema(json: &Value) -> Result<Schema, String> {
-    Schema::compile_by(&Content::from_json(json), RulesVersion::SECOND).map_err(|error| error.to_string())
+    Schema::compile_by(&Content::from_json(json), RulesVersion::SECOND)
+        .map_err(|error| error.to_string())
 }
 
 /// Why a value does not fit a schema. `None` if it fits.
@@ -90,8 +94,14 @@ fn change(set: SetRecordType) -> Change {
 fn record(run: &Run, (who, seed): (&str, u8), nonce: u64, contents: &[Value]) -> SignedTransaction {
     let created = run.ledger.head.created;
     let contents = contents.iter().map(Content::from_json).collect();
-    let operation = Operation::Record { record_type: Some(name("trade")), contents, documents: vec![] };
-    let body = Body { operation, created, expires: created.plus_millis(60_000), ..run.network.body(who, nonce) };
+    let operation =
+        Operation::Record { record_type: Some(name("trade")), contents, documents: vec![] };
+    let body = Body {
+        operation,
+        created,
+        expires: created.plus_millis(60_000),
+        ..run.network.body(who, nonce)
+    };
     SignedTransaction::sign(&body, &key(seed))
 }
 
@@ -140,9 +150,14 @@ fn record_must_fit_its_type() {
     let mut odd = trade("Org01", "Org02");
     odd["price"] = json!(-1);
     let refused = refusal(&[trade("Org01", "Org02"), odd.clone()]);
-    let said = "record 1 does not fit the schema of record type 'trade': at /price: must be > 0 but got -1";
+    let said = "record 1 does not fit the schema of record type 'trade': at /price: must be > 0 \
+                but got -1";
     assert_eq!((refused.to_string().as_str(), refused.kind()), (said, "record-does-not-fit"));
-    assert!(refusal(&[json!({"ISIN": "x"})]).to_string().contains("missing properties 'price', 'seller', 'buyer'"));
+    assert!(
+        refusal(&[json!({"ISIN": "x"})])
+            .to_string()
+            .contains("missing properties 'price', 'seller', 'buyer'")
+    );
     let unsigned = parsed(&run, &record(&run, TRADER, 1, &[odd]));
     let could = unsigned.check_change(&run.ledger.registry, NOW);
     assert!(matches!(could, Err(Refusal::Record(TypeRefused::SchemaMismatch { .. }))), "{could:?}");
@@ -190,13 +205,19 @@ fn record_needs_the_organisations_that_it_names() {
     };
     let refusal = |endorsers: &[(&str, u8)], contents: &[Value]| {
         let refused = admit(&run, &signed(endorsers, contents)).unwrap_err();
-        assert!(refused.is_lack_of_endorsements() && refused.kind() == "policy-not-met", "{refused}");
+        assert!(
+            refused.is_lack_of_endorsements() && refused.kind() == "policy-not-met",
+            "{refused}"
+        );
         refused.to_string()
     };
-    let said = "the policy of record type 'trade' is not met; missing: admin of Org02. \
-                Have it endorsed and submit it with the endorsements";
+    let said = "the policy of record type 'trade' is not met; missing: admin of Org02. Have it \
+                endorsed and submit it with the endorsements";
     assert_eq!(refusal(&ADMINS[..1], &trades[..1]), said);
-    assert!(refusal(&[], &trades).contains("missing: admin of Org01, admin of Org02, admin of Org01, admin of Org02"));
+    assert!(
+        refusal(&[], &trades)
+            .contains("missing: admin of Org01, admin of Org02, admin of Org01, admin of Org02")
+    );
     assert!(admit(&run, &signed(&ADMINS[..2], &trades)).is_ok());
     let nowhere = "admin of an organisation, which /buyer of a record does not name";
     assert!(refusal(&ADMINS, &[trade("Org01", "Org09")]).contains(nowhere));
@@ -209,7 +230,11 @@ fn record_needs_the_organisations_that_it_names() {
     let sellers = &explanation.parts[0];
     assert_eq!(sellers.rule, "admin of the organisation at /seller of each record");
     let met: Vec<_> = sellers.parts.iter().map(|part| (part.rule.as_str(), part.met)).collect();
-    assert_eq!(met, [("admin of Org01", true), ("admin of Org02", false)], "each organisation once");
+    assert_eq!(
+        met,
+        [("admin of Org01", true), ("admin of Org02", false)],
+        "each organisation once"
+    );
     assert_eq!(half.check_change(&run.ledger.registry, NOW), Ok(()));
     assert!(half.check_rules(&run.ledger.registry).is_err(), "no block may hold it");
     // The author's own signature also counts.
@@ -252,9 +277,17 @@ fn invalid_schema_is_refused_on_arrival_and_in_blocks() {
     assert!(refused.to_string().starts_with(said), "{refused}");
     let standing = parsed(&run, &bad).check_rules(&run.ledger.registry).unwrap_err();
     assert_eq!(standing, refused, "a rule of blocks");
-    let binary = SetRecordType { schema: serde_json::from_value(json!(1)).unwrap(), ..set(None, &json!({}), None) };
-    assert_eq!(binary.schema, Content::from_json(&json!(1)), "in JSON it reads as the value itself");
-    let huge = run.sign(change(set(None, &json!("x".repeat(MAX_SCHEMA_BYTES)), None)), &ADMINS[..3]);
+    let binary = SetRecordType {
+        schema: serde_json::from_value(json!(1)).unwrap(),
+        ..set(None, &json!({}), None)
+    };
+    assert_eq!(
+        binary.schema,
+        Content::from_json(&json!(1)),
+        "in JSON it reads as the value itself"
+    );
+    let huge =
+        run.sign(change(set(None, &json!("x".repeat(MAX_SCHEMA_BYTES)), None)), &ADMINS[..3]);
     let refused = Transaction::parse(TransactionBytes::from(&huge), &run.network.id).unwrap_err();
     assert!(refused.to_string().contains("its schema: 32771 bytes"), "{refused}");
 }
@@ -265,7 +298,11 @@ fn schema_with_an_inexact_bound_is_refused_only_on_arrival() {
     let bounded = |bound: u64| json!({"properties": {"account": {"maximum": bound}}});
     let account = |number: u64| json!({ "account": number });
     assert!(misfit(&bounded(FIRST - 1), &account(FIRST)).is_some());
-    assert_eq!(misfit(&bounded(FIRST), &account(FIRST + 1)), None, "it is larger, and fits all the same");
+    assert_eq!(
+        misfit(&bounded(FIRST), &account(FIRST + 1)),
+        None,
+        "it is larger, and fits all the same"
+    );
 
     let mut run = Run::new(ConsensusMode::Bft);
     let signed = |run: &mut Run, set| run.sign(change(set), &ADMINS[..3]);
@@ -273,15 +310,22 @@ fn schema_with_an_inexact_bound_is_refused_only_on_arrival() {
     assert!(admit(&run, &near).is_ok());
     let new = signed(&mut run, set(None, &bounded(FIRST), None));
     let refused = admit(&run, &new).unwrap_err();
-    let said =
-        "/properties/account/maximum is 9007199254740992: from 9007199254740992 (2^53) on numbers are not compared";
+    let said = "/properties/account/maximum is 9007199254740992: from 9007199254740992 (2^53) on \
+                numbers are not compared";
     assert!(refused.kind() == "bad-schema" && refused.to_string().contains(said), "{refused}");
-    assert_eq!(parsed(&run, &new).check_change(&run.ledger.registry, NOW), Err(refused), "before it is signed");
+    assert_eq!(
+        parsed(&run, &new).check_change(&run.ledger.registry, NOW),
+        Err(refused),
+        "before it is signed"
+    );
     assert_eq!(check_block(&run, &[parsed(&run, &new)]), Ok(()));
     assert_eq!(run.commit(&[new], &voters_keys()), [ExecutionResult::Ok]);
 
     // Existing types stay valid, and can be suspended and resumed.
-    let suspended = SetRecordType { standing: Some(MemberStatus::Suspended), ..set(Some(0), &bounded(FIRST), None) };
+    let suspended = SetRecordType {
+        standing: Some(MemberStatus::Suspended),
+        ..set(Some(0), &bounded(FIRST), None)
+    };
     let suspended = signed(&mut run, suspended);
     assert!(admit(&run, &suspended).is_ok());
     let another = signed(&mut run, set(Some(0), &bounded(FIRST + 2), None));
@@ -298,7 +342,8 @@ fn pending_records_are_checked_again_when_their_type_changes() {
     let held = parsed(&run, &narrow).verify(&run.ledger.registry).unwrap();
     assert_eq!(waiting.check_rules(&run.ledger.registry), Ok(()));
     // Records in the same block as the change are checked by the type as it was before the block.
-    let both = [SignedTransaction::clone(&narrow), record(&run, TRADER, 2, &[trade("Org01", "Org02")])];
+    let both =
+        [SignedTransaction::clone(&narrow), record(&run, TRADER, 2, &[trade("Org01", "Org02")])];
     assert_eq!(run.commit(&both, &voters_keys()), [ExecutionResult::Ok, ExecutionResult::Ok]);
     drop(held);
     let refused = waiting.check_rules(&run.ledger.registry).unwrap_err();
@@ -309,18 +354,23 @@ fn pending_records_are_checked_again_when_their_type_changes() {
 fn first_of_two_changes_of_a_type_wins() {
     let mut run = Run::new(ConsensusMode::Bft);
     let schemas = [json!({"type": "object"}), json!({"type": "array"})];
-    let new = schemas.each_ref().map(|schema| run.sign(change(set(None, schema, None)), &ADMINS[..3]));
+    let new =
+        schemas.each_ref().map(|schema| run.sign(change(set(None, schema, None)), &ADMINS[..3]));
     let outcomes = run.commit(&new, &voters_keys());
     assert_eq!(outcomes[0], ExecutionResult::Ok);
     assert!(failed(&outcomes[1]).starts_with("record-type/trade is there already"), "{outcomes:?}");
-    let changed = [json!(true), json!({})].map(|schema| run.sign(change(set(Some(0), &schema, None)), &ADMINS[..3]));
+    let changed = [json!(true), json!({})]
+        .map(|schema| run.sign(change(set(Some(0), &schema, None)), &ADMINS[..3]));
     let outcomes = run.commit(&changed, &voters_keys());
     assert_eq!(outcomes[0], ExecutionResult::Ok);
-    let stale = "record-type/trade has revision 1 by now, this is a change of revision 0; look at it and sign anew";
+    let stale = "record-type/trade has revision 1 by now, this is a change of revision 0; look at \
+                 it and sign anew";
     assert_eq!(failed(&outcomes[1]), stale);
     let found = &run.ledger.registry.record_types[&name("trade")];
     assert_eq!((found.schema.content().to_json(), found.revision), (Ok(json!(true)), 1));
-    let read = state::registry(&run.ledger.state, run.ledger.head.state_version, ConsensusMode::Bft).unwrap();
+    let read =
+        state::registry(&run.ledger.state, run.ledger.head.state_version, ConsensusMode::Bft)
+            .unwrap();
     assert_eq!(&read, &*run.ledger.registry, "the state says all of it");
 }
 
@@ -330,7 +380,8 @@ fn put(registry: &mut Registry, at: &str, record_type: RecordType) {
 
 #[test]
 fn changes_of_record_types_have_named_refusals() {
-    let admins = |count: usize| ADMINS[..count].iter().map(|(who, _)| identity(who)).collect::<Vec<_>>();
+    let admins =
+        |count: usize| ADMINS[..count].iter().map(|(who, _)| identity(who)).collect::<Vec<_>>();
     let new = |policy| change(set(None, &TRADE, policy));
     let unendorsed = refused(&new(None), &admins(1));
     assert!(matches!(unendorsed, ChangeRefused::Policy { name: "policies", .. }), "{unendorsed}");
@@ -339,7 +390,10 @@ fn changes_of_record_types_have_named_refusals() {
     let missing = refused(&change(set(Some(0), &TRADE, None)), &admins(3));
     assert_eq!(missing, ChangeRefused::Missing(EntryKey::RecordType(name("trade"))));
     let schema = refused(&change(set(None, &json!({"format": "date"}), None)), &admins(3));
-    assert!(schema.to_string().contains("the keyword \"format\" at its top is not known"), "{schema}");
+    assert!(
+        schema.to_string().contains("the keyword \"format\" at its top is not known"),
+        "{schema}"
+    );
     let named = |count| Policy::All {
         all: vec![Policy::Named { organisation_in: "/x".into(), role: Role::Admin.into() }; count],
     };
@@ -348,7 +402,10 @@ fn changes_of_record_types_have_named_refusals() {
     for (policy, says) in [
         (named(MAX_NAMED_PARTS + 1), "17 parts look into records"),
         (pointer, "is not a JSON pointer"),
-        (nobody, "the policy of record type 'trade': it could never be met: nobody of Org01 is auditor"),
+        (
+            nobody,
+            "the policy of record type 'trade': it could never be met: nobody of Org01 is auditor",
+        ),
         (Policy::Any { any: vec![] }, "a list without parts"),
     ] {
         let refused = refused(&new(Some(policy)), &admins(3));
@@ -375,13 +432,22 @@ fn members_that_an_active_type_needs_cannot_be_removed() {
     apply(&change(set(None, &TRADE, Some(needs.clone()))), &mut registry, NOW).unwrap();
     let gone = ChangeUser { standing: Some(MemberStatus::Revoked), ..change_user(AUDITOR.0, 0) };
     let refused = apply(&Change::ChangeUser(gone.clone()), &mut registry, NOW).unwrap_err();
-    let said = "the policy of record type 'trade': it could never be met: nobody of Org03 is auditor";
+    let said =
+        "the policy of record type 'trade': it could never be met: nobody of Org03 is auditor";
     assert_eq!(refused.to_string(), said);
-    let removed = Change::RemoveOrganisation(RemoveOrganisation { organisation: name("Org03"), revision: 0 });
+    let removed =
+        Change::RemoveOrganisation(RemoveOrganisation { organisation: name("Org03"), revision: 0 });
     let refused = apply(&removed, &mut registry, NOW).unwrap_err();
-    assert!(refused.to_string().contains("record type 'trade': it could never be met: Org03 is no organ"), "{refused}");
-    let suspended =
-        SetRecordType { standing: Some(MemberStatus::Suspended), ..set(Some(0), &TRADE, Some(needs.clone())) };
+    assert!(
+        refused
+            .to_string()
+            .contains("record type 'trade': it could never be met: Org03 is no organ"),
+        "{refused}"
+    );
+    let suspended = SetRecordType {
+        standing: Some(MemberStatus::Suspended),
+        ..set(Some(0), &TRADE, Some(needs.clone()))
+    };
     apply(&change(suspended), &mut registry, NOW).unwrap();
     apply(&Change::ChangeUser(gone), &mut registry, NOW).expect("nothing that is in use needs it");
     let resumed = apply(&change(set(Some(1), &TRADE, Some(needs))), &mut registry, NOW);

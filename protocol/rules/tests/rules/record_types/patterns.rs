@@ -45,8 +45,14 @@ fn look_aheads_stand_anywhere_from_the_fourth_version_on() {
         ("a(?=b(?!c))", &["xab", "abcabd"], &["a", "abc"]),
         ("(?!.|$)", &["\n"], &["é"]),
     ] {
-        assert!(compile(pattern, RulesVersion::THIRD).unwrap_err().to_string().contains("before version 4"));
-        let stored = Schema::compile(compile(pattern, RulesVersion::FOURTH).unwrap().content()).unwrap();
+        assert!(
+            compile(pattern, RulesVersion::THIRD)
+                .unwrap_err()
+                .to_string()
+                .contains("before version 4")
+        );
+        let stored =
+            Schema::compile(compile(pattern, RulesVersion::FOURTH).unwrap().content()).unwrap();
         fit.iter().for_each(|text| assert!(matches(&stored, text), "{pattern}: {text}"));
         unfit.iter().for_each(|text| assert!(!matches(&stored, text), "{pattern}: {text}"));
     }
@@ -56,7 +62,8 @@ fn look_aheads_stand_anywhere_from_the_fourth_version_on() {
 #[test]
 fn price_of_patterns_is_pinned() {
     let usual = [r"^[A-Z]{2}[A-Z0-9]{9}\d$", r"^[^@\s]+@[^@\s]+$", "^.{1,255}$", "é+", DECIMAL];
-    let prices = usual.map(|pattern| compile(pattern, RulesVersion::FOURTH).unwrap().compile_cost());
+    let prices =
+        usual.map(|pattern| compile(pattern, RulesVersion::FOURTH).unwrap().compile_cost());
     assert_eq!(prices, [27_384, 48_676, 533_765, 25_751, 32_919]);
     let slow: String = (0..40).map(|n| format!("(?!(?:.?){{60}}{n})")).collect();
     assert_eq!(compile(&format!("^{slow}"), RulesVersion::FOURTH), Err(SchemaError::TooCostly));
@@ -84,7 +91,8 @@ fn type_keeps_its_costly_schema_under_the_fourth_version() {
     Arc::make_mut(&mut run.ledger.registry).rules = RulesVersion::FOURTH;
     serde_json::from_value::<Schema>(costly()).expect("the registry is read");
     admit(&run, &record(&run, TRADER, 1, &[json!({})])).unwrap();
-    let signed = run.sign(change(set(Some(0), &costly(), Some(both_sides(Role::Admin)))), &ADMINS[..3]);
+    let signed =
+        run.sign(change(set(Some(0), &costly(), Some(both_sides(Role::Admin)))), &ADMINS[..3]);
     assert_eq!(admit(&run, &signed).unwrap().check_rules(&run.ledger.registry), Ok(()));
 }
 
@@ -96,7 +104,12 @@ fn record_of_very_many_objects_is_refused_on_arrival() {
         parsed(&run, &signed).check_cost(&run.ledger.registry)
     };
     assert_eq!(arrives(MAX_OBJECTS), Ok(()));
-    assert!(arrives(MAX_OBJECTS + 1).unwrap_err().to_string().contains("record 1 has more than 32768 objects"));
+    assert!(
+        arrives(MAX_OBJECTS + 1)
+            .unwrap_err()
+            .to_string()
+            .contains("record 1 has more than 32768 objects")
+    );
 }
 
 fn any_pattern() -> impl Strategy<Value = String> {

@@ -2,8 +2,8 @@
 
 use minidlt_protocol::{
     record_type::{
-        MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SCHEMA_BYTES, MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_CHECKS_PER_RECORD,
-        MAX_PATTERNS, Schema, SchemaMismatch,
+        MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SCHEMA_BYTES, MAX_BASIC_SUBSCHEMAS, MAX_CHECKS,
+        MAX_CHECKS_PER_RECORD, MAX_PATTERNS, Schema, SchemaMismatch,
     },
     transaction::Content,
 };
@@ -16,7 +16,12 @@ use super::{extended, misfit, schema};
 fn keywords_of_a_schema_are_checked() {
     for (schema, fits, does_not, reason) in [
         (json!({"type": "integer"}), json!(3.0), json!(3.5), "at /: want integer, but got number"),
-        (json!({"type": ["string", "null"]}), json!(null), json!(true), "at /: want null or string, but got boolean"),
+        (
+            json!({"type": ["string", "null"]}),
+            json!(null),
+            json!(true),
+            "at /: want null or string, but got boolean",
+        ),
         (json!({"enum": [1, "a"]}), json!("a"), json!("b"), "at /: value must be one of 1, 'a'"),
         (json!({"const": "x"}), json!("x"), json!("y"), "at /: value must be 'x'"),
         (json!({"minimum": 1}), json!(1), json!(0.5), "at /: must be >=1, but got 0.5"),
@@ -25,10 +30,30 @@ fn keywords_of_a_schema_are_checked() {
         (json!({"exclusiveMaximum": 0}), json!(-1), json!(0), "at /: must be < 0 but got 0"),
         (json!({"minLength": 2}), json!("éé"), json!("é"), "at /: length must be >=2, but got 1"),
         (json!({"maxLength": 1}), json!("é"), json!("ab"), "at /: length must be <=1, but got 2"),
-        (json!({"pattern": "^\\d+$"}), json!("12"), json!("٣"), "at /: '٣' does not match pattern '^[0-9]+$'"),
-        (json!({"minItems": 1}), json!([0]), json!([]), "at /: minimum 1 items required, but got 0 items"),
-        (json!({"maxItems": 0}), json!([]), json!([1]), "at /: maximum 0 items required, but got 1 items"),
-        (json!({"items": {"type": "null"}}), json!([null]), json!([null, 1]), "at /1: want null, but got number"),
+        (
+            json!({"pattern": "^\\d+$"}),
+            json!("12"),
+            json!("٣"),
+            "at /: '٣' does not match pattern '^[0-9]+$'",
+        ),
+        (
+            json!({"minItems": 1}),
+            json!([0]),
+            json!([]),
+            "at /: minimum 1 items required, but got 0 items",
+        ),
+        (
+            json!({"maxItems": 0}),
+            json!([]),
+            json!([1]),
+            "at /: maximum 0 items required, but got 1 items",
+        ),
+        (
+            json!({"items": {"type": "null"}}),
+            json!([null]),
+            json!([null, 1]),
+            "at /1: want null, but got number",
+        ),
         (json!({"prefixItems": [true, false]}), json!([1]), json!([1, 2]), "at /1: false schema"),
         (
             json!({"contains": {"const": 1}}),
@@ -60,7 +85,12 @@ fn keywords_of_a_schema_are_checked() {
             json!({"a": 1}),
             "at /: maximum 0 properties required, but got 1 properties",
         ),
-        (json!({"required": ["a"]}), json!({"a": 1}), json!({"b": 1}), "at /: missing properties 'a'"),
+        (
+            json!({"required": ["a"]}),
+            json!({"a": 1}),
+            json!({"b": 1}),
+            "at /: missing properties 'a'",
+        ),
         (
             json!({"dependentRequired": {"a": ["b"]}}),
             json!({"b": 1}),
@@ -79,7 +109,12 @@ fn keywords_of_a_schema_are_checked() {
             json!({"a/b": 1}),
             "at /a~1b: want null, but got number",
         ),
-        (json!({"patternProperties": {"^x": false}}), json!({"a": 1}), json!({"xy": 1}), "at /xy: false schema"),
+        (
+            json!({"patternProperties": {"^x": false}}),
+            json!({"a": 1}),
+            json!({"xy": 1}),
+            "at /xy: false schema",
+        ),
         (
             json!({"additionalProperties": false}),
             json!({}),
@@ -92,7 +127,12 @@ fn keywords_of_a_schema_are_checked() {
             json!({"ab": 1}),
             "at /: length must be <=1, but got 2",
         ),
-        (json!({"allOf": [{"minimum": 1}, {"maximum": 2}]}), json!(1), json!(3), "at /: must be <=2, but got 3"),
+        (
+            json!({"allOf": [{"minimum": 1}, {"maximum": 2}]}),
+            json!(1),
+            json!(3),
+            "at /: must be <=2, but got 3",
+        ),
         (
             json!({"anyOf": [{"type": "null"}, {"type": "string"}]}),
             json!("a"),
@@ -124,7 +164,11 @@ fn keywords_of_a_schema_are_checked() {
     }
     let said = json!({"title": "t", "description": "d", "$comment": "c", "default": 1, "examples": [1], "deprecated": true,
         "readOnly": true, "writeOnly": true});
-    assert_eq!(misfit(&said, &json!("anything")), None, "what is said to people holds nobody to anything");
+    assert_eq!(
+        misfit(&said, &json!("anything")),
+        None,
+        "what is said to people holds nobody to anything"
+    );
 }
 
 #[test]
@@ -151,11 +195,16 @@ fn schemas_that_are_refused() {
     ] {
         let error = schema(&json!({"properties": {"a": {keyword: "#"}}})).unwrap_err();
         let expected = format!(
-            "the keyword {keyword:?} at /properties/a is not known here; node/docs/govern/record-types.md lists those that are"
+            "the keyword {keyword:?} at /properties/a is not known here; \
+             node/docs/govern/record-types.md lists those that are"
         );
         assert_eq!(error, expected);
     }
-    let named_so = json!({"properties": {"$ref": true, "format": true}, "const": {"$ref": "#"}, "required": ["$ref"]});
+    let named_so = json!({
+        "properties": {"$ref": true, "format": true},
+        "const": {"$ref": "#"},
+        "required": ["$ref"],
+    });
     assert!(schema(&named_so).is_ok(), "a member of a record may have any name");
 
     let pattern = |pattern: &str| schema(&json!({"pattern": pattern})).unwrap_err();
@@ -166,14 +215,28 @@ fn schemas_that_are_refused() {
         assert!(pattern(bad).contains("only '(?:' is taken"), "{bad}");
     }
     assert!(pattern("(a").contains("unclosed group"), "{}", pattern("(a"));
-    assert!(pattern(r"(a)\1").contains("backreferences are not supported"), "{}", pattern(r"(a)\1"));
-    for slow in ["(a{50}){99}", "a[ab]{100}[cd]", "(?:[ab]{0,9}a){5}[c-e]", "[ab]*a[ab]{50}x[ab]*"] {
+    assert!(
+        pattern(r"(a)\1").contains("backreferences are not supported"),
+        "{}",
+        pattern(r"(a)\1")
+    );
+    for slow in ["(a{50}){99}", "a[ab]{100}[cd]", "(?:[ab]{0,9}a){5}[c-e]", "[ab]*a[ab]{50}x[ab]*"]
+    {
         assert!(pattern(slow).contains("its automaton is too large"), "{slow}: {}", pattern(slow));
     }
-    assert!(pattern("a{9}{999999999}").contains("exceeded limit"), "{}", pattern("a{9}{999999999}"));
-    for usual in
-        ["^[A-Z]{2}[A-Z0-9]{9}\\d$", "^\\d{4}-\\d\\d-\\d\\d$", "^.{1,64}$", "^[^@\\s]+@[^@\\s]+$", "^https://", "é+"]
-    {
+    assert!(
+        pattern("a{9}{999999999}").contains("exceeded limit"),
+        "{}",
+        pattern("a{9}{999999999}")
+    );
+    for usual in [
+        "^[A-Z]{2}[A-Z0-9]{9}\\d$",
+        "^\\d{4}-\\d\\d-\\d\\d$",
+        "^.{1,64}$",
+        "^[^@\\s]+@[^@\\s]+$",
+        "^https://",
+        "é+",
+    ] {
         assert!(schema(&json!({ "pattern": usual })).is_ok(), "{usual}: {}", pattern(usual));
     }
     assert!(pattern(&"a".repeat(MAX_BASIC_PATTERN_BYTES + 1)).contains("longer than"));
@@ -185,7 +248,10 @@ fn schemas_that_are_refused() {
         (json!({"required": "a"}), "at /required: want array, but got string"),
         (json!({"required": ["a", "a"]}), "at /required: items at 0 and 1 are equal"),
         (json!({"minLength": -1}), "at /minLength: must be >=0"),
-        (json!({"properties": {"a": 1}}), "at /properties/a: want boolean or object, but got number"),
+        (
+            json!({"properties": {"a": 1}}),
+            "at /properties/a: want boolean or object, but got number",
+        ),
         (json!({"allOf": []}), "at /allOf: minimum 1 items required"),
         (json!("a text"), "at /: want boolean or object, but got string"),
         (
@@ -212,7 +278,14 @@ fn bounds_in_a_schema_must_be_exact_as_floats() {
     for (json, is_exact) in [
         (json!({"minimum": first - 1, "exclusiveMaximum": 1e15}), true),
         (json!({"exclusiveMinimum": -9_007_199_254_740_991_i64, "maximum": 0.1}), true),
-        (json!({"const": {"maximum": first}, "properties": {"maximum": true}, "examples": [{"minimum": 1e300}]}), true),
+        (
+            json!({
+                "const": {"maximum": first},
+                "properties": {"maximum": true},
+                "examples": [{"minimum": 1e300}],
+            }),
+            true,
+        ),
         (json!({"minimum": first}), false),
         (json!({"exclusiveMinimum": -9_007_199_254_740_992_i64}), false),
         (json!({"items": {"not": {"exclusiveMaximum": 18_446_744_073_709_551_616.0}}}), false),
@@ -226,12 +299,20 @@ fn bounds_in_a_schema_must_be_exact_as_floats() {
 #[test]
 fn cost_of_checking_a_record_is_limited() {
     let heavy = json!({"items": {"enum": (0..2_000).collect::<Vec<_>>()}});
-    let reason = |value: Value| schema(&heavy).unwrap().check(&[Content::from_json(&value)]).unwrap_err().1;
-    assert_eq!(reason(json!(vec![1; 200])), SchemaMismatch::Checks { limit: MAX_CHECKS_PER_RECORD });
+    let reason =
+        |value: Value| schema(&heavy).unwrap().check(&[Content::from_json(&value)]).unwrap_err().1;
+    assert_eq!(
+        reason(json!(vec![1; 200])),
+        SchemaMismatch::Checks { limit: MAX_CHECKS_PER_RECORD }
+    );
     assert!(matches!(reason(json!([-1])), SchemaMismatch::Value { .. }));
     let records = vec![Content::from_json(&json!(vec![1; 100])); 10];
-    assert_eq!(schema(&heavy).unwrap().check(&records), Err((5, SchemaMismatch::Checks { limit: MAX_CHECKS })));
-    let patterns: serde_json::Map<_, _> = (0..MAX_PATTERNS).map(|n| (format!("^{n}"), json!(true))).collect();
+    assert_eq!(
+        schema(&heavy).unwrap().check(&records),
+        Err((5, SchemaMismatch::Checks { limit: MAX_CHECKS }))
+    );
+    let patterns: serde_json::Map<_, _> =
+        (0..MAX_PATTERNS).map(|n| (format!("^{n}"), json!(true))).collect();
     let text = Content::from_json(&json!("x".repeat(70_000)));
     let read = schema(&json!({"patternProperties": patterns})).unwrap().check(&[text]);
     assert_eq!(read, Err((0, SchemaMismatch::PatternReads)));
@@ -245,7 +326,12 @@ pub fn any_json() -> impl Strategy<Value = Value> {
         (-2.0f64..2.0).prop_map(Value::from),
         Just(json!(1e300))
     ];
-    let leaf = prop_oneof![Just(Value::Null), any::<bool>().prop_map(Value::from), text.prop_map(Value::from), number];
+    let leaf = prop_oneof![
+        Just(Value::Null),
+        any::<bool>().prop_map(Value::from),
+        text.prop_map(Value::from),
+        number
+    ];
     leaf.prop_recursive(3, 24, 4, |inner| {
         prop_oneof![
             prop::collection::vec(inner.clone(), 0..4).prop_map(Value::from),
@@ -296,9 +382,14 @@ const KEYWORDS: [&str; 38] = [
 ];
 
 pub fn any_schema() -> impl Strategy<Value = Value> {
-    let types = prop::sample::select(vec!["null", "boolean", "number", "integer", "string", "array", "object"]);
-    let leaf =
-        prop_oneof![any::<bool>().prop_map(Value::from), types.prop_map(|kind| json!({ "type": kind })), any_json()];
+    let types = prop::sample::select(vec![
+        "null", "boolean", "number", "integer", "string", "array", "object",
+    ]);
+    let leaf = prop_oneof![
+        any::<bool>().prop_map(Value::from),
+        types.prop_map(|kind| json!({ "type": kind })),
+        any_json()
+    ];
     leaf.prop_recursive(4, 32, 4, |inner| {
         let value = prop_oneof![
             4 => inner.clone(),
@@ -312,28 +403,38 @@ pub fn any_schema() -> impl Strategy<Value = Value> {
 
 #[test]
 fn misfits_are_all_named_with_what_the_schema_tells_of_the_field() {
-    let day =
-        json!({"title": "Payment", "description": "The day of payment, such as 2026-12-31", "pattern": "^[0-9]{4}-"});
+    let day = json!({
+        "title": "Payment",
+        "description": "The day of payment, such as 2026-12-31",
+        "pattern": "^[0-9]{4}-",
+    });
     let of_trade = json!({
         "title": "A trade",
         "properties": {
             "Zahltag": day,
             "price": {"exclusiveMinimum": 0},
-            "legs": {"items": {"properties": {"ISIN": {"description": "12 characters", "minLength": 12}}}},
+            "legs": {
+                "items": {
+                    "properties": {"ISIN": {"description": "12 characters", "minLength": 12}},
+                },
+            },
         },
         "required": ["price", "Zahltag"],
     });
     let said = |record: Value| misfit(&of_trade, &record).expect("it does not fit");
     assert_eq!(
         said(json!({"Zahltag": "29.12.2026", "price": -1, "legs": [{"ISIN": "x"}]})),
-        "at /Zahltag: '29.12.2026' does not match pattern '^[0-9]{4}-' (Payment: The day of payment, such as 2026-12-31); \
-         at /legs/0/ISIN: length must be >=12, but got 1 (12 characters); at /price: must be > 0 but got -1"
+        "at /Zahltag: '29.12.2026' does not match pattern '^[0-9]{4}-' (Payment: The day of \
+         payment, such as 2026-12-31); at /legs/0/ISIN: length must be >=12, but got 1 (12 \
+         characters); at /price: must be > 0 but got -1"
     );
     assert_eq!(
         said(json!({"price": 1})),
-        "at /: missing properties 'Zahltag' (Zahltag: Payment: The day of payment, such as 2026-12-31)"
+        "at /: missing properties 'Zahltag' (Zahltag: Payment: The day of payment, such as \
+         2026-12-31)"
     );
-    let many = said(json!({"Zahltag": "2026-", "price": 1, "legs": vec![json!({"ISIN": "x"}); 300]}));
+    let many =
+        said(json!({"Zahltag": "2026-", "price": 1, "legs": vec![json!({"ISIN": "x"}); 300]}));
     assert!(many.ends_with("; and 290 more") && many.len() < 2_000, "{many}");
 }
 

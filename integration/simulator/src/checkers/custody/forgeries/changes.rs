@@ -14,8 +14,11 @@ use crate::{
 impl Trial<'_> {
     pub(super) fn forge_changes(&mut self, item: &Item) -> Result<()> {
         let model = self.model;
-        let (holders, outsiders): (Vec<Org>, Vec<Org>) = model.hosts.keys().partition(|it| item.holders.contains(it));
-        let Some(author) = holders.first().map(|holder| holder.member(Role::Admin)) else { return Ok(()) };
+        let (holders, outsiders): (Vec<Org>, Vec<Org>) =
+            model.hosts.keys().partition(|it| item.holders.contains(it));
+        let Some(author) = holders.first().map(|holder| holder.member(Role::Admin)) else {
+            return Ok(());
+        };
         if matches!(item.kind, ItemKind::Secret { .. }) {
             self.show_validators("the purge of a secret", author, purge(&item.id, &item.holders)?)?;
             return self.repeat_secret(author, item);
@@ -30,11 +33,23 @@ impl Trial<'_> {
             self.show_holders(flaw, author, draft.clone(), &convert::<Vec<_>>(record.holders())?)?;
             self.show_validators(flaw, author, draft)?;
         }
-        self.show_validators("a share with a holder", author, share(item, &item.root, author.organisation)?)?;
+        self.show_validators(
+            "a share with a holder",
+            author,
+            share(item, &item.root, author.organisation)?,
+        )?;
         let Some(&outsider) = outsiders.first() else { return Ok(()) };
-        self.show_validators("a share with a false root", author, share(item, &item.id, outsider)?)?;
+        self.show_validators(
+            "a share with a false root",
+            author,
+            share(item, &item.id, outsider)?,
+        )?;
         let draft = share(item, &item.root, outsider)?;
-        self.show_validators("a share by an outsider", outsider.member(Role::Admin), draft.clone())?;
+        self.show_validators(
+            "a share by an outsider",
+            outsider.member(Role::Admin),
+            draft.clone(),
+        )?;
         self.share_elsewhere(author, draft)
     }
 
@@ -47,7 +62,10 @@ impl Trial<'_> {
             let network = &self.world.network;
             if let Some(node) = network.nodes.get(&other.name()).filter(|node| node.is_honest) {
                 let result = node.admit(&share, &[], &network.chain, network.now).map(drop);
-                self.require_refusal(result, format!("{other} is the gateway of a share by {author}"))?;
+                self.require_refusal(
+                    result,
+                    format!("{other} is the gateway of a share by {author}"),
+                )?;
             }
         }
         Ok(())
@@ -67,10 +85,13 @@ impl Trial<'_> {
 }
 
 fn share(item: &Item, root: &str, with: Org) -> Result<Draft> {
-    convert::<Operation>(json!({"custody": {"share": {"record": item.id, "root": root, "with": with}}}))
-        .map(Draft::from)
+    convert::<Operation>(
+        json!({"custody": {"share": {"record": item.id, "root": root, "with": with}}}),
+    )
+    .map(Draft::from)
 }
 
 pub(super) fn purge(id: impl Serialize, holders: impl Serialize) -> Result<Draft> {
-    convert::<Operation>(json!({"custody": {"purge": {"record": id, "holders": holders}}})).map(Draft::from)
+    convert::<Operation>(json!({"custody": {"purge": {"record": id, "holders": holders}}}))
+        .map(Draft::from)
 }

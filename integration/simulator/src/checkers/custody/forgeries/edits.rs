@@ -23,13 +23,20 @@ pub(super) struct Edit {
 
 impl Edit {
     pub fn draft(&self) -> Result<Draft> {
-        let record = PrivateRecord { root: self.content.root().map_err(Error::fault)?, ..self.record.clone() };
-        Ok(Draft { contents: vec![self.content.clone()], ..Operation::revising(vec![], vec![record]).into() })
+        let record = PrivateRecord {
+            root: self.content.root().map_err(Error::fault)?,
+            ..self.record.clone()
+        };
+        Ok(Draft {
+            contents: vec![self.content.clone()],
+            ..Operation::revising(vec![], vec![record]).into()
+        })
     }
 
     fn with_false(&self, field: &str) -> Result<Self> {
         let mut forged = self.clone();
-        forged.content.record = convert(convert::<Fields>(&self.content.record)?.with(field, "forged"))?;
+        forged.content.record =
+            convert(convert::<Fields>(&self.content.record)?.with(field, "forged"))?;
         Ok(forged)
     }
 
@@ -47,7 +54,9 @@ impl Trial<'_> {
     pub(super) fn prepare(&mut self, author: Member, request: Request) -> Result<Edit> {
         let draft = self.world.draft(author, &request, self.model)?;
         match (draft.operation.private_records(), &draft.contents[..]) {
-            ([record], [content]) => Ok(Edit { author, record: record.clone(), content: content.clone() }),
+            ([record], [content]) => {
+                Ok(Edit { author, record: record.clone(), content: content.clone() })
+            }
             _ => Err(Error::refusal("not-private", "it is no private edit")),
         }
     }
@@ -55,7 +64,9 @@ impl Trial<'_> {
     pub(super) fn forge_edit(&mut self, author: Member, row: &Row) -> Result<()> {
         let edit = self.prepare(author, row.clone().into())?;
         let version = edit.record.consent.as_ref().map_or(0, |consent| consent.terms);
-        let Some(privacy) = &self.model.definitions.version(&row.record.record_type, version).keyed.private else {
+        let Some(privacy) =
+            &self.model.definitions.version(&row.record.record_type, version).keyed.private
+        else {
             return Ok(());
         };
         let party = privacy.holders.iter().rev().find_map(|entry| entry.strip_prefix('/'));
@@ -77,7 +88,9 @@ impl Trial<'_> {
                 && privacy.holders.iter().all(|entry| fields.party(entry) != Some(*member))
         });
         if matches!(edit.record.keyed, Some(PrivateEdit::Create { .. })) {
-            let rival = party.zip(outsider).and_then(|(party, outsider)| with_field(row, party, outsider.as_str()));
+            let rival = party
+                .zip(outsider)
+                .and_then(|(party, outsider)| with_field(row, party, outsider.as_str()));
             return self.race_creations(&edit, rival);
         }
         if let Some(outsider) = outsider {
@@ -86,7 +99,12 @@ impl Trial<'_> {
             forged.record.joining.push(outsider.name());
             forged.record.joining.sort();
             let witnesses = [edit.record.holders_before(), vec![outsider.name()]].concat();
-            self.show_holders("a joining holder that is not named", author, forged.draft()?, &witnesses)?;
+            self.show_holders(
+                "a joining holder that is not named",
+                author,
+                forged.draft()?,
+                &witnesses,
+            )?;
         }
         self.race_purge(&edit, &row.record)
     }
@@ -98,17 +116,28 @@ impl Trial<'_> {
 
     fn forge_claims(&mut self, edit: &Edit) -> Result<()> {
         let unsigned = Draft { contents: vec![edit.with_false("note")?.content], ..edit.draft()? };
-        self.show_holders("another content than was signed", edit.author, unsigned, &edit.record.holders)?;
+        self.show_holders(
+            "another content than was signed",
+            edit.author,
+            unsigned,
+            &edit.record.holders,
+        )?;
         self.show("the tag of another key", &edit.with_false("id")?)?;
         if matches!(edit.record.keyed, Some(PrivateEdit::Cancel { .. })) {
             self.show("a cancellation with a new content", &edit.with_false("note")?)?;
         }
         let mut late = edit.clone();
         if let Some(deadline) = late.record.deadline.take() {
-            let lifetime_millis = deadline.millis().saturating_sub(self.world.network.now.millis()) + 1;
+            let lifetime_millis =
+                deadline.millis().saturating_sub(self.world.network.now.millis()) + 1;
             let draft = Draft { lifetime_millis, ..late.draft()? };
             // Other holders may lack the records that the check reads.
-            self.show_holders("an edit that outlives a check", edit.author, draft, &[edit.author.organisation.name()])?;
+            self.show_holders(
+                "an edit that outlives a check",
+                edit.author,
+                draft,
+                &[edit.author.organisation.name()],
+            )?;
         }
         Ok(())
     }
@@ -122,32 +151,45 @@ impl Trial<'_> {
 
     fn withhold_attachment(&mut self, author: Member, row: &Row) -> Result<()> {
         let change = RowChange::Set(Fields::default().with("note", "see the attachment"));
-        let attaching = self.prepare(author, Request::Attach(Row { record: row.record.clone(), change }))?;
+        let attaching =
+            self.prepare(author, Request::Attach(Row { record: row.record.clone(), change }))?;
         self.commit(author, attaching.draft()?)?;
         let mut edit = self.prepare(author, row.clone().into())?;
         edit.content.attachments.clear();
-        if edit.record.joining.is_empty() { Ok(()) } else { self.show("a join without the attachments", &edit) }
+        if edit.record.joining.is_empty() {
+            Ok(())
+        } else {
+            self.show("a join without the attachments", &edit)
+        }
     }
 
     /// A joining holder cannot check tags, so one batch could give it two records with one name.
     fn join_namesakes(&mut self, edit: &Edit, row: &Row) -> Result<()> {
-        let siblings =
-            self.model.records.iter().filter(|other| {
-                other.name.record_type == row.record.record_type && other.name.owner == row.record.owner
-            });
+        let siblings = self.model.records.iter().filter(|other| {
+            other.name.record_type == row.record.record_type && other.name.owner == row.record.owner
+        });
         for custody in siblings.filter_map(|sibling| sibling.current().private.as_ref()) {
             if let Some(other) = self.world.network.chain.private_record(&convert(&custody.id)?)?
                 && other.holders_after() == edit.record.holders_before()
             {
-                let keyed =
-                    other.keyed.and_then(|it| Some(PrivateEdit::Amend { tag: *it.tag()?, replaces: it.revision() }));
+                let keyed = other.keyed.and_then(|it| {
+                    Some(PrivateEdit::Amend { tag: *it.tag()?, replaces: it.revision() })
+                });
                 let content = edit.with_false("note")?.content;
-                let mut second =
-                    PrivateRecord { keyed, root: content.root().map_err(Error::fault)?, ..edit.record.clone() };
+                let mut second = PrivateRecord {
+                    keyed,
+                    root: content.root().map_err(Error::fault)?,
+                    ..edit.record.clone()
+                };
                 keep_first_holders(&mut second, &other);
                 let batch = Operation::revising(vec![], vec![edit.record.clone(), second]);
                 let draft = Draft { contents: vec![edit.content.clone(), content], ..batch.into() };
-                self.show_holders("two records with one name", edit.author, draft, &edit.record.joining)?;
+                self.show_holders(
+                    "two records with one name",
+                    edit.author,
+                    draft,
+                    &edit.record.joining,
+                )?;
             }
         }
         Ok(())
@@ -155,7 +197,8 @@ impl Trial<'_> {
 }
 
 fn keep_first_holders(record: &mut PrivateRecord, original: &PrivateRecord) {
-    let first = if original.first_holders.is_empty() { &original.holders } else { &original.first_holders };
+    let first =
+        if original.first_holders.is_empty() { &original.holders } else { &original.first_holders };
     record.first_holders = if *first == record.holders { vec![] } else { first.clone() };
 }
 

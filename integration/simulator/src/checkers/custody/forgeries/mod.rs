@@ -1,4 +1,5 @@
-//! Shows forgeries to each stage alone, in a copy of the world. Otherwise the first refusal would hide all later checks.
+//! Shows forgeries to each stage alone, in a copy of the world. Otherwise the first refusal would
+//! hide all later checks.
 
 mod changes;
 mod edits;
@@ -20,10 +21,15 @@ pub fn check(action: &CustodyAction, world: &World, model: &Model) -> Result<Opt
     trial.world.network.mempool = Default::default();
     unless_refused(match action {
         CustodyAction::ForgeEdit { author, row } => trial.forge_edit(*author, row),
-        CustodyAction::ForgeChanges(item) => item.find(model).map_or(Ok(()), |item| trial.forge_changes(item)),
+        CustodyAction::ForgeChanges(item) => {
+            item.find(model).map_or(Ok(()), |item| trial.forge_changes(item))
+        }
         _ => Ok(()),
     })?;
-    Ok(trial.overlooked.first().map(|flaw| Promise::Consent.violation("a forgery is not refused properly", flaw)))
+    Ok(trial
+        .overlooked
+        .first()
+        .map(|flaw| Promise::Consent.violation("a forgery is not refused properly", flaw)))
 }
 
 struct Trial<'a> {
@@ -54,21 +60,36 @@ impl Trial<'_> {
     }
 
     /// What the honest nodes of these holders answer when they are asked to endorse it.
-    fn answers(&mut self, author: Member, draft: Draft, holders: &[Name]) -> Result<Vec<(Name, Result<()>)>> {
+    fn answers(
+        &mut self,
+        author: Member,
+        draft: Draft,
+        holders: &[Name],
+    ) -> Result<Vec<(Name, Result<()>)>> {
         let network = &mut self.world.network;
         let Submission { transaction, contents, .. } = network.sign(&author.identity(), draft)?;
-        let Ok(transaction) = Transaction::parse((&transaction).into(), &network.chain.network) else {
+        let Ok(transaction) = Transaction::parse((&transaction).into(), &network.chain.network)
+        else {
             return Ok(vec![]);
         };
         let members = holders.iter().filter(|holder| network.chain.registry.is_active(holder));
         let answers = members.filter_map(|holder| {
-            let node = network.node_of(holder).ok().filter(|node| node.is_honest && network.is_connected(node))?;
+            let node = network
+                .node_of(holder)
+                .ok()
+                .filter(|node| node.is_honest && network.is_connected(node))?;
             Some((holder.clone(), node.clone().hold(&transaction, &contents, &network.chain)))
         });
         Ok(answers.collect())
     }
 
-    fn show_holders(&mut self, flaw: &str, author: Member, draft: Draft, holders: &[Name]) -> Result<()> {
+    fn show_holders(
+        &mut self,
+        flaw: &str,
+        author: Member,
+        draft: Draft,
+        holders: &[Name],
+    ) -> Result<()> {
         for (holder, answer) in self.answers(author, draft, holders)? {
             self.require_refusal(answer, format!("{holder} endorses {flaw}"))?;
         }

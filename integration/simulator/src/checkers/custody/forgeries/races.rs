@@ -13,7 +13,8 @@ impl Trial<'_> {
     /// Creates a record twice in one block. The `rival` has the same name, and another party.
     pub(super) fn race_creations(&mut self, edit: &Edit, rival: Option<Row>) -> Result<()> {
         let author = edit.author;
-        let rival = unless_refused(rival.map(|row| self.prepare(author, row.into())).transpose())?.flatten();
+        let rival = unless_refused(rival.map(|row| self.prepare(author, row.into())).transpose())?
+            .flatten();
         let mut ids = Vec::new();
         for _ in 0..2 {
             let submission = self.sign(author, edit.draft()?)?;
@@ -25,9 +26,20 @@ impl Trial<'_> {
         match ids[..] {
             [] => self.overlooked.push("a record is created twice".into()),
             [loser] => {
-                self.show_validators("the purge of a failed creation", author, purge(loser, &edit.record.holders)?)?;
-                if let Some(rival) = rival.filter(|rival| rival.record.holders != edit.record.holders) {
-                    self.show_holders("a name that is taken", author, rival.draft()?, &[author.organisation.name()])?;
+                self.show_validators(
+                    "the purge of a failed creation",
+                    author,
+                    purge(loser, &edit.record.holders)?,
+                )?;
+                if let Some(rival) =
+                    rival.filter(|rival| rival.record.holders != edit.record.holders)
+                {
+                    self.show_holders(
+                        "a name that is taken",
+                        author,
+                        rival.draft()?,
+                        &[author.organisation.name()],
+                    )?;
                 }
             }
             _ => {}
@@ -35,15 +47,20 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// A holder must not take what it has purged for missing, because the author would then try again.
+    /// A holder must not take what it has purged for missing, because the author would then try
+    /// again.
     pub(super) fn race_purge(&mut self, edit: &Edit, record: &RecordName) -> Result<()> {
         let purge = self.world.draft(edit.author, &Request::Purge(record.clone()), self.model)?;
         self.commit(edit.author, purge)?;
         let missing = Reason::from(&Refusal::from(PrivateRefused::NotHere));
-        for (holder, answer) in self.answers(edit.author, edit.draft()?, &edit.record.holders_before())? {
+        for (holder, answer) in
+            self.answers(edit.author, edit.draft()?, &edit.record.holders_before())?
+        {
             match answer {
                 Err(Error::Refusal(objection)) if objection.kind != missing.kind => {}
-                other => self.overlooked.push(format!("{holder} answers the edit of a purged record with {other:?}")),
+                other => self
+                    .overlooked
+                    .push(format!("{holder} answers the edit of a purged record with {other:?}")),
             }
         }
         Ok(())

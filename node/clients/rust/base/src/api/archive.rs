@@ -51,17 +51,24 @@ impl NodeClient {
         self.archived("logins", &json!({"certificate": certificate, "known": known})).await
     }
 
-    async fn archived<T: DeserializeOwned>(&self, what: &str, query: &Value) -> Result<Option<T>, ClientError> {
+    async fn archived<T: DeserializeOwned>(
+        &self,
+        what: &str,
+        query: &Value,
+    ) -> Result<Option<T>, ClientError> {
         let body = match self.archived_bytes(what, query).await {
             Err(ClientError::Refused { problem, .. }) if problem.status == 404 => return Ok(None),
             body => body?,
         };
         // The reason could quote private content.
-        codec::decode(&body, body.len()).map(Some).map_err(|_| self.unexpected(&format!("malformed {what}")))
+        codec::decode(&body, body.len())
+            .map(Some)
+            .map_err(|_| self.unexpected(&format!("malformed {what}")))
     }
 
     async fn archived_bytes(&self, what: &str, query: &Value) -> Result<Vec<u8>, ClientError> {
-        let request = self.http()?.get(self.address(&with_query(&format!("/v1/archive/{what}"), query)));
+        let request =
+            self.http()?.get(self.address(&with_query(&format!("/v1/archive/{what}"), query)));
         self.within(ANSWER_TIME, self.answer(request, Vec::new())).await
     }
 }

@@ -1,4 +1,5 @@
-//! Files that belong to records: read before they are signed for, sent to a node, and fetched from one.
+//! Files that belong to records: read before they are signed for, sent to a node, and fetched from
+//! one.
 
 use std::{
     ffi::OsStr,
@@ -33,7 +34,8 @@ pub struct AttachmentFile {
 }
 
 impl AttachmentFile {
-    /// Reads the files that `--attach` names. Commas separate them, unless only the whole is the name of a file.
+    /// Reads the files that `--attach` names. Commas separate them, unless only the whole is the
+    /// name of a file.
     pub fn read_all(lists: &[PathBuf]) -> Result<Vec<Self>, ClientError> {
         let mut attached = Vec::new();
         for list in lists {
@@ -44,8 +46,8 @@ impl AttachmentFile {
                 Some(_) if list.exists() => vec![list.as_path()],
                 Some(missing) => {
                     return Err(ClientError::Usage(format!(
-                        "--attach: there is no file {missing:?}, nor {list:?}; commas separate files, so give a file with \
-                         a comma in its name an --attach of its own"
+                        "--attach: there is no file {missing:?}, nor {list:?}; commas separate \
+                         files, so give a file with a comma in its name an --attach of its own"
                     )));
                 }
             };
@@ -65,14 +67,19 @@ impl AttachmentFile {
     pub fn read(path: &Path) -> Result<Self, ClientError> {
         let unreadable = |reason| ClientError::Unreadable { path: path.into(), reason };
         let name = path.file_name().and_then(|name| name.to_str());
-        let name = name.ok_or_else(|| unreadable(io::ErrorKind::InvalidFilename.into()))?.to_owned();
-        let (mut file, mut hasher, mut bytes) = (File::open(path).map_err(unreadable)?, Sha256::new(), 0);
+        let name =
+            name.ok_or_else(|| unreadable(io::ErrorKind::InvalidFilename.into()))?.to_owned();
+        let (mut file, mut hasher, mut bytes) =
+            (File::open(path).map_err(unreadable)?, Sha256::new(), 0);
         let mut chunk = vec![0; CHUNK];
         loop {
             let read = file.read(&mut chunk).map_err(unreadable)?;
             if read == 0 {
                 let sha256 = Hash::from_bytes(hasher.finish());
-                return Ok(Self { path: path.into(), attachment: Attachment { name, bytes, sha256 } });
+                return Ok(Self {
+                    path: path.into(),
+                    attachment: Attachment { name, bytes, sha256 },
+                });
             }
             hasher.update(&chunk[..read]);
             bytes += read as u64;
@@ -95,16 +102,23 @@ impl<'a> From<&'a Hash> for FileOwner<'a> {
 
 fn path_of<'a>(owner: impl Into<FileOwner<'a>>, name: &str) -> String {
     match owner.into() {
-        FileOwner::Transaction(id) => format!("/v1/transactions/{id}/attachments/{}", escaped(name)),
+        FileOwner::Transaction(id) => {
+            format!("/v1/transactions/{id}/attachments/{}", escaped(name))
+        }
         FileOwner::Proposal(id) => format!("/v1/proposals/{id}/attachments/{}", escaped(name)),
     }
 }
 
 impl NodeClient {
     /// Sends an attachment of a record that the node has and that waits for it.
-    pub async fn send_attachment(&self, record: &Hash, attached: &AttachmentFile) -> Result<(), ClientError> {
+    pub async fn send_attachment(
+        &self,
+        record: &Hash,
+        attached: &AttachmentFile,
+    ) -> Result<(), ClientError> {
         let AttachmentFile { path, attachment } = attached;
-        let file = File::open(path).map_err(|reason| ClientError::Unreadable { path: path.clone(), reason })?;
+        let file = File::open(path)
+            .map_err(|reason| ClientError::Unreadable { path: path.clone(), reason })?;
         let chunks = stream::unfold(file, |mut file| async move {
             let mut chunk = vec![0; CHUNK];
             match file.read(&mut chunk) {
@@ -117,13 +131,17 @@ impl NodeClient {
             }
         });
         let request = self.http()?.put(self.address(&path_of(record, &attachment.name)));
-        let request = request.insert_header((CONTENT_TYPE, "application/octet-stream")).timeout(Self::TRANSFER);
-        let mut response = request.send_stream(Box::pin(chunks)).await.map_err(|error| self.unreachable(error))?;
+        let request = request
+            .insert_header((CONTENT_TYPE, "application/octet-stream"))
+            .timeout(Self::TRANSFER);
+        let mut response =
+            request.send_stream(Box::pin(chunks)).await.map_err(|error| self.unreachable(error))?;
         let body = response.body().await.map_err(|error| self.unreachable(error))?;
         if response.status().is_success() { Ok(()) } else { Err(self.refusal(&response, &body)) }
     }
 
-    /// Fetches an attachment, checks it, and writes it to a new file in this directory. Returns the file's path.
+    /// Fetches an attachment, checks it, and writes it to a new file in this directory. Returns the
+    /// file's path.
     pub async fn fetch_attachment<'a>(
         &self,
         record: impl Into<FileOwner<'a>>,
@@ -131,12 +149,16 @@ impl NodeClient {
         directory: &Path,
     ) -> Result<PathBuf, ClientError> {
         let path = directory.join(&attachment.name);
-        let failed = |reason| ClientError::File { path: path.clone(), action: "be written", reason };
+        let failed =
+            |reason| ClientError::File { path: path.clone(), action: "be written", reason };
         if path.exists() {
             if AttachmentFile::read(&path)?.attachment == *attachment {
                 return Ok(path);
             }
-            let what = format!("--save: a different {} already exists; use another directory", path.display());
+            let what = format!(
+                "--save: a different {} already exists; use another directory",
+                path.display()
+            );
             return Err(ClientError::Usage(what));
         }
         // It is removed when it is dropped, and only its owner can read it.
@@ -151,8 +173,10 @@ impl NodeClient {
     pub(crate) async fn download(
         &self,
         path: &str,
-    ) -> Result<impl Stream<Item = Result<impl Deref<Target = [u8]> + use<>, PayloadError>> + Unpin + use<>, ClientError>
-    {
+    ) -> Result<
+        impl Stream<Item = Result<impl Deref<Target = [u8]> + use<>, PayloadError>> + Unpin + use<>,
+        ClientError,
+    > {
         let request = self.http()?.get(self.address(path)).timeout(Self::TRANSFER);
         let mut response = request.send().await.map_err(|error| self.unreachable(error))?;
         if !response.status().is_success() {
@@ -170,7 +194,11 @@ impl NodeClient {
         attachment: &Attachment,
         file: &mut impl Write,
     ) -> Result<(), ClientError> {
-        let failed = |reason| ClientError::File { path: (&attachment.name).into(), action: "be written", reason };
+        let failed = |reason| ClientError::File {
+            path: (&attachment.name).into(),
+            action: "be written",
+            reason,
+        };
         let mut response = self.download(&path_of(record, &attachment.name)).await?;
         let (mut hasher, mut bytes) = (Sha256::new(), 0);
         while let Some(chunk) = response.next().await {
@@ -196,9 +224,12 @@ mod tests {
     #[test]
     fn commas_separate_attachments_unless_they_are_in_a_name() {
         let directory = tempfile::tempdir().unwrap();
-        let [a, b, comma] = ["a", "b", "Invoice 17, final.txt"].map(|name| directory.path().join(name));
+        let [a, b, comma] =
+            ["a", "b", "Invoice 17, final.txt"].map(|name| directory.path().join(name));
         [&a, &b, &comma].iter().for_each(|path| std::fs::write(path, "text").unwrap());
-        let list = |one: &Path, other: &Path| PathBuf::from(format!("{},{}", one.display(), other.display()));
+        let list = |one: &Path, other: &Path| {
+            PathBuf::from(format!("{},{}", one.display(), other.display()))
+        };
         let attached = AttachmentFile::read_all(&[list(&a, &b), comma.clone()]).unwrap();
         let names: Vec<&str> = attached.iter().map(|one| one.attachment.name.as_str()).collect();
         assert_eq!(names, ["a", "b", "Invoice 17, final.txt"]);

@@ -37,7 +37,8 @@ pub struct RawBlock<T = Value> {
 pub struct BlockPage {
     pub text: Vec<u8>,
     pub blocks: u64,
-    /// If another organisation's node gave it. What it says of private records must then be dropped.
+    /// If another organisation's node gave it. What it says of private records must then be
+    /// dropped.
     pub stranger: Option<ForeignNode>,
 }
 
@@ -53,26 +54,38 @@ impl NodeClient {
 
     /// A page of blocks.
     pub async fn blocks(&self, from: Height, limit: usize) -> Result<Blocks<Value>, ClientError> {
-        let (mut page, stranger): (Blocks<Value>, _) = self.told(&page_path(from, limit, false)).await?;
+        let (mut page, stranger): (Blocks<Value>, _) =
+            self.told(&page_path(from, limit, false)).await?;
         for block in page.blocks.iter_mut().filter(|_| stranger.is_some()) {
             drop_contents_of(block);
         }
         Ok(page)
     }
 
-    /// A page of blocks as they were signed, each with its certificate and results. It is empty beyond the node's last
-    /// block. Only their heights are checked here: the caller has all that it needs to verify them.
-    pub async fn certified_blocks(&self, query: &CertifiedBlocksQuery) -> Result<Vec<CertifiedBlock>, ClientError> {
+    /// A page of blocks as they were signed, each with its certificate and results. It is empty
+    /// beyond the node's last block. Only their heights are checked here: the caller has all that
+    /// it needs to verify them.
+    pub async fn certified_blocks(
+        &self,
+        query: &CertifiedBlocksQuery,
+    ) -> Result<Vec<CertifiedBlock>, ClientError> {
         let path = with_query("/v1/certified-blocks", query);
-        let page = self.read(async |node| node.answer(node.http()?.get(node.address(&path)), Vec::new()).await).await?;
-        let malformed = |error: CodecError| self.unexpected(&format!("a block that cannot be decoded: {error}"));
+        let page = self
+            .read(async |node| node.answer(node.http()?.get(node.address(&path)), Vec::new()).await)
+            .await?;
+        let malformed = |error: CodecError| {
+            self.unexpected(&format!("a block that cannot be decoded: {error}"))
+        };
         let (mut blocks, mut rest) = (Vec::new(), page.as_slice());
         while !rest.is_empty() {
             let (item, after) = rest.split_at(codec::first_item(rest).map_err(malformed)?);
             let one: CertifiedBlock = codec::decode(item, item.len()).map_err(malformed)?;
             let expected = query.from.max(1).saturating_add(blocks.len() as u64);
             if one.block.header.height.get() != expected {
-                return Err(self.unexpected(&format!("block {} instead of {expected}", one.block.header.height)));
+                return Err(self.unexpected(&format!(
+                    "block {} instead of {expected}",
+                    one.block.header.height
+                )));
             }
             blocks.push(one);
             rest = after;
@@ -82,9 +95,14 @@ impl NodeClient {
 
     /// A page of blocks, each transaction with its result.
     #[doc(hidden)]
-    pub async fn blocks_with_results(&self, from: Height, limit: usize) -> Result<BlockPage, ClientError> {
-        let count =
-            |node: &Self, text: Vec<u8>| Ok((node.json::<Blocks<IgnoredAny>>(&text)?.blocks.len() as u64, text));
+    pub async fn blocks_with_results(
+        &self,
+        from: Height,
+        limit: usize,
+    ) -> Result<BlockPage, ClientError> {
+        let count = |node: &Self, text: Vec<u8>| {
+            Ok((node.json::<Blocks<IgnoredAny>>(&text)?.blocks.len() as u64, text))
+        };
         let ((blocks, text), stranger) = self.told_as(&page_path(from, limit, true), count).await?;
         Ok(BlockPage { text, blocks, stranger })
     }

@@ -13,7 +13,8 @@ use crate::{
 const PAGE_TIME: Duration = Duration::from_secs(30);
 
 impl NodeClient {
-    /// The contents for whose private ids `root_of` has a root, checked against it. From release 0.4 on.
+    /// The contents for whose private ids `root_of` has a root, checked against it. From release
+    /// 0.4 on.
     #[doc(hidden)]
     pub async fn private_contents(
         &self,
@@ -21,7 +22,11 @@ impl NodeClient {
         with_before: bool,
         root_of: impl Fn(&Hash) -> Option<Hash>,
     ) -> Result<HeldContents, ClientError> {
-        Ok(self.private_contents_with_gaps(transaction, with_before, root_of).await?.answer.contents)
+        Ok(self
+            .private_contents_with_gaps(transaction, with_before, root_of)
+            .await?
+            .answer
+            .contents)
     }
 
     #[doc(hidden)]
@@ -38,16 +43,22 @@ impl NodeClient {
         while let Some(from) = all.next {
             let query = ContentsQuery { from: Some(from), before: Some(with_before) };
             let path = with_query(&format!("/v1/transactions/{transaction}/contents"), &query);
-            let page: WithGaps<ContentsPage> = self.within(PAGE_TIME, self.get_with_gaps(&path)).await?;
+            let page: WithGaps<ContentsPage> =
+                self.within(PAGE_TIME, self.get_with_gaps(&path)).await?;
             gaps.merge(page.gaps);
             let ContentsPage { contents: page, mut upgraded_from, .. } = page.answer;
-            if page.next.is_some_and(|next| next <= from || next >= MAX_BATCH_RECORDS) || all.records.len() > from {
+            if page.next.is_some_and(|next| next <= from || next >= MAX_BATCH_RECORDS)
+                || all.records.len() > from
+            {
                 return Err(self.unexpected("pages of private records that do not end"));
             }
             for held in page.records {
-                let (id, Some(root)) = (held.private_id, root_of(&held.private_id)) else { continue };
-                check_root(&root, &held.content)
-                    .map_err(|_| self.unexpected(&format!("content that does not match private record {id}")))?;
+                let (id, Some(root)) = (held.private_id, root_of(&held.private_id)) else {
+                    continue;
+                };
+                check_root(&root, &held.content).map_err(|_| {
+                    self.unexpected(&format!("content that does not match private record {id}"))
+                })?;
                 whole.upgraded_from.extend(upgraded_from.remove_entry(&id));
                 all.records.push(held);
             }

@@ -2,7 +2,8 @@
 
 use minidlt_protocol::types::{Height, Name};
 use minidlt_wire::{
-    Changes, ContractValue, HistoryQuery, KeyQuery, QueryAnswer, Simulation, SimulationQuery, StatePage, StateQuery,
+    Changes, ContractValue, HistoryQuery, KeyQuery, QueryAnswer, Simulation, SimulationQuery,
+    StatePage, StateQuery,
 };
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -34,16 +35,29 @@ impl NodeClient {
         arguments: Option<&Value>,
         query: &SimulationQuery,
     ) -> Result<Simulation, ClientError> {
-        self.ask_contract(&with_query(&format!("/v1/contracts/{contract}/simulate/{function}"), query), arguments).await
+        self.ask_contract(
+            &with_query(&format!("/v1/contracts/{contract}/simulate/{function}"), query),
+            arguments,
+        )
+        .await
     }
 
-    async fn ask_contract<T: DeserializeOwned>(&self, path: &str, arguments: Option<&Value>) -> Result<T, ClientError> {
-        let arguments = arguments.map(|arguments| arguments.to_string().into_bytes()).unwrap_or_default();
+    async fn ask_contract<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        arguments: Option<&Value>,
+    ) -> Result<T, ClientError> {
+        let arguments =
+            arguments.map(|arguments| arguments.to_string().into_bytes()).unwrap_or_default();
         self.read(async |node| node.post(path, JSON, arguments.clone()).await).await
     }
 
     /// A page of a contract's state.
-    pub async fn state_page(&self, contract: &Name, query: &StateQuery) -> Result<StatePage, ClientError> {
+    pub async fn state_page(
+        &self,
+        contract: &Name,
+        query: &StateQuery,
+    ) -> Result<StatePage, ClientError> {
         self.get(&with_query(&format!("/v1/contracts/{contract}/state"), query)).await
     }
 

@@ -20,45 +20,64 @@ pub const ANSWER_TIME: Duration = Duration::from_secs(60);
 impl NodeClient {
     /// Whether it is a node of the user's organisation.
     pub async fn is_own(&self) -> Result<bool, ClientError> {
-        let is_own = async { self.status().await.map(drop).and(self.stranger().await).map(|it| it.is_none()) };
+        let is_own = async {
+            self.status().await.map(drop).and(self.stranger().await).map(|it| it.is_none())
+        };
         self.within(ANSWER_TIME, is_own).await
     }
 
-    /// The node's height, which must be at least this one. Otherwise its "not found" would be taken for a purge.
+    /// The node's height, which must be at least this one. Otherwise its "not found" would be taken
+    /// for a purge.
     pub async fn height_from(&self, height: Height) -> Result<Height, ClientError> {
         match self.within(ANSWER_TIME, self.status()).await?.height {
-            has if has < height => Err(self.unreachable(format_args!("it does not have block {height} yet"))),
+            has if has < height => {
+                Err(self.unreachable(format_args!("it does not have block {height} yet")))
+            }
             has => Ok(has),
         }
     }
 
-    /// A page of the private contents and documents that this node lacks. `after` is `next` of the previous page.
-    pub async fn missing_contents(&self, after: Option<String>) -> Result<InventoryPage, ClientError> {
+    /// A page of the private contents and documents that this node lacks. `after` is `next` of the
+    /// previous page.
+    pub async fn missing_contents(
+        &self,
+        after: Option<String>,
+    ) -> Result<InventoryPage, ClientError> {
         self.inventory("/v1/private/missing", after).await
     }
 
     /// The same for the private contents on its disk. For admins of its organisation.
-    pub async fn stored_contents(&self, after: Option<String>) -> Result<InventoryPage, ClientError> {
+    pub async fn stored_contents(
+        &self,
+        after: Option<String>,
+    ) -> Result<InventoryPage, ClientError> {
         self.inventory("/v1/private/stored", after).await
     }
 
-    async fn inventory(&self, path: &str, after: Option<String>) -> Result<InventoryPage, ClientError> {
+    async fn inventory(
+        &self,
+        path: &str,
+        after: Option<String>,
+    ) -> Result<InventoryPage, ClientError> {
         let mut query = InventoryQuery::default();
         query.after = after;
-        let page: InventoryPage = self.within(ANSWER_TIME, self.get(&with_query(path, &query))).await?;
+        let page: InventoryPage =
+            self.within(ANSWER_TIME, self.get(&with_query(path, &query))).await?;
         if page.next.is_some() && page.next <= query.after {
             return Err(self.unexpected("pages of private contents that do not end"));
         }
         Ok(page)
     }
 
-    /// The private ids of the revisions that the user's organisation need not erase after this purge.
+    /// The private ids of the revisions that the user's organisation need not erase after this
+    /// purge.
     pub async fn kept_revisions(&self, purge: &Hash) -> Result<Vec<Hash>, ClientError> {
         let pages = async {
             let mut all = Vec::new();
             let mut next = Some(1);
             while let Some(from) = next {
-                let page: KeptRevisions = self.get(&format!("/v1/transactions/{purge}/kept?from={from}")).await?;
+                let page: KeptRevisions =
+                    self.get(&format!("/v1/transactions/{purge}/kept?from={from}")).await?;
                 all.extend(page.keep);
                 next = page.next;
             }
@@ -68,11 +87,18 @@ impl NodeClient {
     }
 
     /// The content of a private record, which must have the root that the ledger has.
-    pub async fn checked_private(&self, record: &Hash, root: &Hash) -> Result<PrivateContent, ClientError> {
+    pub async fn checked_private(
+        &self,
+        record: &Hash,
+        root: &Hash,
+    ) -> Result<PrivateContent, ClientError> {
         let content = self.within(ANSWER_TIME, self.private(record)).await?.content;
         match check_root(root, &content) {
             Ok(()) => Ok(content),
-            Err(_) => Err(self.unexpected(&format!("content that does not match private record {record}"))),
+            Err(_) => {
+                Err(self
+                    .unexpected(&format!("content that does not match private record {record}")))
+            }
         }
     }
 }

@@ -14,7 +14,9 @@ impl NodeClient {
     /// The display names of all organisations' users. A node of an older release has none.
     pub async fn display_names(&self) -> Result<DisplayNames, ClientError> {
         match self.get("/v1/display-names").await {
-            Err(ClientError::Refused { problem, .. }) if problem.status == StatusCode::NOT_FOUND.as_u16() => {
+            Err(ClientError::Refused { problem, .. })
+                if problem.status == StatusCode::NOT_FOUND.as_u16() =>
+            {
                 Ok(DisplayNames::default())
             }
             answer => answer,
@@ -22,8 +24,15 @@ impl NodeClient {
     }
 
     /// Sets a user's display name, or erases it. Only a node of the user's organisation can.
-    pub async fn set_display_name(&self, user: &Identity, name: Option<&DisplayName>) -> Result<(), ClientError> {
-        let request = self.http()?.put(self.address(&format!("/v1/users/{user}/display-name"))).content_type(JSON);
+    pub async fn set_display_name(
+        &self,
+        user: &Identity,
+        name: Option<&DisplayName>,
+    ) -> Result<(), ClientError> {
+        let request = self
+            .http()?
+            .put(self.address(&format!("/v1/users/{user}/display-name")))
+            .content_type(JSON);
         let body = json!({ "display_name": name.map_or_else(|| json!(""), |name| json!(name)) });
         self.answer(request, body.to_string().into_bytes()).await.map(drop)
     }

@@ -9,7 +9,8 @@ use tokio::time::sleep;
 use super::attachments::AttachmentFile;
 use crate::{error::ClientError, transport::node::NodeClient};
 
-/// Limit: how long nodes are asked for a document, or for its receipt, while they are still getting it.
+/// Limit: how long nodes are asked for a document, or for its receipt, while they are still getting
+/// it.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(15);
 const PAUSE: Duration = Duration::from_millis(300);
 
@@ -19,13 +20,18 @@ pub fn attach(operation: &mut Operation, files: &[AttachmentFile]) -> Result<(),
         _ if files.is_empty() => return Ok(()),
         Operation::Record { documents, .. } => documents,
         Operation::Revise(edits) if edits.len() == 1 => &mut edits[0].documents,
-        _ => return Err(ClientError::Usage("documents belong to records, or to a single keyed record".into())),
+        _ => {
+            return Err(ClientError::Usage(
+                "documents belong to records, or to a single keyed record".into(),
+            ));
+        }
     };
     *documents = AttachmentFile::named(files);
     Ok(())
 }
 
-/// Asks one node after another for a document. The error is `not-ready` only if each says that it lacks it.
+/// Asks one node after another for a document. The error is `not-ready` only if each says that it
+/// lacks it.
 #[doc(hidden)]
 pub async fn from_any<T>(
     nodes: &[NodeClient],
@@ -37,10 +43,16 @@ pub async fn from_any<T>(
         for node in nodes {
             match request(node).await {
                 Ok(given) => return Ok(given),
-                Err(error @ (ClientError::File { .. } | ClientError::Usage(_))) => return Err(error),
-                Err(error) if error.is(ProblemKind::NotReady) => (may_come, lacking) = (true, Some(error)),
+                Err(error @ (ClientError::File { .. } | ClientError::Usage(_))) => {
+                    return Err(error);
+                }
+                Err(error) if error.is(ProblemKind::NotReady) => {
+                    (may_come, lacking) = (true, Some(error))
+                }
                 // A node may not have the block yet.
-                Err(error) => (may_come, failure) = (may_come || error.is(ProblemKind::NotFound), Some(error)),
+                Err(error) => {
+                    (may_come, failure) = (may_come || error.is(ProblemKind::NotFound), Some(error))
+                }
             }
         }
         if !may_come || began.elapsed() >= TIMEOUT {

@@ -1,4 +1,5 @@
-//! The registry as a node knows it at its head. That is not certified yet, but a change is based on it.
+//! The registry as a node knows it at its head. That is not certified yet, but a change is based on
+//! it.
 
 use awc::http::StatusCode;
 use minidlt_client_core::catalog::restore_moves;
@@ -16,7 +17,8 @@ use crate::{
     transport::{node::NodeClient, url::with_query},
 };
 
-/// Ignores the members that a newer node adds to an entry. The ledger's own types would refuse them.
+/// Ignores the members that a newer node adds to an entry. The ledger's own types would refuse
+/// them.
 #[derive(Deserialize)]
 struct Lenient<T> {
     #[serde(flatten)]
@@ -34,7 +36,11 @@ struct Label {
 
 impl Label {
     fn is_of(&self, key: &EntryKey) -> bool {
-        key.name() == self.organisation.as_ref().map_or_else(|| self.name.clone(), |of| format!("{}@{of}", self.name))
+        key.name()
+            == self
+                .organisation
+                .as_ref()
+                .map_or_else(|| self.name.clone(), |of| format!("{}@{of}", self.name))
     }
 }
 
@@ -85,21 +91,33 @@ impl NodeClient {
     /// An entry of a list as the node gives it, if it exists.
     pub async fn raw_entry(&self, key: &EntryKey) -> Result<Option<Value>, ClientError> {
         let entries = self.raw_list(key.collection()).await?;
-        Ok(entries.into_iter().find(|entry| Label::deserialize(entry).is_ok_and(|label| label.is_of(key))))
+        Ok(entries
+            .into_iter()
+            .find(|entry| Label::deserialize(entry).is_ok_and(|label| label.is_of(key))))
     }
 
-    /// An entry of the state that the head's header certifies, without the proof; `None` if there is none.
+    /// An entry of the state that the head's header certifies, without the proof; `None` if there
+    /// is none.
     pub async fn certified(&self, key: &EntryKey) -> Result<Option<Value>, ClientError> {
         match self.get(&format!("/v1/{}/{}", key.collection(), key.name())).await {
             Ok(AtHeight { value, .. }) => Ok(Some(value)),
-            Err(ClientError::Refused { problem, .. }) if problem.status == StatusCode::NOT_FOUND.as_u16() => Ok(None),
+            Err(ClientError::Refused { problem, .. })
+                if problem.status == StatusCode::NOT_FOUND.as_u16() =>
+            {
+                Ok(None)
+            }
             Err(error) => Err(error),
         }
     }
 
     /// A page of an entry's changes.
-    pub async fn history(&self, key: &EntryKey, query: &HistoryQuery) -> Result<Changes<Value>, ClientError> {
-        self.get(&with_query(&format!("/v1/{}/{}/history", key.collection(), key.name()), query)).await
+    pub async fn history(
+        &self,
+        key: &EntryKey,
+        query: &HistoryQuery,
+    ) -> Result<Changes<Value>, ClientError> {
+        self.get(&with_query(&format!("/v1/{}/{}/history", key.collection(), key.name()), query))
+            .await
     }
 
     async fn entry<T: DeserializeOwned>(&self, key: &EntryKey) -> Result<Option<T>, ClientError> {
@@ -142,7 +160,9 @@ mod tests {
         let mut entry = json!(user);
         entry["nickname"] = "T".into();
         let is_of = |key: &str| Label::deserialize(&entry).unwrap().is_of(&key.parse().unwrap());
-        assert!(is_of("user/trader@Org01") && !is_of("user/trader@Org02") && !is_of("policy/trader"));
+        assert!(
+            is_of("user/trader@Org01") && !is_of("user/trader@Org02") && !is_of("policy/trader")
+        );
         assert_eq!(node_at(1).typed::<User>(entry).unwrap(), user);
     }
 }

@@ -1,5 +1,5 @@
-//! The stream of committed blocks, or of a contract's events. Each comes once and in order, across broken connections
-//! and recoveries and, if several nodes are given, across nodes.
+//! The stream of committed blocks, or of a contract's events. Each comes once and in order, across
+//! broken connections and recoveries and, if several nodes are given, across nodes.
 
 use std::time::Duration;
 
@@ -25,9 +25,11 @@ use crate::{
     transport::{node::NodeClient, url::with_query},
 };
 
-/// After this time without a frame, the node gets a ping. After the same time again, the connection is given up.
+/// After this time without a frame, the node gets a ping. After the same time again, the connection
+/// is given up.
 const QUIET: Duration = Duration::from_secs(20);
-/// How many blocks are read ahead of the consumer. Beyond that, the node has to wait (back-pressure).
+/// How many blocks are read ahead of the consumer. Beyond that, the node has to wait
+/// (back-pressure).
 const READ_AHEAD: usize = 16;
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
@@ -54,8 +56,10 @@ pub struct Event {
 impl Event {
     /// What the frame says. Its type depends on the [`View`].
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, ClientError> {
-        serde_json::from_str(&self.text)
-            .map_err(|error| ClientError::Unexpected { url: "the stream of events".into(), what: error.to_string() })
+        serde_json::from_str(&self.text).map_err(|error| ClientError::Unexpected {
+            url: "the stream of events".into(),
+            what: error.to_string(),
+        })
     }
 }
 
@@ -68,9 +72,16 @@ struct OnlyHeight {
 }
 
 /// A websocket over any transport.
-trait Socket: Stream<Item = Result<Frame, WsProtocolError>> + Sink<Message, Error = WsProtocolError> + Unpin {}
+trait Socket:
+    Stream<Item = Result<Frame, WsProtocolError>> + Sink<Message, Error = WsProtocolError> + Unpin
+{
+}
 
-impl<T: Stream<Item = Result<Frame, WsProtocolError>> + Sink<Message, Error = WsProtocolError> + Unpin> Socket for T {}
+impl<
+    T: Stream<Item = Result<Frame, WsProtocolError>> + Sink<Message, Error = WsProtocolError> + Unpin,
+> Socket for T
+{
+}
 
 /// A subscription that outlives its connections.
 pub struct Events {
@@ -80,7 +91,8 @@ pub struct Events {
     view: View,
     /// Only its type and its conditions are set.
     filter: EventsQuery,
-    /// The next height wanted. If only new blocks are wanted, it is unknown until a node has told its last one.
+    /// The next height wanted. If only new blocks are wanted, it is unknown until a node has told
+    /// its last one.
     next: Option<Height>,
     /// `None` if the nodes are asked without a genesis.
     network: Option<StreamNetwork>,
@@ -113,10 +125,12 @@ impl Events {
         }
     }
 
-    /// Each block still comes, but only with the transactions that have a record of this type which meets all conditions,
-    /// such as `kg:ge:500`. [`EventsQuery`] says what becomes of private records. Only for [`View::Blocks`].
+    /// Each block still comes, but only with the transactions that have a record of this type which
+    /// meets all conditions, such as `kg:ge:500`. [`EventsQuery`] says what becomes of private
+    /// records. Only for [`View::Blocks`].
     pub fn with_filter(mut self, record_type: Option<Name>, conditions: Vec<String>) -> Self {
-        self.filter = EventsQuery { record_type, conditions: Some(conditions), ..EventsQuery::default() };
+        self.filter =
+            EventsQuery { record_type, conditions: Some(conditions), ..EventsQuery::default() };
         self
     }
 
@@ -130,7 +144,8 @@ impl Events {
         self
     }
 
-    /// Reads in a task of its own, a few blocks ahead of the consumer, until an error that a retry cannot solve.
+    /// Reads in a task of its own, a few blocks ahead of the consumer, until an error that a retry
+    /// cannot solve.
     pub fn spawn(mut self) -> mpsc::Receiver<Result<Event, ClientError>> {
         let (sender, receiver) = mpsc::channel(READ_AHEAD);
         actix_rt::spawn(async move {
@@ -161,7 +176,8 @@ impl Events {
                     let first = self.broken.is_none();
                     let broken = *self.broken.get_or_insert_with(Instant::now);
                     let spent = self.patience.is_some_and(|patience| broken.elapsed() > patience);
-                    let is_untrusted = matches!(error, ClientError::Certificate { .. }) && self.nodes.len() > 1;
+                    let is_untrusted =
+                        matches!(error, ClientError::Certificate { .. }) && self.nodes.len() > 1;
                     if spent || !(error.is_transient() || is_untrusted) {
                         return Err(error);
                     }
@@ -185,10 +201,13 @@ impl Events {
         let node = self.nodes[self.at].clone();
         if self.socket.is_none() {
             if self.next.is_none() {
-                // Asked for by its height, no block is left out if the connection breaks before the first one comes.
+                // Asked for by its height, no block is left out if the connection breaks before the
+                // first one comes.
                 self.next = Some(node.status().await?.height.next());
             }
-            let socket = connect(&node, &self.view, EventsQuery { from: self.next, ..self.filter.clone() }).await?;
+            let socket =
+                connect(&node, &self.view, EventsQuery { from: self.next, ..self.filter.clone() })
+                    .await?;
             // Asked afterwards: a node that is restarted in between breaks the connection.
             if let (Some(network), Some(next)) = (&mut self.network, self.next) {
                 network.check(&node, &node.status().await?, next)?;
@@ -196,11 +215,15 @@ impl Events {
             self.socket = Some(socket);
         }
         let Some(socket) = &mut self.socket else { return Ok(None) };
-        let broken = |reason: String| ClientError::Unreachable { url: node.url().to_string(), reason };
+        let broken =
+            |reason: String| ClientError::Unreachable { url: node.url().to_string(), reason };
         let frame = match timeout(QUIET, socket.next()).await {
             Ok(frame) => frame,
             Err(_) => {
-                socket.send(Message::Ping("".into())).await.map_err(|error| broken(error.to_string()))?;
+                socket
+                    .send(Message::Ping("".into()))
+                    .await
+                    .map_err(|error| broken(error.to_string()))?;
                 let answer = timeout(QUIET, socket.next()).await;
                 answer.map_err(|_| broken(format!("silent for {} s", 2 * QUIET.as_secs())))?
             }
@@ -208,8 +231,8 @@ impl Events {
         let frame = frame.ok_or_else(|| broken("the stream ended".into()))?;
         match frame.map_err(|error| broken(error.to_string()))? {
             Frame::Text(bytes) => {
-                let mut text =
-                    String::from_utf8(bytes.to_vec()).map_err(|_| unexpected(&node, "a frame is not UTF-8"))?;
+                let mut text = String::from_utf8(bytes.to_vec())
+                    .map_err(|_| unexpected(&node, "a frame is not UTF-8"))?;
                 if self.view == View::Blocks && node.stranger().await?.is_some() {
                     let mut block: Value = node.json(&bytes)?;
                     if drop_contents_of(&mut block) {
@@ -219,27 +242,38 @@ impl Events {
                 self.accept(&node, text)
             }
             Frame::Ping(data) => {
-                socket.send(Message::Pong(data)).await.map_err(|error| broken(error.to_string()))?;
+                socket
+                    .send(Message::Pong(data))
+                    .await
+                    .map_err(|error| broken(error.to_string()))?;
                 Ok(None)
             }
             Frame::Close(reason) => {
-                let said = reason.and_then(|reason| reason.description).unwrap_or_else(|| "no reason given".into());
+                let said = reason
+                    .and_then(|reason| reason.description)
+                    .unwrap_or_else(|| "no reason given".into());
                 Err(broken(format!("the node closed the stream: {said}")))
             }
             Frame::Pong(_) => Ok(None),
-            Frame::Binary(_) | Frame::Continuation(_) => Err(unexpected(&node, "a frame that is not one text")),
+            Frame::Binary(_) | Frame::Continuation(_) => {
+                Err(unexpected(&node, "a frame that is not one text"))
+            }
         }
     }
 
-    /// Heights must be consecutive: a repeated one is skipped, and a gap is an error. The stream of a contract's events
-    /// may have gaps, because only blocks with such events have a frame.
+    /// Heights must be consecutive: a repeated one is skipped, and a gap is an error. The stream of
+    /// a contract's events may have gaps, because only blocks with such events have a frame.
     fn accept(&mut self, node: &NodeClient, text: String) -> Result<Option<Event>, ClientError> {
         let parsed: Result<OnlyHeight, _> = serde_json::from_str(&text);
-        let OnlyHeight { height, events } = parsed.map_err(|error| unexpected(node, &error.to_string()))?;
+        let OnlyHeight { height, events } =
+            parsed.map_err(|error| unexpected(node, &error.to_string()))?;
         match self.next {
             Some(next) if height < next => return Ok(None),
             Some(next) if height > next && !self.is_of_contract() => {
-                return Err(unexpected(node, &format!("received block {height} instead of {next}")));
+                return Err(unexpected(
+                    node,
+                    &format!("received block {height} instead of {next}"),
+                ));
             }
             _ => self.next = Some(height.next()),
         }
@@ -252,7 +286,11 @@ impl Events {
     }
 }
 
-async fn connect(node: &NodeClient, view: &View, query: EventsQuery) -> Result<Box<dyn Socket>, ClientError> {
+async fn connect(
+    node: &NodeClient,
+    view: &View,
+    query: EventsQuery,
+) -> Result<Box<dyn Socket>, ClientError> {
     let query = match view.clone() {
         View::Blocks => query,
         View::Ids => EventsQuery { view: Some(minidlt_wire::View::Ids), ..query },
@@ -263,7 +301,8 @@ async fn connect(node: &NodeClient, view: &View, query: EventsQuery) -> Result<B
         Ok((_, socket)) => Ok(Box::new(socket)),
         Err(WsClientError::InvalidResponseStatus(status)) => {
             let title = status.canonical_reason().unwrap_or("refused");
-            let problem = Problem::of_status(status.as_u16(), &format!("the stream of events: {title}"));
+            let problem =
+                Problem::of_status(status.as_u16(), &format!("the stream of events: {title}"));
             Err(ClientError::Refused { url, problem: problem.into(), retry_after: None })
         }
         Err(error) => Err(node.unreachable(error)),

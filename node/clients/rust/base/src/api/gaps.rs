@@ -17,15 +17,26 @@ struct Omissions {
 }
 
 impl NodeClient {
-    pub(super) fn with_gaps<T: DeserializeOwned>(&self, body: &[u8]) -> Result<WithGaps<T>, ClientError> {
+    pub(super) fn with_gaps<T: DeserializeOwned>(
+        &self,
+        body: &[u8],
+    ) -> Result<WithGaps<T>, ClientError> {
         let answer = self.json(body)?;
         let Omissions { gaps, lacking } = self.json(body)?;
-        Ok(WithGaps::new(answer, gaps.unwrap_or_else(|| Gaps::unnamed(lacking.unwrap_or_default()))))
+        Ok(WithGaps::new(
+            answer,
+            gaps.unwrap_or_else(|| Gaps::unnamed(lacking.unwrap_or_default())),
+        ))
     }
 
-    pub(super) async fn get_with_gaps<T: DeserializeOwned>(&self, path: &str) -> Result<WithGaps<T>, ClientError> {
-        self.read(async |node| node.with_gaps(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?))
-            .await
+    pub(super) async fn get_with_gaps<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<WithGaps<T>, ClientError> {
+        self.read(async |node| {
+            node.with_gaps(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)
+        })
+        .await
     }
 
     /// For callers that do not get the gaps.
@@ -51,12 +62,14 @@ impl NodeClient {
         Ok(all)
     }
 
-    /// Accepts the loss of private records, as an admin and at this node only. Returns those that it lacks.
+    /// Accepts the loss of private records, as an admin and at this node only. Returns those that
+    /// it lacks.
     pub async fn write_off(&self, records: &[Hash]) -> Result<Vec<Hash>, ClientError> {
         let mut written_off = Vec::new();
         for part in records.chunks(NAMED_GAPS) {
             let body = json!(WriteOff::new(part.to_vec())).to_string().into_bytes();
-            written_off.extend(self.post::<WriteOff>("/v1/private/write-offs", JSON, body).await?.records);
+            written_off
+                .extend(self.post::<WriteOff>("/v1/private/write-offs", JSON, body).await?.records);
         }
         Ok(written_off)
     }

@@ -22,6 +22,8 @@ impl NodeClient {
     /// The empty address unsubscribes.
     pub async fn set_mail(&self, address: &str, daily: bool) -> Result<(), ClientError> {
         let request = self.http()?.put(self.address(MAIL)).content_type(JSON);
-        self.answer(request, json!({ "address": address, "daily": daily }).to_string().into_bytes()).await.map(drop)
+        self.answer(request, json!({ "address": address, "daily": daily }).to_string().into_bytes())
+            .await
+            .map(drop)
     }
 }

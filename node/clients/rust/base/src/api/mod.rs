@@ -1,5 +1,6 @@
-//! The requests to one node, a file for each resource. Most are methods of [`crate::NodeClient`], and return types of
-//! [`minidlt_wire`]. What commands pass on is read as [`serde_json::Value`], so that it keeps what a newer node adds.
+//! The requests to one node, a file for each resource. Most are methods of [`crate::NodeClient`],
+//! and return types of [`minidlt_wire`]. What commands pass on is read as [`serde_json::Value`], so
+//! that it keeps what a newer node adds.
 
 mod archive;
 pub mod attachments;

@@ -1,4 +1,5 @@
-//! What another organisation's node says of private records is not believed: it may have made it up.
+//! What another organisation's node says of private records is not believed: it may have made it
+//! up.
 
 use std::slice;
 
@@ -30,7 +31,9 @@ pub struct ForeignNode {
 impl NodeClient {
     /// Whose the node is that has answered, unless it is of the user's organisation.
     pub(crate) async fn stranger(&self) -> Result<Option<ForeignNode>, ClientError> {
-        let Some(UserOrganisation { organisation: own, genesis }) = self.asker.as_deref() else { return Ok(None) };
+        let Some(UserOrganisation { organisation: own, genesis }) = self.asker.as_deref() else {
+            return Ok(None);
+        };
         if self.verdict().doubts(own) {
             self.verdict().believe(proven(self, own, genesis).await?);
         }
@@ -38,12 +41,19 @@ impl NodeClient {
             return Ok(None);
         }
         let other = self.identity().map(|node| node.organisation).filter(|other| other != own);
-        let owner = other.map_or_else(|| "an organisation that it does not prove".into(), |other| other.to_string());
+        let owner = other.map_or_else(
+            || "an organisation that it does not prove".into(),
+            |other| other.to_string(),
+        );
         Ok(Some(ForeignNode { url: self.url().to_string(), owner }))
     }
 
-    /// Gets what may have private records. Also tells if the node that gave this very answer is another organisation's.
-    pub(super) async fn told<T: DeserializeOwned>(&self, path: &str) -> Result<(T, Option<ForeignNode>), ClientError> {
+    /// Gets what may have private records. Also tells if the node that gave this very answer is
+    /// another organisation's.
+    pub(super) async fn told<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<(T, Option<ForeignNode>), ClientError> {
         self.told_as(path, |node, body| node.json(&body)).await
     }
 
@@ -81,8 +91,18 @@ pub fn drop_contents_of(block: &mut Value) -> bool {
 }
 
 /// The claims that a node proves for an organisation. None, if it has no sound proof.
-pub async fn proven(node: &NodeClient, organisation: &Name, genesis: &Genesis) -> Result<Vec<Claim>, ClientError> {
-    match state_proofs::entry::<Organisation>(node, &EntryKey::Organisation(organisation.clone()), genesis).await {
+pub async fn proven(
+    node: &NodeClient,
+    organisation: &Name,
+    genesis: &Genesis,
+) -> Result<Vec<Claim>, ClientError> {
+    match state_proofs::entry::<Organisation>(
+        node,
+        &EntryKey::Organisation(organisation.clone()),
+        genesis,
+    )
+    .await
+    {
         Err(error) if error.is_transient() => Err(error),
         entry => Ok(entry.iter().flat_map(claims_of).collect()),
     }

@@ -4,8 +4,8 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::host::MAX_PAGES;
 use minidlt_protocol::{crypto::Signature, draft::Draft, proposals::Note, types::Hash};
 use minidlt_wire::{
-    CBOR, Explanation, Folder, GivenNote, NeededPolicy, ProblemKind, ProposalQuery, ProposalsQuery, WaitingProposal,
-    WaitingProposals, WholeProposal, WithGaps,
+    CBOR, Explanation, Folder, GivenNote, NeededPolicy, ProblemKind, ProposalQuery, ProposalsQuery,
+    WaitingProposal, WaitingProposals, WholeProposal, WithGaps,
 };
 use serde_json::{Value, json};
 
@@ -37,7 +37,8 @@ pub fn is_lack_of_signatures(kind: &str) -> bool {
     [ProblemKind::PolicyNotMet, ProblemKind::PrivateNotHeld].iter().any(|lack| lack.name() == kind)
 }
 
-/// The signatures that these policies still need, for a node before release 0.3, which has no words for that.
+/// The signatures that these policies still need, for a node before release 0.3, which has no words
+/// for that.
 fn lacking_of(policies: &[NeededPolicy]) -> String {
     let mut missing: Vec<String> = Vec::new();
     for needed in policies.iter().filter(|needed| !needed.explanation.met) {
@@ -55,8 +56,11 @@ fn lacking(part: &Explanation) -> String {
     let met = part.parts.len() - open.len();
     let needed = part.at_least.map_or(open.len(), |least| least.saturating_sub(met));
     let each = |between| {
-        let is_several = |part: &Explanation| part.parts.iter().filter(|part| !part.met).count() > 1;
-        let text = |part: &&Explanation| if is_several(part) { format!("({})", lacking(part)) } else { lacking(part) };
+        let is_several =
+            |part: &Explanation| part.parts.iter().filter(|part| !part.met).count() > 1;
+        let text = |part: &&Explanation| {
+            if is_several(part) { format!("({})", lacking(part)) } else { lacking(part) }
+        };
         open.iter().map(text).collect::<Vec<_>>().join(between)
     };
     match (needed, open.len()) {
@@ -69,8 +73,12 @@ fn lacking(part: &Explanation) -> String {
 }
 
 impl NodeClient {
-    /// All proposals that wait. With the number of changes that the caller knows, the node waits some time for another.
-    pub async fn proposals(&self, changes: Option<u64>) -> Result<WaitingProposals<Proposal>, ClientError> {
+    /// All proposals that wait. With the number of changes that the caller knows, the node waits
+    /// some time for another.
+    pub async fn proposals(
+        &self,
+        changes: Option<u64>,
+    ) -> Result<WaitingProposals<Proposal>, ClientError> {
         self.proposals_in(None, changes).await
     }
 
@@ -90,17 +98,22 @@ impl NodeClient {
         changes: Option<u64>,
     ) -> Result<WithGaps<WaitingProposals<Proposal>>, ClientError> {
         // The number is that of the first page, so a change meanwhile is heard of.
-        let mut all = self.proposal_page(ProposalsQuery { changes, folder, ..ProposalsQuery::default() }).await?;
+        let mut all = self
+            .proposal_page(ProposalsQuery { changes, folder, ..ProposalsQuery::default() })
+            .await?;
         for _ in 0..MAX_PAGES {
             let after @ Some(_) = all.answer.next.take() else { return Ok(all) };
-            let page = self.proposal_page(ProposalsQuery { folder, after, ..ProposalsQuery::default() }).await?;
+            let page = self
+                .proposal_page(ProposalsQuery { folder, after, ..ProposalsQuery::default() })
+                .await?;
             all.answer.proposals.extend(page.answer.proposals);
             all.answer.next = page.answer.next;
         }
         Err(self.unexpected("a list of proposals that does not end"))
     }
 
-    /// How often the proposals have changed. With the number that the caller knows, the node waits some time for another.
+    /// How often the proposals have changed. With the number that the caller knows, the node waits
+    /// some time for another.
     pub async fn proposal_changes(&self, changes: Option<u64>) -> Result<u64, ClientError> {
         Ok(self
             .proposal_page(ProposalsQuery { changes, limit: Some(1), ..ProposalsQuery::default() })
@@ -109,7 +122,10 @@ impl NodeClient {
             .changes)
     }
 
-    async fn proposal_page(&self, query: ProposalsQuery) -> Result<WithGaps<WaitingProposals<Proposal>>, ClientError> {
+    async fn proposal_page(
+        &self,
+        query: ProposalsQuery,
+    ) -> Result<WithGaps<WaitingProposals<Proposal>>, ClientError> {
         match self.get_with_gaps(&with_query("/v1/proposals", &query)).await {
             // A node before release 0.3 knows no other parameter.
             Err(error) if error.is(ProblemKind::BadRequest) && query.after.is_none() => {
@@ -127,14 +143,18 @@ impl NodeClient {
 
     /// A proposal that waits, or has ended lately.
     pub async fn proposal_or_ended(&self, id: &Hash) -> Result<WholeProposal<Value>, ClientError> {
-        match self.get(&with_query(&format!("/v1/proposals/{id}"), &ProposalQuery { ended: Some(true) })).await {
+        match self
+            .get(&with_query(&format!("/v1/proposals/{id}"), &ProposalQuery { ended: Some(true) }))
+            .await
+        {
             // A node before release 0.3 keeps none that have ended.
             Err(error) if error.is(ProblemKind::BadRequest) => self.proposal(id).await,
             found => found,
         }
     }
 
-    /// Proposes a signed transaction, or adds its endorsements to the one that is there. A private content is sent, too.
+    /// Proposes a signed transaction, or adds its endorsements to the one that is there. A private
+    /// content is sent, too.
     pub async fn propose(&self, draft: &Draft) -> Result<Proposal, ClientError> {
         match draft.contents().first() {
             Some(_) => self.post(PROPOSE_PATH, CBOR, draft.to_bytes().as_slice().to_vec()).await,
@@ -142,12 +162,18 @@ impl NodeClient {
         }
     }
 
-    pub async fn add_note(&self, id: &Hash, note: Note, signature: &Signature) -> Result<Proposal, ClientError> {
+    pub async fn add_note(
+        &self,
+        id: &Hash,
+        note: Note,
+        signature: &Signature,
+    ) -> Result<Proposal, ClientError> {
         let given = json!(GivenNote { note, signature: STANDARD.encode(signature.as_bytes()) });
         self.post(&format!("/v1/proposals/{id}/notes"), JSON, given.to_string().into_bytes()).await
     }
 
-    /// Ends a proposal at the nodes, which does not bind whoever has a copy. [`crate::proposals::withdraw`] does.
+    /// Ends a proposal at the nodes, which does not bind whoever has a copy.
+    /// [`crate::proposals::withdraw`] does.
     pub async fn withdraw_proposal(&self, id: &Hash) -> Result<(), ClientError> {
         let request = self.http()?.post(self.address(&format!("/v1/proposals/{id}/withdraw")));
         self.answer(request, Vec::new()).await.map(drop)
@@ -160,14 +186,29 @@ mod tests {
 
     #[test]
     fn missing_signatures_tell_alternatives_from_what_all_must_sign() {
-        let admin = |organisation: u8, met: bool| json!({ "met": met, "rule": format!("admin of Org0{organisation}") });
-        let parts = |at_least: usize, parts: [Value; 2]| json!({ "met": false, "rule": "", "at_least": at_least, "parts": parts });
+        let admin = |organisation: u8, met: bool| {
+            json!({
+                "met": met,
+                "rule": format!("admin of Org0{organisation}"),
+            })
+        };
+        let parts = |at_least: usize, parts: [Value; 2]| {
+            json!({
+                "met": false,
+                "rule": "",
+                "at_least": at_least,
+                "parts": parts,
+            })
+        };
         let either = parts(1, [admin(2, false), admin(3, false)]);
         let cases = [
             (either.clone(), "admin of Org02 or admin of Org03"),
             (parts(2, [admin(1, false), admin(2, false)]), "admin of Org01, admin of Org02"),
             (parts(2, [admin(1, true), either.clone()]), "admin of Org02 or admin of Org03"),
-            (parts(2, [admin(1, false), either]), "admin of Org01, (admin of Org02 or admin of Org03)"),
+            (
+                parts(2, [admin(1, false), either]),
+                "admin of Org01, (admin of Org02 or admin of Org03)",
+            ),
         ];
         for (part, expected) in cases {
             assert_eq!(lacking(&serde_json::from_value(part).unwrap()), expected);

@@ -21,20 +21,26 @@ use tokio::time::sleep;
 use super::state_proofs::{ENTRY_TIME, StateKey, fetch};
 use crate::{error::ClientError, transport::node::NodeClient};
 
-/// How long to wait for the next header. It certifies what the last block changed, and comes soon by itself.
+/// How long to wait for the next header. It certifies what the last block changed, and comes soon
+/// by itself.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// A record type with its schema, also as the node gives it; `None` if there is none with this name. A node gives the schema
-/// as its last header certifies it, but the revision as it is now. If the revisions differ, this waits for the next header.
-pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(RecordType, Value)>, ClientError> {
+/// A record type with its schema, also as the node gives it; `None` if there is none with this
+/// name. A node gives the schema as its last header certifies it, but the revision as it is now. If
+/// the revisions differ, this waits for the next header.
+pub async fn record_type(
+    node: &NodeClient,
+    name: &Name,
+) -> Result<Option<(RecordType, Value)>, ClientError> {
     let key = EntryKey::RecordType(name.clone());
     let unexpected = |what: String| ClientError::Unexpected { url: node.url().to_string(), what };
     let began = Instant::now();
     loop {
         let Some(now) = node.revision(&key).await? else { return Ok(None) };
         if let Some(value) = node.certified(&key).await? {
-            let found = RecordType::deserialize(&value).map_err(|error| unexpected(format!("{key}: {error}")))?;
+            let found = RecordType::deserialize(&value)
+                .map_err(|error| unexpected(format!("{key}: {error}")))?;
             if now == found.revision {
                 return Ok(Some((found, value)));
             }
@@ -50,12 +56,19 @@ pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(Recor
 
 /// The type with this name, which must exist.
 pub async fn existing_type(node: &NodeClient, name: &Name) -> Result<RecordType, ClientError> {
-    let missing = || ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) };
+    let missing = || ClientError::NoEntry {
+        url: node.url().to_string(),
+        key: EntryKey::RecordType(name.clone()),
+    };
     Ok(record_type(node, name).await?.ok_or_else(missing)?.0)
 }
 
 /// One version of a type, which must exist.
-pub async fn type_version(node: &NodeClient, name: &Name, version: u64) -> Result<RecordType, ClientError> {
+pub async fn type_version(
+    node: &NodeClient,
+    name: &Name,
+    version: u64,
+) -> Result<RecordType, ClientError> {
     node.get(&format!("/v1/record-types/{name}/versions/{version}")).await
 }
 
@@ -69,21 +82,33 @@ pub async fn type_of(node: &NodeClient, record: &Record) -> Result<RecordType, C
 }
 
 /// The newest definition with a step to this state, or else the current one.
-pub async fn type_with_step(node: &NodeClient, name: &Name, state: &str) -> Result<RecordType, ClientError> {
+pub async fn type_with_step(
+    node: &NodeClient,
+    name: &Name,
+    state: &str,
+) -> Result<RecordType, ClientError> {
     let has_step = |rules: &KeyRules| rules.steps().any(|step| step.to == state);
     let current = existing_type(node, name).await?;
     if current.keyed.as_ref().is_none_or(has_step) {
         return Ok(current);
     }
     let types = node.type_catalog().await?;
-    match types.versions(name).and_then(|versions| versions.earlier.iter().rfind(|earlier| has_step(&earlier.keyed))) {
+    match types
+        .versions(name)
+        .and_then(|versions| versions.earlier.iter().rfind(|earlier| has_step(&earlier.keyed)))
+    {
         Some(earlier) => type_version(node, name, earlier.until).await,
         None => Ok(current),
     }
 }
 
-/// Whether any of these types is private. Only the user's organisation is believed if it denies that.
-pub async fn is_any_private(node: &NodeClient, names: &[&Name], genesis: &Genesis) -> Result<bool, ClientError> {
+/// Whether any of these types is private. Only the user's organisation is believed if it denies
+/// that.
+pub async fn is_any_private(
+    node: &NodeClient,
+    names: &[&Name],
+    genesis: &Genesis,
+) -> Result<bool, ClientError> {
     let (list, foreign): (Value, _) = node.told("/v1/record-types").await?;
     for name in BTreeSet::from_iter(names.iter().copied()) {
         let mut listed = list["record_types"].as_array().into_iter().flatten();
@@ -96,8 +121,14 @@ pub async fn is_any_private(node: &NodeClient, names: &[&Name], genesis: &Genesi
     Ok(false)
 }
 
-async fn is_provably_private(node: &NodeClient, name: &Name, genesis: &Genesis) -> Result<bool, ClientError> {
-    let decide = |proof: Option<&str>| is_private(name, genesis, proof).map_err(|what| node.unexpected(&what));
+async fn is_provably_private(
+    node: &NodeClient,
+    name: &Name,
+    genesis: &Genesis,
+) -> Result<bool, ClientError> {
+    let decide = |proof: Option<&str>| {
+        is_private(name, genesis, proof).map_err(|what| node.unexpected(&what))
+    };
     if let Some(found) = decide(None)? {
         return Ok(found);
     }
@@ -105,7 +136,9 @@ async fn is_provably_private(node: &NodeClient, name: &Name, genesis: &Genesis) 
     existing_type(node, name).await?;
     let key = EntryKey::RecordType(name.clone());
     let state_key = StateKey::Entry(key.clone());
-    let proof = node.read(async |node| node.within(ENTRY_TIME, fetch(node, &state_key, genesis)).await).await?;
+    let proof = node
+        .read(async |node| node.within(ENTRY_TIME, fetch(node, &state_key, genesis)).await)
+        .await?;
     decide(Some(&proof))?.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
 }
 
@@ -115,7 +148,8 @@ pub fn fields(of: &RecordType) -> Fields {
     Fields::of(&of.schema.content().to_json().unwrap_or_default()).with_key(key)
 }
 
-/// The same for writing a table, with a row for each item of the list `lines`: see [`Fields::with_lines`].
+/// The same for writing a table, with a row for each item of the list `lines`: see
+/// [`Fields::with_lines`].
 pub fn fields_with_lines(of: &RecordType, lines: Option<&str>) -> Result<Fields, ClientError> {
     if lines.is_some() && of.keyed.is_none() {
         return Err(ClientError::Usage(

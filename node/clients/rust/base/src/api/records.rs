@@ -5,7 +5,10 @@ use std::time::Duration;
 use minidlt_client_core::{
     catalog::TypeCatalog,
     error::Error,
-    host::{Host, KeyedTypes, ListPage, NEEDS_OWN_NODE, PAUSE_MILLIS, compare_all, compare_path, version_path},
+    host::{
+        Host, KeyedTypes, ListPage, NEEDS_OWN_NODE, PAUSE_MILLIS, compare_all, compare_path,
+        version_path,
+    },
     inbox::{Break, breaks},
     private::edits_of,
 };
@@ -17,8 +20,8 @@ use minidlt_protocol::{
     types::{Hash, Name},
 };
 use minidlt_wire::{
-    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordLinks, RecordPage,
-    RecordQuery, RecordsQuery, RevisionsQuery, Rows, WithGaps,
+    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory,
+    RecordLinks, RecordPage, RecordQuery, RecordsQuery, RevisionsQuery, Rows, WithGaps,
 };
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -37,21 +40,32 @@ use crate::{
 
 impl NodeClient {
     /// A page of the records of a type.
-    pub async fn records(&self, record_type: &Name, query: &RecordsQuery) -> Result<RecordPage, ClientError> {
+    pub async fn records(
+        &self,
+        record_type: &Name,
+        query: &RecordsQuery,
+    ) -> Result<RecordPage, ClientError> {
         Ok(self.records_with_gaps(record_type, query).await?.answer)
     }
 
-    /// The same with the private records that it lacks. [`WithGaps::complete`] makes those an error.
+    /// The same with the private records that it lacks. [`WithGaps::complete`] makes those an
+    /// error.
     pub async fn records_with_gaps(
         &self,
         record_type: &Name,
         query: &RecordsQuery,
     ) -> Result<WithGaps<RecordPage>, ClientError> {
-        patiently(async || self.get_records(&format!("/v1/records/{record_type}"), query).await).await
+        patiently(async || self.get_records(&format!("/v1/records/{record_type}"), query).await)
+            .await
     }
 
     /// A page of the records that the links of one lead to. [`crate::keyed::walk`] gets all.
-    pub async fn record_links(&self, of: &Name, name: &str, query: &LinksQuery) -> Result<RecordLinks, ClientError> {
+    pub async fn record_links(
+        &self,
+        of: &Name,
+        name: &str,
+        query: &LinksQuery,
+    ) -> Result<RecordLinks, ClientError> {
         Ok(self.record_links_with_gaps(of, name, query).await?.answer)
     }
 
@@ -62,16 +76,29 @@ impl NodeClient {
         name: &str,
         query: &LinksQuery,
     ) -> Result<WithGaps<RecordLinks>, ClientError> {
-        patiently(async || self.get_records(&format!("{}/links", record_path(of, name)), query).await).await
+        patiently(async || {
+            self.get_records(&format!("{}/links", record_path(of, name)), query).await
+        })
+        .await
     }
 
     /// A record as it is, or as it was. `name` is its key, or `KEY@OWNER`.
-    pub async fn record(&self, record_type: &Name, name: &str, at: &RecordQuery) -> Result<Record, ClientError> {
+    pub async fn record(
+        &self,
+        record_type: &Name,
+        name: &str,
+        at: &RecordQuery,
+    ) -> Result<Record, ClientError> {
         self.get(&with_query(&record_path(record_type, name), at)).await
     }
 
     /// The same, where the query may name the holders of a private record.
-    pub async fn held_record(&self, of: &Name, name: &str, query: &OneRecordQuery) -> Result<Record, ClientError> {
+    pub async fn held_record(
+        &self,
+        of: &Name,
+        name: &str,
+        query: &OneRecordQuery,
+    ) -> Result<Record, ClientError> {
         Ok(self.get_records(&record_path(of, name), query).await?.answer)
     }
 
@@ -82,7 +109,10 @@ impl NodeClient {
         name: &str,
         query: &RevisionsQuery,
     ) -> Result<RecordHistory, ClientError> {
-        Ok(self.get_records(&format!("{}/history", record_path(record_type, name)), query).await?.answer)
+        Ok(self
+            .get_records(&format!("{}/history", record_path(record_type, name)), query)
+            .await?
+            .answer)
     }
 
     /// The same, but missing revisions are named, and are no error.
@@ -104,7 +134,8 @@ impl NodeClient {
         }
     }
 
-    /// Nodes of release 0.3 refuse the parameter `private`. They find private records only by their holders.
+    /// Nodes of release 0.3 refuse the parameter `private`. They find private records only by their
+    /// holders.
     async fn get_records<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -112,7 +143,8 @@ impl NodeClient {
     ) -> Result<WithGaps<T>, ClientError> {
         let mut query = json!(query);
         // Without `private=false`, holders would select private records.
-        let may_omit = query["private"].as_bool().is_some_and(|private| private || query["holders"].is_null());
+        let may_omit =
+            query["private"].as_bool().is_some_and(|private| private || query["holders"].is_null());
         match self.get_with_gaps(&with_query(path, &query)).await {
             Err(error) if error.is(ProblemKind::BadRequest) && may_omit => {
                 query["private"] = Value::Null;
@@ -126,7 +158,9 @@ impl NodeClient {
     pub fn warn_of_lacking(&self, lacking: Option<usize>) {
         if let Some(count @ 1..) = lacking {
             let revisions = counted(count, "private revision");
-            self.notices.warn(format_args!("the node is still fetching {revisions}, so records may be missing"));
+            self.notices.warn(format_args!(
+                "the node is still fetching {revisions}, so records may be missing"
+            ));
         }
     }
 
@@ -145,17 +179,27 @@ impl NodeClient {
     }
 
     /// What would become of these rows. The answer may end before the last one.
-    pub async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, ClientError> {
+    pub async fn compare(
+        &self,
+        record_type: &Name,
+        rows: &Rows,
+    ) -> Result<ComparedRows, ClientError> {
         self.compare_at(&compare_path(record_type, true), rows).await
     }
 
     async fn compare_at(&self, path: &str, rows: &Rows) -> Result<ComparedRows, ClientError> {
-        let body = serde_json::to_vec(rows).map_err(|error| ClientError::Edit(error.to_string()))?;
-        patiently(async || self.read(async |node| node.post(path, JSON, body.clone()).await).await).await
+        let body =
+            serde_json::to_vec(rows).map_err(|error| ClientError::Edit(error.to_string()))?;
+        patiently(async || self.read(async |node| node.post(path, JSON, body.clone()).await).await)
+            .await
     }
 
     /// The same for all rows, in as many requests as it takes.
-    pub async fn compare_all(&self, record_type: &Name, asked: Rows) -> Result<Vec<ComparedRow>, ClientError> {
+    pub async fn compare_all(
+        &self,
+        record_type: &Name,
+        asked: Rows,
+    ) -> Result<Vec<ComparedRow>, ClientError> {
         compare_all(self, record_type, asked).await.map_err(|error| self.error_of(error))
     }
 
@@ -168,13 +212,16 @@ impl NodeClient {
         edits_of((self, types), operation, contents).await.map_err(|error| self.error_of(error))
     }
 
-    /// The same, only to show what a transaction pays. Empty if it moves no private book, or the node does not answer.
+    /// The same, only to show what a transaction pays. Empty if it moves no private book, or the
+    /// node does not answer.
     pub async fn private_moves(&self, draft: &Draft) -> Vec<Option<Edit>> {
         let operation = &draft.body.operation;
         if operation.private_records().iter().all(|record| record.consent.is_none()) {
             return Vec::new();
         }
-        let edits = async { self.private_edits((operation, draft.contents()), &self.keyed_types().await?).await };
+        let edits = async {
+            self.private_edits((operation, draft.contents()), &self.keyed_types().await?).await
+        };
         edits.await.unwrap_or_default()
     }
 
@@ -223,7 +270,11 @@ impl Host for NodeClient {
         Ok(NodeClient::get(self, path).await?)
     }
 
-    async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, Error<ClientError>> {
+    async fn compare(
+        &self,
+        record_type: &Name,
+        rows: &Rows,
+    ) -> Result<ComparedRows, Error<ClientError>> {
         Ok(NodeClient::compare(self, record_type, rows).await?)
     }
 
@@ -247,7 +298,8 @@ impl Host for NodeClient {
 
 impl From<ClientError> for Error<ClientError> {
     fn from(cause: ClientError) -> Self {
-        let kind = if let ClientError::Refused { problem, .. } = &cause { problem.kind() } else { "" };
+        let kind =
+            if let ClientError::Refused { problem, .. } = &cause { problem.kind() } else { "" };
         Self::Host { kind: kind.into(), cause }
     }
 }

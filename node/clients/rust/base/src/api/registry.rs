@@ -12,12 +12,21 @@ impl NodeClient {
     /// The registry as this node tells it, without contracts and earlier versions of types.
     pub async fn registry(&self, mode: ConsensusMode) -> Result<Registry, ClientError> {
         let rules = self.status().await?.rules.version;
-        let mut entries = Vec::from_iter(self.organisations().await?.into_iter().map(Entry::Organisation));
+        let mut entries =
+            Vec::from_iter(self.organisations().await?.into_iter().map(Entry::Organisation));
         entries.extend(self.nodes().await?.into_iter().map(Entry::Node));
         entries.extend(self.users().await?.into_iter().map(Entry::User));
-        entries.extend(self.policies().await?.into_iter().map(|named| Entry::Policy(named.name, named.entry)));
+        entries.extend(
+            self.policies().await?.into_iter().map(|named| Entry::Policy(named.name, named.entry)),
+        );
         if rules >= Book::SINCE {
-            entries.extend(self.books().await?.books.into_iter().map(|named| Entry::Book(named.name, named.entry)));
+            entries.extend(
+                self.books()
+                    .await?
+                    .books
+                    .into_iter()
+                    .map(|named| Entry::Book(named.name, named.entry)),
+            );
         }
         for listed in self.record_types().await? {
             let record_type = existing_type(self, &listed.name).await?;

@@ -1,4 +1,5 @@
-//! Simulates a call of a contract before it is signed: what it would do, and how much fuel to declare.
+//! Simulates a call of a contract before it is signed: what it would do, and how much fuel to
+//! declare.
 
 use minidlt_protocol::{contract::MAX_FUEL, state::ExecutionResult, types::Name};
 use minidlt_wire::{Simulation, SimulationQuery};
@@ -6,8 +7,8 @@ use serde_json::Value;
 
 use crate::{error::ClientError, transport::node::NodeClient};
 
-/// Added to the fuel that a simulation used, together with a quarter of it: the state may change before the call is
-/// committed.
+/// Added to the fuel that a simulation used, together with a quarter of it: the state may change
+/// before the call is committed.
 const SPARE_FUEL: u64 = 10_000;
 
 /// A call to simulate.
@@ -34,15 +35,17 @@ impl CallSimulation<'_> {
         let query = SimulationQuery { fuel, endorsers: endorsers.map(Into::into) };
         let simulation = node.simulate(contract, function, *arguments, &query).await?;
         match simulation.result {
-            ExecutionResult::Failed { reason } => {
-                Err(ClientError::WouldFail { contract: (*contract).clone(), function: (*function).clone(), reason })
-            }
+            ExecutionResult::Failed { reason } => Err(ClientError::WouldFail {
+                contract: (*contract).clone(),
+                function: (*function).clone(),
+                reason,
+            }),
             ExecutionResult::Ok | ExecutionResult::Returned(_) => Ok(simulation),
         }
     }
 
-    /// How much fuel to declare. The memory of a call depends on the declared fuel, too, so the call is simulated with
-    /// it.
+    /// How much fuel to declare. The memory of a call depends on the declared fuel, too, so the
+    /// call is simulated with it.
     pub async fn fuel(&self) -> Result<Fuel, ClientError> {
         let used = self.run(Some(MAX_FUEL)).await?.fuel;
         let mut declared = (used + used / 4 + SPARE_FUEL).min(MAX_FUEL);

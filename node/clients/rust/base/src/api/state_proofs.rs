@@ -48,7 +48,9 @@ impl FromStr for StateKey {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let of_contract = text.strip_prefix("state/").and_then(|rest| rest.split_once('/'));
         match of_contract.and_then(|(name, key)| Some((name.parse().ok()?, key))) {
-            Some((contract, key)) if is_key(key.as_bytes()) => Ok(Self::OfContract { contract, key: key.to_owned() }),
+            Some((contract, key)) if is_key(key.as_bytes()) => {
+                Ok(Self::OfContract { contract, key: key.to_owned() })
+            }
             _ => Ok(Self::Entry(text.parse()?)),
         }
     }
@@ -73,11 +75,20 @@ impl StateKey {
 }
 
 /// Fetches the proof of an entry's current value, and checks it as `verify-receipt` does.
-pub async fn fetch(node: &NodeClient, key: &StateKey, genesis: &Genesis) -> Result<String, ClientError> {
+pub async fn fetch(
+    node: &NodeClient,
+    key: &StateKey,
+    genesis: &Genesis,
+) -> Result<String, ClientError> {
     fetch_at(node, &key.path(), &key.to_string(), genesis).await
 }
 
-async fn fetch_at(node: &NodeClient, path: &str, key: &str, genesis: &Genesis) -> Result<String, ClientError> {
+async fn fetch_at(
+    node: &NodeClient,
+    path: &str,
+    key: &str,
+    genesis: &Genesis,
+) -> Result<String, ClientError> {
     let bad = |reason| ClientError::BadStateProof {
         url: node.url().to_string(),
         key: key.to_string(),
@@ -96,8 +107,10 @@ pub async fn entry<T: DeserializeOwned>(
 ) -> Result<T, ClientError> {
     let text = node.within(ENTRY_TIME, fetch(node, &StateKey::Entry(key.clone()), genesis)).await?;
     let value = StateProof::from_text(&text).ok().and_then(|proof| proof.proven.value);
-    let value = value.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key: key.clone() })?;
-    codec::decode(&value.0, MAX_VALUE_BYTES).map_err(|error| node.unexpected(&format!("{key}: {error}")))
+    let value = value
+        .ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key: key.clone() })?;
+    codec::decode(&value.0, MAX_VALUE_BYTES)
+        .map_err(|error| node.unexpected(&format!("{key}: {error}")))
 }
 
 /// The same from the first node that has it.
@@ -131,18 +144,21 @@ pub async fn type_version(
         let proof = StateProof::from_text(&text).map_err(|error| unreadable(&error))?;
         Ok((proof.proven.value, proof.header.header))
     };
-    let outdated = || node.unexpected(&format!("a state from before version {version} of type {name}"));
+    let outdated =
+        || node.unexpected(&format!("a state from before version {version} of type {name}"));
     let key = StateKey::Entry(EntryKey::RecordType(name.clone()));
     let (current, known) = prove(key.path(), key.to_string()).await?;
-    let current: RecordType =
-        codec::decode(&current.ok_or_else(outdated)?.0, MAX_VALUE_BYTES).map_err(|error| unreadable(&error))?;
+    let current: RecordType = codec::decode(&current.ok_or_else(outdated)?.0, MAX_VALUE_BYTES)
+        .map_err(|error| unreadable(&error))?;
     if current.terms < version {
         return Err(outdated());
     }
     // Version 4 of the rules kept no definitions. The first one that is kept applies instead.
     for kept in (version..current.terms).take_while(|_| known.rules >= RulesVersion::FIFTH) {
         match prove(format!("{}/versions/{kept}", key.path()), version_key(name, kept)).await? {
-            (Some(found), _) => return decode_version(&found.0).map_err(|error| unreadable(&error)),
+            (Some(found), _) => {
+                return decode_version(&found.0).map_err(|error| unreadable(&error));
+            }
             (None, header) if header.height < known.height => return Err(outdated()),
             (None, _) => {}
         }
@@ -154,7 +170,12 @@ fn check_key(text: &str, key: &str, genesis: &Genesis) -> Result<(), StateProofE
     let proof = StateProof::from_text(text)?;
     let expected = key.to_string();
     if proof.proven.key != expected {
-        return Err(HeaderError::Mismatch { what: "proven.key", found: proof.proven.key, expected }.into());
+        return Err(HeaderError::Mismatch {
+            what: "proven.key",
+            found: proof.proven.key,
+            expected,
+        }
+        .into());
     }
     proof.verify(genesis).map(drop)
 }
@@ -171,7 +192,10 @@ mod tests {
     #[test]
     fn contract_keys_are_named_as_in_the_state() {
         let key: StateKey = "state/keeper/a/b".parse().unwrap();
-        assert_eq!(key, StateKey::OfContract { contract: "keeper".parse().unwrap(), key: "a/b".into() });
+        assert_eq!(
+            key,
+            StateKey::OfContract { contract: "keeper".parse().unwrap(), key: "a/b".into() }
+        );
         assert_eq!(
             (key.to_string().as_str(), key.path().as_str()),
             ("state/keeper/a/b", "/v1/contracts/keeper/state/a%2Fb")
@@ -185,12 +209,16 @@ mod tests {
     #[test]
     fn state_proof_of_another_key_is_refused() {
         let (genesis, [presence, absence]) = pinned();
-        let [policy, nobody] = ["policy/orderers", "user/nobody@Org01"].map(|key| key.parse().unwrap());
+        let [policy, nobody] =
+            ["policy/orderers", "user/nobody@Org01"].map(|key| key.parse().unwrap());
         assert_eq!(check(&presence, &policy, &genesis), Ok(()));
         assert_eq!(check(&absence, &nobody, &genesis), Ok(()));
-        let said = check(&absence, &"user/trader@Org01".parse().unwrap(), &genesis).unwrap_err().to_string();
+        let said = check(&absence, &"user/trader@Org01".parse().unwrap(), &genesis)
+            .unwrap_err()
+            .to_string();
         assert_eq!(said, "proven.key: user/nobody@Org01, expected user/trader@Org01");
-        let said = check(&presence.replacen("\"round\": 0", "\"round\": 1", 1), &policy, &genesis).unwrap_err();
+        let said = check(&presence.replacen("\"round\": 0", "\"round\": 1", 1), &policy, &genesis)
+            .unwrap_err();
         assert!(said.to_string().starts_with("header.hash: "), "{said}");
     }
 }

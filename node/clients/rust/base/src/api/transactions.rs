@@ -3,8 +3,9 @@
 use awc::http::header::CONTENT_TYPE;
 use minidlt_protocol::{draft::Draft, governance::Change, private::PrivateRecord, types::Hash};
 use minidlt_wire::{
-    CBOR, CBOR_SEQUENCE, CommittedStatus, FoundTransactions, PendingStatus, PolicyReport, PrivateRecordContent,
-    SecretQuery, SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus, TransactionsQuery, WithGaps,
+    CBOR, CBOR_SEQUENCE, CommittedStatus, FoundTransactions, PendingStatus, PolicyReport,
+    PrivateRecordContent, SecretQuery, SequenceStatus, SignedTransaction, SubmitQuery,
+    TransactionStatus, TransactionsQuery, WithGaps,
 };
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -18,7 +19,8 @@ use crate::{
     },
 };
 
-/// How long a node is asked to wait for a commit before it answers. It must be less than the limit for an answer.
+/// How long a node is asked to wait for a commit before it answers. It must be less than the limit
+/// for an answer.
 const COMMIT_WAIT: &str = "25s";
 
 /// What became of a transaction, which itself is not read.
@@ -27,9 +29,13 @@ pub type TransactionOutcome = TransactionStatus<IgnoredAny>;
 impl NodeClient {
     /// Submits a CBOR sequence of signed transactions.
     pub async fn submit(&self, sequence: Vec<u8>) -> Result<SequenceStatus, ClientError> {
-        let request = self.http()?.post(self.address("/v1/transactions")).insert_header((CONTENT_TYPE, CBOR_SEQUENCE));
+        let request = self
+            .http()?
+            .post(self.address("/v1/transactions"))
+            .insert_header((CONTENT_TYPE, CBOR_SEQUENCE));
         let (response, body) = self.exchange(request, sequence).await?;
-        // A node that refuses all of them still sends an entry for each, with the HTTP status of the first.
+        // A node that refuses all of them still sends an entry for each, with the HTTP status of
+        // the first.
         match self.json(&body) {
             Ok(submitted) => Ok(submitted),
             Err(unexpected) if response.status().is_success() => Err(unexpected),
@@ -39,7 +45,11 @@ impl NodeClient {
 
     /// Submits one signed transaction, and waits for its commit for a limited time.
     pub async fn submit_and_wait(&self, bytes: Vec<u8>) -> Result<TransactionOutcome, ClientError> {
-        let query = SubmitQuery { wait: Some("committed".into()), timeout: Some(COMMIT_WAIT.into()), simulate: false };
+        let query = SubmitQuery {
+            wait: Some("committed".into()),
+            timeout: Some(COMMIT_WAIT.into()),
+            simulate: false,
+        };
         self.post(&with_query("/v1/transactions", &query), CBOR, bytes).await
     }
 
@@ -49,7 +59,13 @@ impl NodeClient {
     }
 
     pub(super) async fn check_unsigned(&self, operation: &Value) -> Result<(), ClientError> {
-        self.post::<IgnoredAny>("/v1/transactions/prepare", JSON, operation.to_string().into_bytes()).await.map(drop)
+        self.post::<IgnoredAny>(
+            "/v1/transactions/prepare",
+            JSON,
+            operation.to_string().into_bytes(),
+        )
+        .await
+        .map(drop)
     }
 
     /// Which policies a signed transaction needs, and whether they are met.
@@ -57,7 +73,8 @@ impl NodeClient {
         self.post("/v1/transactions/explain", JSON, body_of(draft)).await
     }
 
-    /// The same without the author's signature, so that the node cannot submit it. From release 0.4 on.
+    /// The same without the author's signature, so that the node cannot submit it. From release 0.4
+    /// on.
     pub async fn explain_unsigned(&self, draft: &Draft) -> Result<PolicyReport, ClientError> {
         let unsigned = SignedTransaction { signature: String::new(), ..(&draft.signed).into() };
         self.post("/v1/transactions/explain", JSON, json!(unsigned).to_string().into_bytes()).await
@@ -67,8 +84,12 @@ impl NodeClient {
         self.get(&format!("/v1/transactions/{id}")).await
     }
 
-    /// A page of the transactions that match a query. Each can be read as a [`minidlt_wire::FoundTransaction`].
-    pub async fn find(&self, query: &TransactionsQuery) -> Result<FoundTransactions<Value>, ClientError> {
+    /// A page of the transactions that match a query. Each can be read as a
+    /// [`minidlt_wire::FoundTransaction`].
+    pub async fn find(
+        &self,
+        query: &TransactionsQuery,
+    ) -> Result<FoundTransactions<Value>, ClientError> {
         Ok(self.find_with_gaps(query).await?.answer)
     }
 
@@ -77,10 +98,13 @@ impl NodeClient {
         &self,
         query: &TransactionsQuery,
     ) -> Result<WithGaps<FoundTransactions<Value>>, ClientError> {
-        let (mut page, stranger): (WithGaps<FoundTransactions<Value>>, _) =
-            self.told_as(&with_query("/v1/transactions", query), |node, body| node.with_gaps(&body)).await?;
+        let (mut page, stranger): (WithGaps<FoundTransactions<Value>>, _) = self
+            .told_as(&with_query("/v1/transactions", query), |node, body| node.with_gaps(&body))
+            .await?;
         if stranger.is_some() {
-            drop_contents(page.answer.transactions.iter_mut().filter_map(|one| one.get_mut("transaction")));
+            drop_contents(
+                page.answer.transactions.iter_mut().filter_map(|one| one.get_mut("transaction")),
+            );
         }
         Ok(page)
     }
@@ -88,14 +112,24 @@ impl NodeClient {
     /// What the ledger says about a private record.
     pub async fn private_record(&self, id: &Hash) -> Result<PrivateRecord, ClientError> {
         let status: TransactionStatus = self.get(&format!("/v1/transactions/{id}")).await?;
-        if let TransactionStatus::Committed(CommittedStatus { id: of, transaction: Some(transaction), .. })
-        | TransactionStatus::Pending(PendingStatus { id: of, transaction: Some(transaction), .. }) = status
-            && let Some((_, private)) = transaction.body.operation.private_ids(of).find(|(one, _)| one == id)
+        if let TransactionStatus::Committed(CommittedStatus {
+            id: of,
+            transaction: Some(transaction),
+            ..
+        })
+        | TransactionStatus::Pending(PendingStatus {
+            id: of,
+            transaction: Some(transaction),
+            ..
+        }) = status
+            && let Some((_, private)) =
+                transaction.body.operation.private_ids(of).find(|(one, _)| one == id)
         {
             return Ok(private.clone());
         }
         Err(ClientError::Usage(format!(
-            "transaction {id} is not a private record on the ledger; name one of a batch by its private id"
+            "transaction {id} is not a private record on the ledger; name one of a batch by its \
+             private id"
         )))
     }
 

@@ -25,8 +25,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// How long requests may fail before the caller gets the error.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Submits a transaction to the first of these nodes that accepts it, and waits until it is committed, dumped or
-/// rejected. Submitting it again is harmless, so after an error that may be one node's fault, the next node is tried.
+/// Submits a transaction to the first of these nodes that accepts it, and waits until it is
+/// committed, dumped or rejected. Submitting it again is harmless, so after an error that may be
+/// one node's fault, the next node is tried.
 pub async fn decide(
     nodes: &[NodeClient],
     id: &Hash,
@@ -50,7 +51,9 @@ pub async fn decide_with(
         }
         for file in files {
             match node.send_attachment(id, file).await {
-                Err(error) if !error.is(ProblemKind::NotFound) && !error.may_be_this_nodes() => return Err(error),
+                Err(error) if !error.is(ProblemKind::NotFound) && !error.may_be_this_nodes() => {
+                    return Err(error);
+                }
                 _ => {}
             }
         }
@@ -68,14 +71,18 @@ async fn decide_within(
     let mut places = (0..nodes.len()).cycle();
     let mut at = places.next().ok_or_else(ClientError::no_node)?;
     let (mut heard, mut noted, mut may_be_taken) = (Instant::now(), false, false);
-    // The nodes that are no gateways of the user. The transaction may wait at another one that does not answer now.
+    // The nodes that are no gateways of the user. The transaction may wait at another one that does
+    // not answer now.
     let mut strangers = BTreeSet::new();
     loop {
         match ask(&nodes[at], bytes).await {
-            Ok(TransactionOutcome::Pending(_)) => (heard, noted, may_be_taken) = (Instant::now(), false, true),
+            Ok(TransactionOutcome::Pending(_)) => {
+                (heard, noted, may_be_taken) = (Instant::now(), false, true)
+            }
             Ok(fate) => return Ok(fate),
             Err(error) => {
-                // They may take long, and another node may lack them. The transaction's expiry ends this.
+                // They may take long, and another node may lack them. The transaction's expiry ends
+                // this.
                 let are_coming = error.is(ProblemKind::AttachmentsOnTheirWay);
                 if are_coming {
                     heard = Instant::now();
@@ -89,9 +96,10 @@ async fn decide_within(
                 // The error of a node that may take it says more than that of one that may not.
                 let is_over = !is_stranger && heard.elapsed() >= patience;
                 if !may_go_on || strangers.len() == nodes.len() || is_over {
-                    // It was right when it was signed. A block under way may still hold what has expired since, and one
-                    // before a recovery what has the old id.
-                    let is_outdated = error.is(ProblemKind::ExpiredTransaction) || error.is(ProblemKind::WrongNetwork);
+                    // It was right when it was signed. A block under way may still hold what has
+                    // expired since, and one before a recovery what has the old id.
+                    let is_outdated = error.is(ProblemKind::ExpiredTransaction)
+                        || error.is(ProblemKind::WrongNetwork);
                     let is_undecided = may_be_taken && (may_go_on || is_outdated);
                     return Err(if is_undecided {
                         ClientError::Undecided { error: error.into(), id: *id }
@@ -113,12 +121,16 @@ async fn decide_within(
     }
 }
 
-async fn ask(node: &NodeClient, bytes: &TransactionBytes) -> Result<TransactionOutcome, ClientError> {
+async fn ask(
+    node: &NodeClient,
+    bytes: &TransactionBytes,
+) -> Result<TransactionOutcome, ClientError> {
     let fate = node.submit_and_wait(bytes.as_slice().to_vec()).await?;
     let TransactionOutcome::Pending(pending) = &fate else { return Ok(fate) };
     // An accepted transaction can still be rejected, because of one that was committed before it.
     match node.transaction(&pending.id).await {
-        // It left the pool with the key of a node that had endorsed it. The same bytes, sent again, are endorsed anew.
+        // It left the pool with the key of a node that had endorsed it. The same bytes, sent again,
+        // are endorsed anew.
         Err(error) if error.is(ProblemKind::NotFound) => Ok(fate),
         told => told,
     }
@@ -160,9 +172,19 @@ mod tests {
         let (status, kind) = left.lock().unwrap().pop_front().expect("no further request");
         let mut response = HttpResponse::build(StatusCode::from_u16(status).unwrap());
         match kind {
-            "" => response.json(json!({"id": Hash::from_bytes([1; 32]), "status": "committed", "height": 7, "position": 0, "result": {"status": "ok"}})),
+            "" => response.json(json!({
+                "id": Hash::from_bytes([1; 32]),
+                "status": "committed",
+                "height": 7,
+                "position": 0,
+                "result": {"status": "ok"},
+            })),
             _ => {
-                let problem = json!({"type": format!("urn:minidlt:problem:{kind}"), "title": kind, "status": status});
+                let problem = json!({
+                    "type": format!("urn:minidlt:problem:{kind}"),
+                    "title": kind,
+                    "status": status,
+                });
                 response.insert_header(("retry-after", "0")).json(problem)
             }
         }
@@ -170,14 +192,18 @@ mod tests {
 
     fn start(answers: Answers) -> NodeClient {
         let left = Data::new(Mutex::new(VecDeque::from_iter(answers.iter().copied())));
-        let server = HttpServer::new(move || App::new().app_data(left.clone()).default_service(web::to(answer)));
-        let server = server.workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor()).unwrap();
+        let server = HttpServer::new(move || {
+            App::new().app_data(left.clone()).default_service(web::to(answer))
+        });
+        let server =
+            server.workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor()).unwrap();
         let port = server.addrs()[0].port();
         actix_rt::spawn(server.run());
         node_at(port)
     }
 
-    /// Whether it was committed, or else the kind of the last problem, and whether a node may have taken it.
+    /// Whether it was committed, or else the kind of the last problem, and whether a node may have
+    /// taken it.
     fn decided(nodes: &[Answers]) -> Result<(), (String, bool)> {
         decided_within(TIMEOUT, nodes)
     }
@@ -202,7 +228,11 @@ mod tests {
     fn refusal_by_a_node_that_is_no_gateway_decides_nothing() {
         assert_eq!(decided(&[&[LOST, COMMITTED], &[STRANGER]]), Ok(()));
         assert_eq!(decided(&[&[STRANGER], &[COMMITTED]]), Ok(()));
-        assert_eq!(decided(&[&[STRANGER], &[STRANGER]]), Err((STRANGER.1.into(), false)), "no node may take it");
+        assert_eq!(
+            decided(&[&[STRANGER], &[STRANGER]]),
+            Err((STRANGER.1.into(), false)),
+            "no node may take it"
+        );
         let told = decided_within(Duration::ZERO, &[&[STRANGER], &[LOST]]);
         assert_eq!(told, Err((LOST.1.into(), true)), "the user's gateway does not answer");
     }
@@ -210,8 +240,14 @@ mod tests {
     #[test]
     fn what_expired_after_a_lost_answer_may_be_committed() {
         assert_eq!(decided(&[&[LOST, EXPIRED]]), Err((EXPIRED.1.into(), true)));
-        assert_eq!(decided(&[&[LOST, (422, "wrong-network")]]), Err(("wrong-network".into(), true)));
+        assert_eq!(
+            decided(&[&[LOST, (422, "wrong-network")]]),
+            Err(("wrong-network".into(), true))
+        );
         assert_eq!(decided(&[&[EXPIRED]]), Err((EXPIRED.1.into(), false)));
-        assert_eq!(decided(&[&[LOST, (422, "bad-signature")]]), Err(("bad-signature".into(), false)));
+        assert_eq!(
+            decided(&[&[LOST, (422, "bad-signature")]]),
+            Err(("bad-signature".into(), false))
+        );
     }
 }

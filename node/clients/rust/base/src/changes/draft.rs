@@ -32,8 +32,9 @@ pub fn write_draft(draft: &Draft, path: &Path, in_place: InPlace) -> Result<(), 
     write_atomic(path, text_of(draft, path)?, in_place)
 }
 
-/// Writes a new transaction to a file, which only its owner can read if it holds a private record. Refuses to replace
-/// another transaction that others have endorsed and that can still be sent, because their signatures would be lost.
+/// Writes a new transaction to a file, which only its owner can read if it holds a private record.
+/// Refuses to replace another transaction that others have endorsed and that can still be sent,
+/// because their signatures would be lost.
 pub async fn write_new_draft(
     draft: &Draft,
     path: &Path,
@@ -44,14 +45,18 @@ pub async fn write_new_draft(
         && !is_committed(&there.id, nodes).await
     {
         let what = format!(
-            "holds another transaction, which others have endorsed and which can be sent until {}; write to another file, or \
-             remove this one first",
+            "holds another transaction, which others have endorsed and which can be sent until {}; \
+             write to another file, or remove this one first",
             rfc3339(there.expires)
         );
         return Err(ClientError::Content { path: path.into(), what });
     }
     let text = text_of(draft, path)?;
-    if draft.contents().is_empty() { write_atomic(path, text, in_place) } else { write_private(path, text, in_place) }
+    if draft.contents().is_empty() {
+        write_atomic(path, text, in_place)
+    } else {
+        write_private(path, text, in_place)
+    }
 }
 
 fn text_of(draft: &Draft, path: &Path) -> Result<String, ClientError> {
@@ -90,16 +95,26 @@ pub fn bad_draft(path: &Path, error: DraftError) -> ClientError {
     }
 }
 
-/// Lowers the S of signatures that other tools made, and leaves out those of members who are suspended or revoked: for one
-/// of these, nodes would refuse the whole transaction. The node tells the signers' keys and standing.
+/// Lowers the S of signatures that other tools made, and leaves out those of members who are
+/// suspended or revoked: for one of these, nodes would refuse the whole transaction. The node tells
+/// the signers' keys and standing.
 pub async fn normalise(draft: &mut Draft, node: &NodeClient) -> Result<(), ClientError> {
-    let users = node.users().await?.into_iter().map(|user| (user.identity(), (user.standing, user.public_key)));
-    let nodes = node.nodes().await?.into_iter().map(|node| (node.identity(), (node.standing, node.public_key)));
+    let users = node
+        .users()
+        .await?
+        .into_iter()
+        .map(|user| (user.identity(), (user.standing, user.public_key)));
+    let nodes = node
+        .nodes()
+        .await?
+        .into_iter()
+        .map(|node| (node.identity(), (node.standing, node.public_key)));
     let members: BTreeMap<_, _> = nodes.chain(users).collect();
     draft.signed.endorsements.retain(|Endorsement { endorser, .. }| {
         let is_over = members.get(endorser).is_some_and(|(standing, _)| !standing.is_active());
         if is_over {
-            node.notices.warn(format_args!("{endorser} is no longer active: the signature is omitted"));
+            node.notices
+                .warn(format_args!("{endorser} is no longer active: the signature is omitted"));
         }
         !is_over
     });
@@ -117,7 +132,11 @@ pub fn check_endorser(draft: &Draft, endorser: &Identity) -> Result<(), DraftErr
 }
 
 /// Adds a member's endorsement or, if it is the author's and still missing, the signature.
-pub fn endorse(draft: &mut Draft, endorser: &Identity, signature: Signature) -> Result<(), DraftError> {
+pub fn endorse(
+    draft: &mut Draft,
+    endorser: &Identity,
+    signature: Signature,
+) -> Result<(), DraftError> {
     check_endorser(draft, endorser)?;
     if lacks_author(draft, endorser) {
         draft.signed.signature = signature;
@@ -146,12 +165,14 @@ fn lacks_author(draft: &Draft, endorser: &Identity) -> bool {
     draft.signed.signature == UNSIGNED && draft.body.author == *endorser
 }
 
-/// Checks that the author has signed it. If not, a node would only say that the signature does not hold.
+/// Checks that the author has signed it. If not, a node would only say that the signature does not
+/// hold.
 pub fn check_signed(draft: &Draft, path: &Path) -> Result<(), ClientError> {
     if draft.signed.signature != UNSIGNED {
         return Ok(());
     }
-    let what = format!("its author, {}, has not signed it yet: minidlt endorse --help", draft.body.author);
+    let what =
+        format!("its author, {}, has not signed it yet: minidlt endorse --help", draft.body.author);
     Err(ClientError::Content { path: path.into(), what })
 }
 
@@ -181,18 +202,31 @@ mod tests {
     fn draft(expires: Timestamp, operation: Operation, content: Option<PrivateContent>) -> Draft {
         let author = "admin@Org01".parse().unwrap();
         let created = Timestamp::from_millis(expires.millis() - 1);
-        let body = Body { network: Hash::ZERO, author, created, expires, nonce: expires.millis(), operation };
+        let body = Body {
+            network: Hash::ZERO,
+            author,
+            created,
+            expires,
+            nonce: expires.millis(),
+            operation,
+        };
         let signed = SignedTransaction::sign(&body, &SecretKey::from_bytes(&[9; 32]).unwrap());
         let transaction = TransactionBytes::from(&signed);
         let bytes = match content {
-            Some(content) => codec::encode(&WithContent { transaction, content: content.into() }).into(),
+            Some(content) => {
+                codec::encode(&WithContent { transaction, content: content.into() }).into()
+            }
             None => transaction,
         };
         Draft::of(bytes, &Hash::ZERO).unwrap()
     }
 
     fn change(expires: Timestamp) -> Draft {
-        let set = SetPolicy { name: "orderers".parse().unwrap(), revision: Some(1), policy: default_policy() };
+        let set = SetPolicy {
+            name: "orderers".parse().unwrap(),
+            revision: Some(1),
+            policy: default_policy(),
+        };
         draft(expires, Operation::Change(Change::SetPolicy(set).into()), None)
     }
 
@@ -208,12 +242,23 @@ mod tests {
         endorse(&mut endorsed, &"admin@Org02".parse().unwrap(), UNSIGNED).unwrap();
         write_draft(&endorsed, &path, in_place).unwrap();
         let refused = put(&change(later(3))).unwrap_err();
-        assert!(refused.to_string().contains("which others have endorsed and which can be sent until"), "{refused}");
+        assert!(
+            refused.to_string().contains("which others have endorsed and which can be sent until"),
+            "{refused}"
+        );
         assert!(matches!(refused, ClientError::Content { .. }), "the exit code is 2");
         assert_eq!(read_draft(&path, &Hash::ZERO).unwrap(), endorsed);
         let put_if = |status: &'static str| {
             block_on(async {
-                let found = move || json!({ "id": Hash::ZERO, "status": status, "height": 1, "position": 0, "result": {"status": "ok"} });
+                let found = move || {
+                    json!({
+                        "id": Hash::ZERO,
+                        "status": status,
+                        "height": 1,
+                        "position": 0,
+                        "result": {"status": "ok"},
+                    })
+                };
                 let answer = move || ready(HttpResponse::Ok().json(found()));
                 let app = move || App::new().route("/v1/transactions/{id}", web::get().to(answer));
                 let server = HttpServer::new(app).workers(1).disable_signals();
@@ -235,19 +280,33 @@ mod tests {
     fn signature_of_a_suspended_member_is_left_out() {
         let mut signed = change(now().plus_millis(60_000));
         for organisation in ["Org02", "Org03"] {
-            endorse(&mut signed, &format!("admin@{organisation}").parse().unwrap(), UNSIGNED).unwrap();
+            endorse(&mut signed, &format!("admin@{organisation}").parse().unwrap(), UNSIGNED)
+                .unwrap();
         }
         block_on(async {
             let user = |organisation: &str, standing: &str| {
                 let key = SecretKey::from_bytes(&[9; 32]).unwrap().public_key();
-json!({ "name": "admin", "organisation": organisation, "standing": standing, "public_key": key, "roles": [], "gateways": [] })
+                json!({
+                    "name": "admin",
+                    "organisation": organisation,
+                    "standing": standing,
+                    "public_key": key,
+                    "roles": [],
+                    "gateways": [],
+                })
             };
             let users = json!({ "users": [user("Org02", "active"), user("Org03", "suspended")] });
             let app = move || {
                 let users = users.clone();
                 App::new()
-                    .route("/v1/users", web::get().to(move || ready(HttpResponse::Ok().json(&users))))
-                    .route("/v1/nodes", web::get().to(|| ready(HttpResponse::Ok().json(json!({ "nodes": [] })))))
+                    .route(
+                        "/v1/users",
+                        web::get().to(move || ready(HttpResponse::Ok().json(&users))),
+                    )
+                    .route(
+                        "/v1/nodes",
+                        web::get().to(|| ready(HttpResponse::Ok().json(json!({ "nodes": [] })))),
+                    )
             };
             let server = HttpServer::new(app).workers(1).disable_signals();
             let server = server.bind_openssl("127.0.0.1:0", acceptor()).unwrap();
@@ -256,7 +315,8 @@ json!({ "name": "admin", "organisation": organisation, "standing": standing, "pu
             normalise(&mut signed, &node).await
         })
         .unwrap();
-        let left: Vec<String> = signed.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
+        let left: Vec<String> =
+            signed.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
         assert_eq!(left, ["admin@Org02"]);
     }
 
@@ -265,7 +325,8 @@ json!({ "name": "admin", "organisation": organisation, "standing": standing, "pu
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("deal.json");
         let author: Identity = "admin@Org01".parse().unwrap();
-        let content = PrivateContent::new(author.clone(), [5; 32], Content::from_json(&json!({"price": 1})));
+        let content =
+            PrivateContent::new(author.clone(), [5; 32], Content::from_json(&json!({"price": 1})));
         let (root, holders) = (content.root().unwrap(), vec![author.organisation]);
         let operation = Operation::Private(PrivateRecord::new(root, holders).into());
         let mut deal = draft(now().plus_millis(60_000), operation, Some(content));
@@ -283,6 +344,9 @@ json!({ "name": "admin", "organisation": organisation, "standing": standing, "pu
         let path = directory.path().join("change.json");
         std::fs::write(&path, "{}").unwrap();
         let said = read_draft(&path, &Hash::ZERO).unwrap_err().to_string();
-        assert!(said.starts_with(&format!("{}: not a transaction's file: ", path.display())), "{said}");
+        assert!(
+            said.starts_with(&format!("{}: not a transaction's file: ", path.display())),
+            "{said}"
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! Changes of the ledger's members and policies. One user signs a change, and others endorse it in a file. Then it is
-//! submitted, and followed until it is decided.
+//! Changes of the ledger's members and policies. One user signs a change, and others endorse it in
+//! a file. Then it is submitted, and followed until it is decided.
 //!
 //! ```text
 //! a change ─ Signer ─▶ Draft ─────────────────────────────▶ decide ─▶ outcome
@@ -15,8 +15,8 @@ pub use self::{
     cas::{certificate, check_beside, check_ca},
     commit::{decide, decide_with, result_of},
     draft::{
-        bad_draft, check_endorser, check_signed, endorse, is_signed_by, normalise, read_draft, unsign, write_draft,
-        write_new_draft,
+        bad_draft, check_endorser, check_signed, endorse, is_signed_by, normalise, read_draft,
+        unsign, write_draft, write_new_draft,
     },
     summary::{Summary, advice},
 };

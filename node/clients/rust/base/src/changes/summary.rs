@@ -6,8 +6,8 @@ use minidlt_client_core::{authority::powers, move_options};
 use minidlt_protocol::{
     contract::{ContractChange, PendingProposal},
     governance::{
-        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest, RemoveOrganisation, SetBook,
-        SetRecordType,
+        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest,
+        RemoveOrganisation, SetBook, SetRecordType,
     },
     keyed::Edit,
     private::{CustodyChange, PrivateEdit, PrivateRecord},
@@ -28,40 +28,46 @@ impl fmt::Display for Summary {
     }
 }
 
-const OLD_CERTIFICATES: &str = "From rules version 5 on, this revokes the admins' earlier certificates; before that, they \
-                                still read until the new admin runs minidlt user revoke-certificates";
+const OLD_CERTIFICATES: &str = "From rules version 5 on, this revokes the admins' earlier \
+                                certificates; before that, they still read until the new admin \
+                                runs minidlt user revoke-certificates";
 
 /// What its signers should know before they sign, and the JSON of the operation does not tell.
 pub fn advice(operation: &Operation) -> Option<String> {
     match operation {
         Operation::Contract(change) => match &**change {
-            ContractChange::Approve(PendingProposal { name, .. }) => {
-                Some(format!("to see the module that this puts in force: minidlt contract show {name}"))
-            }
+            ContractChange::Approve(PendingProposal { name, .. }) => Some(format!(
+                "to see the module that this puts in force: minidlt contract show {name}"
+            )),
             _ => None,
         },
         Operation::Custody(change) => match &**change {
             CustodyChange::Purge(purge) => Some(format!(
-                "this destroys the copies of {}; removed members keep theirs and, from rules version 5 on, so do \
-                 former holders",
+                "this destroys the copies of {}; removed members keep theirs and, from rules \
+                 version 5 on, so do former holders",
                 Vec::from_iter(purge.holders.iter().map(ToString::to_string)).join(", ")
             )),
             CustodyChange::Share(_) => None,
         },
         Operation::Decide(decision) => decision.restatement().map(|restated| {
             format!(
-                "this restates the accounts of {} in book {}: its `lines` count in place of lost movements, and a lost \
-                 payment without a line counts as never made; compare them with your own documents",
+                "this restates the accounts of {} in book {}: its `lines` count in place of lost \
+                 movements, and a lost payment without a line counts as never made; compare them \
+                 with your own documents",
                 restated.organisation, restated.book
             )
         }),
         Operation::Change(change) => match &**change {
-            Change::Join(join) if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) => Some(format!(
-                "whoever has this new recovery key controls {}; sign only if it has itself, not through its host, told you \
-                 the fingerprint {}",
-                join.request.organisation,
-                join.request.fingerprint()
-            )),
+            Change::Join(join)
+                if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) =>
+            {
+                Some(format!(
+                    "whoever has this new recovery key controls {}; sign only if it has itself, \
+                     not through its host, told you the fingerprint {}",
+                    join.request.organisation,
+                    join.request.fingerprint()
+                ))
+            }
             Change::Join(join) if join.request.moves && join.request.host.is_some() => {
                 Some(format!("{}. {OLD_CERTIFICATES}", terms(&join.request)))
             }
@@ -69,35 +75,49 @@ pub fn advice(operation: &Operation) -> Option<String> {
             Change::ReplaceAdmin(replace) => {
                 let (admin, key) = (&replace.request.admin, replace.request.public_key);
                 Some(format!(
-                    "this gives {admin} control of its organisation, and suspends its other admins; sign only if {} has confirmed \
-                     the key {key}, for example by phone. {OLD_CERTIFICATES}",
+                    "this gives {admin} control of its organisation, and suspends its other \
+                     admins; sign only if {} has confirmed the key {key}, for example by phone. \
+                     {OLD_CERTIFICATES}",
                     admin.organisation
                 ))
             }
-            Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: None, .. }) => Some(format!(
-                "this drops the former CA of {organisation}: its nodes and users that still have a certificate of that one \
-                 are cut off"
-            )),
-            Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: Some(_), .. }) => Some(format!(
-                "beside the new CA, {organisation} keeps only the one that it has now: its nodes and users that still have a \
-                 certificate of an earlier one are cut off"
+            Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: None, .. }) => {
+                Some(format!(
+                    "this drops the former CA of {organisation}: its nodes and users that still \
+                     have a certificate of that one are cut off"
+                ))
+            }
+            Change::ChangeOrganisation(ChangeOrganisation {
+                organisation, ca: Some(_), ..
+            }) => Some(format!(
+                "beside the new CA, {organisation} keeps only the one that it has now: its nodes \
+                 and users that still have a certificate of an earlier one are cut off"
             )),
             Change::SetBook(set) => joined(&book_terms(set)),
             #[cfg(feature = "unstable-types")]
             Change::CloseBook(close) => Some(format!(
-                "this makes the balances of book {} final through {}, and cannot be undone; corrections then need a \
-                 later date",
+                "this makes the balances of book {} final through {}, and cannot be undone; \
+                 corrections then need a later date",
                 close.name, close.through
             )),
             #[cfg(feature = "unstable-types")]
-            Change::SetDefinitions(set) => {
-                joined(&Vec::from_iter(set.parts().filter_map(|part| advice(&Operation::Change(part.into())))))
+            Change::SetDefinitions(set) => joined(&Vec::from_iter(
+                set.parts().filter_map(|part| advice(&Operation::Change(part.into()))),
+            )),
+            Change::SetRecordType(set) => {
+                joined(&move_options::describe(&set.keyed.as_ref()?.moves))
             }
-            Change::SetRecordType(set) => joined(&move_options::describe(&set.keyed.as_ref()?.moves)),
             Change::AcceptRecordType(accept) => {
-                let added = accept.holders.iter().cloned().chain(accept.readers.iter().map(ToString::to_string));
+                let added = accept
+                    .holders
+                    .iter()
+                    .cloned()
+                    .chain(accept.readers.iter().map(ToString::to_string));
                 let (added, name) = (Vec::from_iter(added).join(", "), &accept.name);
-                Some(format!("this lets {added} see new revisions of type {name} that {} holds", accept.organisation))
+                Some(format!(
+                    "this lets {added} see new revisions of type {name} that {} holds",
+                    accept.organisation
+                ))
             }
             _ => None,
         },
@@ -113,11 +133,17 @@ fn book_terms(set: &SetBook) -> Vec<String> {
     let name = &set.name;
     let mut terms = Vec::new();
     if let Some(keeper) = &set.keeper {
-        terms.push(format!("book {name} is private: its keeper {keeper} sees all of it, and nothing moves without it"));
+        terms.push(format!(
+            "book {name} is private: its keeper {keeper} sees all of it, and nothing moves without \
+             it"
+        ));
     }
     if let Some(authority) = set.authority() {
         terms.push(powers(name, authority));
-        terms.extend((set.issue.is_none() && set.assets.is_none()).then(|| "it also issues, and gives credit".into()));
+        terms.extend(
+            (set.issue.is_none() && set.assets.is_none())
+                .then(|| "it also issues, and gives credit".into()),
+        );
         terms.push("no majority can replace it".into());
     }
     #[cfg(feature = "unstable-types")]
@@ -130,27 +156,41 @@ impl From<&Operation> for Summary {
         match operation {
             Operation::Change(change) => change.as_ref().into(),
             Operation::Custody(change) => {
-                let what = if matches!(**change, CustodyChange::Share(_)) { "shared" } else { "purged" };
+                let what =
+                    if matches!(**change, CustodyChange::Share(_)) { "shared" } else { "purged" };
                 Self { whom: format!("private record {}", change.record()), what }
             }
             Operation::Private(private) => private.as_ref().into(),
             Operation::Batch(batch) => {
                 let edits = batch.edits.chunks(1).map(Self::from);
-                let mut kinds = edits.chain(batch.private.iter().map(Self::from)).map(|one| one.what);
-                let what = kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or("changed");
-                Self { whom: format!("the batch of {} records", batch.edits.len() + batch.private.len()), what }
+                let mut kinds =
+                    edits.chain(batch.private.iter().map(Self::from)).map(|one| one.what);
+                let what = kinds
+                    .next()
+                    .filter(|first| kinds.all(|kind| kind == *first))
+                    .unwrap_or("changed");
+                Self {
+                    whom: format!(
+                        "the batch of {} records",
+                        batch.edits.len() + batch.private.len()
+                    ),
+                    what,
+                }
             }
             Operation::Record { .. } => Self { whom: "the record".into(), what: "kept" },
             Operation::Revise(edits) => edits.as_slice().into(),
             Operation::Decide(decision) => match decision.restatement() {
-                Some(restated) => {
-                    Self { whom: format!("book {} for {}", restated.book, restated.organisation), what: "restated" }
-                }
+                Some(restated) => Self {
+                    whom: format!("book {} for {}", restated.book, restated.organisation),
+                    what: "restated",
+                },
                 None => Self { whom: "the decision".into(), what: "made" },
             },
             Operation::Evidence(_) => Self { whom: "the evidence".into(), what: "kept" },
             Operation::Contract(change) => change.as_ref().into(),
-            Operation::Invoke(invoke) => Self { whom: format!("contract {}", invoke.contract), what: "invoked" },
+            Operation::Invoke(invoke) => {
+                Self { whom: format!("contract {}", invoke.contract), what: "invoked" }
+            }
             Operation::Withdraw(withdrawal) => Self {
                 whom: format!("the signature of {} on {}", withdrawal.user, withdrawal.proposal),
                 what: "withdrawn",
@@ -178,7 +218,8 @@ impl From<&[Edit]> for Summary {
             (Some(_), Some(_)) => "amended",
             (Some(_), None) => "cancelled",
         });
-        let what = kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or("changed");
+        let what =
+            kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or("changed");
         let whom = match edits {
             [one] => format!("the {}", one.record_type),
             all => format!("the batch of {} records", all.len()),
@@ -212,15 +253,21 @@ impl From<&Change> for Summary {
             Change::ChangeNode(change @ ChangeNode { node, public_key, .. }) => {
                 (format!("node {node}"), changed(change.standing, public_key.is_some()))
             }
-            Change::Join(join) if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) => {
+            Change::Join(join)
+                if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) =>
+            {
                 (format!("organisation {}", join.request.organisation), "given a new recovery key")
             }
             Change::Join(join) => (
                 format!("organisation {}", join.request.organisation),
                 if join.request.moves { "moved" } else { "added" },
             ),
-            Change::RevokeCertificates(revoke) => (format!("certificates of {}", revoke.member), "revoked"),
-            Change::ReplaceAdmin(replace) => (format!("user {}", replace.request.admin), "made the only admin"),
+            Change::RevokeCertificates(revoke) => {
+                (format!("certificates of {}", revoke.member), "revoked")
+            }
+            Change::ReplaceAdmin(replace) => {
+                (format!("user {}", replace.request.admin), "made the only admin")
+            }
             Change::SetVote(set) => (
                 format!("organisation {}", set.organisation),
                 if set.votes { "given a vote" } else { "left without a vote" },
@@ -239,10 +286,14 @@ impl From<&Change> for Summary {
                 Some(agreed) if set.policy == agreed.policy().1 => {
                     (format!("version {} of the rules", agreed.version), "agreed on")
                 }
-                Some(agreed) => (format!("consent to version {} of the rules", agreed.version), "withdrawn"),
+                Some(agreed) => {
+                    (format!("consent to version {} of the rules", agreed.version), "withdrawn")
+                }
                 None => (format!("policy {}", set.name), "set"),
             },
-            Change::AcceptRecordType(accept) => (format!("record type {}", accept.name), "accepted"),
+            Change::AcceptRecordType(accept) => {
+                (format!("record type {}", accept.name), "accepted")
+            }
             Change::SetBook(set) => (format!("book {}", set.name), "set"),
             #[cfg(feature = "unstable-types")]
             Change::CloseBook(close) => {
@@ -276,9 +327,14 @@ fn changed(standing: Option<MemberStatus>, has_new_key: bool) -> &'static str {
     }
 }
 
-fn terms(request @ JoinRequest { organisation, host, first_node, votes, moves, .. }: &JoinRequest) -> String {
+fn terms(
+    request @ JoinRequest { organisation, host, first_node, votes, moves, .. }: &JoinRequest,
+) -> String {
     let what = match (moves, votes) {
-        (true, _) => "moves, with all users but its admin suspended (give them new keys before resuming them)",
+        (true, _) => {
+            "moves, with all users but its admin suspended (give them new keys before resuming \
+             them)"
+        }
         (false, true) => "joins with a vote",
         (false, false) => "joins without a vote",
     };
@@ -287,5 +343,8 @@ fn terms(request @ JoinRequest { organisation, host, first_node, votes, moves, .
         (_, Some(node)) if node.validator => "with its own node, which becomes a validator".into(),
         _ => "with its own node".into(),
     };
-    format!("{organisation} {what}, {place}; sign only if it has told you the fingerprint {}", request.fingerprint())
+    format!(
+        "{organisation} {what}, {place}; sign only if it has told you the fingerprint {}",
+        request.fingerprint()
+    )
 }

@@ -33,9 +33,11 @@ impl Position {
         Self { network, height: Height::GENESIS, hash: network }
     }
 
-    /// Whether this chain can have the block: it is of that network, and no recovery has left it out.
+    /// Whether this chain can have the block: it is of that network, and no recovery has left it
+    /// out.
     pub fn fits(&self, lineage: &Lineage) -> bool {
-        lineage.network_at(self.height) == self.network && !lineage.is_abandoned(self.height, &self.hash)
+        lineage.network_at(self.height) == self.network
+            && !lineage.is_abandoned(self.height, &self.hash)
     }
 }
 
@@ -57,7 +59,9 @@ impl CheckedBlock {
         let leaf = |(((id, _), outcome), position): ((&(Hash, Body), &ExecutionResult), u64)| {
             ResultLeaf { transaction: *id, position, count, outcome: outcome.clone() }.hash()
         };
-        merkle::root(&self.transactions.iter().zip(&self.results).zip(0..).map(leaf).collect::<Vec<_>>())
+        merkle::root(
+            &self.transactions.iter().zip(&self.results).zip(0..).map(leaf).collect::<Vec<_>>(),
+        )
     }
 
     fn operations(&self) -> impl Iterator<Item = &Operation> {
@@ -110,15 +114,21 @@ impl Chain {
         self.proven = Height::GENESIS;
     }
 
-    /// Whether the next block needs a newer proof. The genesis has the validators up to its recovery.
+    /// Whether the next block needs a newer proof. The genesis has the validators up to its
+    /// recovery.
     pub fn lacks_validators(&self) -> bool {
-        let (next, in_force) = (self.tip().height.next(), self.changed.get().saturating_add(VALIDATOR_UPDATE_DELAY));
+        let (next, in_force) =
+            (self.tip().height.next(), self.changed.get().saturating_add(VALIDATOR_UPDATE_DELAY));
         next > self.proven && in_force > self.proven.get() && next > self.lineage.recovered_at()
     }
 
     /// Takes the changes of validators from a proof. Those that are known stay, if it lacks them.
-    pub fn learn_validators(&mut self, proof: &MembershipProof) -> Result<(), MembershipProofError> {
-        let (MembershipProof { voter_changes, header, .. }, height) = (proof, proof.header.header.height);
+    pub fn learn_validators(
+        &mut self,
+        proof: &MembershipProof,
+    ) -> Result<(), MembershipProofError> {
+        let (MembershipProof { voter_changes, header, .. }, height) =
+            (proof, proof.header.header.height);
         if voter_changes.len() > self.changes {
             self.validators = self.lineage.validators(voter_changes, height)?;
             self.changes = voter_changes.len();
@@ -129,14 +139,23 @@ impl Chain {
     }
 
     /// Checks the next block, and adds what is proven by now to `ready`.
-    pub fn check(&mut self, next: minidlt_wire::CertifiedBlock, ready: &mut VecDeque<Step>) -> Result<(), Flaw> {
+    pub fn check(
+        &mut self,
+        next: minidlt_wire::CertifiedBlock,
+        ready: &mut VecDeque<Step>,
+    ) -> Result<(), Flaw> {
         let next = self.certified(next)?;
-        let is_plain = next.operations().all(|operation| matches!(operation, Operation::Record { .. }));
+        let is_plain =
+            next.operations().all(|operation| matches!(operation, Operation::Record { .. }));
         let is_unfit = is_plain && next.results.iter().any(|result| *result != ExecutionResult::Ok);
         if is_unfit || next.results.len() != next.transactions.len() {
             return Err(Flaw::Results);
         }
-        if self.held.as_ref().is_some_and(|held| held.results_root() != next.certified.block.header.results_root) {
+        if self
+            .held
+            .as_ref()
+            .is_some_and(|held| held.results_root() != next.certified.block.header.results_root)
+        {
             return Err(Flaw::EarlierResults);
         }
         if next.operations().any(|operation| matches!(operation, Operation::Change(_))) {
@@ -144,7 +163,8 @@ impl Chain {
         }
         let before = self.held.replace(next);
         for block in before.into_iter().chain(self.held.take_if(|_| is_plain)) {
-            let recoveries = self.lineage.recoveries().iter().filter(|one| one.height == self.position.height);
+            let recoveries =
+                self.lineage.recoveries().iter().filter(|one| one.height == self.position.height);
             ready.extend(recoveries.cloned().map(Step::Recovery));
             self.position = block.position;
             ready.push_back(Step::Block(block.into()));
@@ -169,9 +189,13 @@ impl Chain {
             return Err(Flaw::Transactions);
         }
         let opened = block.transactions.iter().map(|bytes| open(bytes.as_slice()));
-        let opened = opened.map(|one| one.map(|(signed, body)| (id_of(&network, &signed.body), body)));
-        let transactions = opened.collect::<Result<_, _>>().map_err(|refusal| Flaw::Transaction(refusal.into()))?;
-        let (position, certified) = (Position { network, height, hash }, CertifiedBlock { block, certificate });
+        let opened =
+            opened.map(|one| one.map(|(signed, body)| (id_of(&network, &signed.body), body)));
+        let transactions = opened
+            .collect::<Result<_, _>>()
+            .map_err(|refusal| Flaw::Transaction(refusal.into()))?;
+        let (position, certified) =
+            (Position { network, height, hash }, CertifiedBlock { block, certificate });
         Ok(CheckedBlock { position, certified, transactions, results })
     }
 }

@@ -25,16 +25,19 @@ pub enum FollowError {
     /// All blocks of the nodes that answer were handed out, but the network may have more.
     #[error("{0}; try other nodes, or try again later")]
     Incomplete(String),
-    #[error("the results of block {0} need the next block, which has not arrived; see minidlt status")]
+    #[error(
+        "the results of block {0} need the next block, which has not arrived; see minidlt status"
+    )]
     Uncertified(Height),
     #[error(
-        "{url} says that the network was recovered after block {after}, and its id is now {network}; if your own \
-         administrators confirm that, replace the user's genesis file with the one that they give you, and start again"
+        "{url} says that the network was recovered after block {after}, and its id is now \
+         {network}; if your own administrators confirm that, replace the user's genesis file with \
+         the one that they give you, and start again"
     )]
     Outdated { url: String, after: Height, network: Hash },
     #[error(
-        "block {0} as it was read earlier is not on this network's chain: this is another network, or it has lost \
-         blocks. Keep the existing data, and start a new copy"
+        "block {0} as it was read earlier is not on this network's chain: this is another network, \
+         or it has lost blocks. Keep the existing data, and start a new copy"
     )]
     OtherChain(Height),
     #[error("the user's genesis: {0}")]
@@ -61,8 +64,8 @@ pub enum Flaw {
 }
 
 impl FollowError {
-    /// Whether waiting may help. If not, somebody has to change the user's files, or where it resumes. A node's word of a
-    /// recovery may pass: it may be a lie while the others are away.
+    /// Whether waiting may help. If not, somebody has to change the user's files, or where it
+    /// resumes. A node's word of a recovery may pass: it may be a lie while the others are away.
     pub fn may_pass(&self) -> bool {
         match self {
             Self::NoNode { one, .. } => one.may_pass(),

@@ -1,15 +1,17 @@
 //! Follows the chain without trusting a node: for archives, mirrors and other copies.
 //!
-//! A [`Follower`] hands out each block once and in order, when it has checked the certificate against the validators of
-//! that height, the link to the block before, the transactions against their root, and the results. It does not verify
-//! the signatures of transactions, or execute them: a quorum has.
+//! A [`Follower`] hands out each block once and in order, when it has checked the certificate
+//! against the validators of that height, the link to the block before, the transactions against
+//! their root, and the results. It does not verify the signatures of transactions, or execute them:
+//! a quorum has.
 //!
-//! **The last block.** Results are certified by the next header. So a block is held back until that comes, which takes
-//! at most 500 ms in a running network. One with nothing but plain records is not, because these cannot fail.
+//! **The last block.** Results are certified by the next header. So a block is held back until that
+//! comes, which takes at most 500 ms in a running network. One with nothing but plain records is
+//! not, because these cannot fail.
 //!
-//! **Nodes.** It reads from one node, which announces new blocks by an event. Every ten seconds it asks all nodes for
-//! their heights. A node that fails, lies or lags is left until then. It holds at most two pages of blocks: the next one
-//! arrives while the last one is checked.
+//! **Nodes.** It reads from one node, which announces new blocks by an event. Every ten seconds it
+//! asks all nodes for their heights. A node that fails, lies or lags is left until then. It holds
+//! at most two pages of blocks: the next one arrives while the last one is checked.
 
 mod chain;
 mod error;
@@ -48,7 +50,8 @@ use crate::{
     transport::node::NodeClient,
 };
 
-/// Limit: the time between two questions for the heights of all nodes. No node can hold back a block for longer.
+/// Limit: the time between two questions for the heights of all nodes. No node can hold back a
+/// block for longer.
 const SURVEY_EVERY: Duration = Duration::from_secs(10);
 /// Limit: the time for a page of blocks, or a proof of the validators. Then the node has failed.
 const ANSWER_TIME: Duration = Duration::from_secs(120);
@@ -92,8 +95,8 @@ struct Source {
 }
 
 impl Follower {
-    /// Follows the network of the user's genesis at the session's nodes: after a block that it handed out earlier, or
-    /// from the first one. Must be called within a runtime.
+    /// Follows the network of the user's genesis at the session's nodes: after a block that it
+    /// handed out earlier, or from the first one. Must be called within a runtime.
     pub fn new(session: Session, after: Option<Position>) -> Result<Self, FollowError> {
         if session.nodes.is_empty() {
             return Err(ClientError::no_node().into());
@@ -114,12 +117,16 @@ impl Follower {
 
     /// The height of the last block, as far as nodes have said. For showing progress.
     pub fn head(&self) -> Height {
-        let read = self.source.page.back().map_or(self.chain.tip().height, |last| last.block.header.height);
+        let read = self
+            .source
+            .page
+            .back()
+            .map_or(self.chain.tip().height, |last| last.block.header.height);
         self.survey.highest().unwrap_or_default().max(read)
     }
 
-    /// The next step; it waits for new blocks. Nothing is lost if the future is dropped. After an error that
-    /// [may pass](FollowError::may_pass), just call it again: it pauses by itself.
+    /// The next step; it waits for new blocks. Nothing is lost if the future is dropped. After an
+    /// error that [may pass](FollowError::may_pass), just call it again: it pauses by itself.
     pub async fn next(&mut self) -> Result<Step, FollowError> {
         loop {
             if let Some(step) = self.ready.pop_front() {
@@ -143,7 +150,9 @@ impl Follower {
         let (position, tip) = (self.chain.position(), self.chain.tip().height);
         self.next_survey = Survey::start(&self.session, position, SURVEY_EVERY);
         let before = replace(&mut self.survey, survey);
-        let is_stuck = !take(&mut self.is_current) && tip > position.height && self.survey.still_ends_at(tip, &before);
+        let is_stuck = !take(&mut self.is_current)
+            && tip > position.height
+            && self.survey.still_ends_at(tip, &before);
         if let Some(outdated) = self.survey.outdated(is_stuck) {
             return Err(outdated);
         }
@@ -175,7 +184,9 @@ impl Follower {
         } else if tip < has {
             self.fetch(&node, has).await
         } else {
-            let events = || Events::new(vec![node], View::Ids, Some(tip.next())).with_patience(Duration::ZERO);
+            let events = || {
+                Events::new(vec![node], View::Ids, Some(tip.next())).with_patience(Duration::ZERO)
+            };
             let events = self.source.events.get_or_insert_with(events);
             tokio::select! {
                 event = events.next() => event.map(|event| self.source.announced = event.height).map_err(Into::into),
@@ -194,8 +205,10 @@ impl Follower {
 
     /// Takes the next page, and asks for the one after it.
     async fn fetch(&mut self, node: &NodeClient, has: Height) -> Result<(), FollowError> {
-        let (from, began, source) = (self.chain.tip().height.next(), Instant::now(), &mut self.source);
-        let page = source.next_page.get_or_insert_with(|| page_from(node, from, has)).output().await;
+        let (from, began, source) =
+            (self.chain.tip().height.next(), Instant::now(), &mut self.source);
+        let page =
+            source.next_page.get_or_insert_with(|| page_from(node, from, has)).output().await;
         source.next_page = None;
         source.page = page?.into();
         let last = source.page.back().map_or(has, |last| last.block.header.height);
@@ -211,8 +224,12 @@ impl Follower {
         let (url, height) = (|| node.url().to_string(), self.chain.tip().height.next());
         if self.chain.lacks_validators() {
             let text = node.within(ANSWER_TIME, membership::text(node)).await?;
-            let learnt = MembershipProof::from_text(&text).and_then(|proof| self.chain.learn_validators(&proof));
-            learnt.map_err(|reason| ClientError::BadIntroduction { url: url(), reason: reason.into() })?;
+            let learnt = MembershipProof::from_text(&text)
+                .and_then(|proof| self.chain.learn_validators(&proof));
+            learnt.map_err(|reason| ClientError::BadIntroduction {
+                url: url(),
+                reason: reason.into(),
+            })?;
         }
         let Some(block) = self.source.page.pop_front() else { return Ok(()) };
         self.chain.check(block, &mut self.ready).map_err(|flaw| match flaw {
@@ -228,7 +245,8 @@ impl Follower {
         Ok(())
     }
 
-    /// Goes on without the node that was read from. An error if none is left, or no other could help.
+    /// Goes on without the node that was read from. An error if none is left, or no other could
+    /// help.
     fn blame(&mut self, error: FollowError) -> Result<(), FollowError> {
         if matches!(error, FollowError::OtherChain(_)) {
             self.turn_to(self.source.node);
@@ -257,12 +275,19 @@ impl Follower {
     }
 }
 
-/// A page is full, or reaches the height that the node `has` by its own word. So no node can give blocks drop by drop.
-fn page_from(node: &NodeClient, from: Height, has: Height) -> Task<Result<Vec<CertifiedBlock>, FollowError>> {
-    let (node, query) = (node.clone(), CertifiedBlocksQuery { from: from.get(), limit: Some(PAGE_BLOCKS) });
+/// A page is full, or reaches the height that the node `has` by its own word. So no node can give
+/// blocks drop by drop.
+fn page_from(
+    node: &NodeClient,
+    from: Height,
+    has: Height,
+) -> Task<Result<Vec<CertifiedBlock>, FollowError>> {
+    let (node, query) =
+        (node.clone(), CertifiedBlocksQuery { from: from.get(), limit: Some(PAGE_BLOCKS) });
     Task::spawn(async move {
         let page = node.within(ANSWER_TIME, node.certified_blocks(&query)).await?;
-        let (count, bytes) = (page.len() as u64, page.iter().map(|block| codec::encode(block).len()));
+        let (count, bytes) =
+            (page.len() as u64, page.iter().map(|block| codec::encode(block).len()));
         let height = Height::new(from.get() + count);
         match height > has || count >= PAGE_BLOCKS || bytes.sum::<usize>() >= PAGE_BYTES {
             true => Ok(page),

@@ -1,5 +1,5 @@
-//! What all nodes say about their last blocks. None of it is proven, not even a recovery: its genesis names the members
-//! whose signatures count, so anybody can make one up.
+//! What all nodes say about their last blocks. None of it is proven, not even a recovery: its
+//! genesis names the members whose signatures count, so anybody can make one up.
 
 use std::{mem::take, time::Duration};
 
@@ -46,7 +46,10 @@ impl Survey {
         Task::spawn(async move {
             sleep(pause).await;
             let asked = now();
-            Self { asked, answers: join_all(nodes.iter().map(|node| ask(node, network, position))).await }
+            Self {
+                asked,
+                answers: join_all(nodes.iter().map(|node| ask(node, network, position))).await,
+            }
         })
     }
 
@@ -66,12 +69,15 @@ impl Survey {
     /// The first node after this one that has this block. This one itself comes last.
     pub fn next_with(&self, node: usize, height: Height) -> Option<usize> {
         let count = self.answers.len();
-        (1..=count).map(|step| (node + step) % count).find(|node| self.height_of(*node) >= Some(height))
+        (1..=count)
+            .map(|step| (node + step) % count)
+            .find(|node| self.height_of(*node) >= Some(height))
     }
 
     /// When the network had no more than [`Self::highest`], if any node is in a position to know.
     pub fn certain_at(&self) -> Result<Timestamp, FollowError> {
-        let doubts: Option<Vec<&String>> = self.claims().map(|claim| claim.doubt.as_ref()).collect();
+        let doubts: Option<Vec<&String>> =
+            self.claims().map(|claim| claim.doubt.as_ref()).collect();
         match doubts.as_deref() {
             Some([doubt, ..]) => Err(FollowError::Incomplete((*doubt).clone())),
             _ => Ok(self.asked),
@@ -84,31 +90,48 @@ impl Survey {
         }
     }
 
-    /// Whether the chain still ends at `tip`, as it did `before`. Nodes that had failed then do not count.
+    /// Whether the chain still ends at `tip`, as it did `before`. Nodes that had failed then do not
+    /// count.
     pub fn still_ends_at(&self, tip: Height, before: &Self) -> bool {
         let counted = (0..self.answers.len()).filter(|node| before.height_of(*node).is_some());
-        before.highest() == Some(tip) && counted.filter_map(|node| self.height_of(node)).max() == Some(tip)
+        before.highest() == Some(tip)
+            && counted.filter_map(|node| self.height_of(node)).max() == Some(tip)
     }
 
     /// The nodes that are passed over for more than being away or behind, if others are left.
     pub fn suspects(&self) -> impl Iterator<Item = (usize, &FollowError)> {
-        let errors = self.answers.iter().enumerate().filter_map(|(node, answer)| Some((node, answer.as_ref().err()?)));
+        let errors = self
+            .answers
+            .iter()
+            .enumerate()
+            .filter_map(|(node, answer)| Some((node, answer.as_ref().err()?)));
         errors.filter(|(_, error)| {
-            !is_away(error) && !matches!(error, FollowError::Behind { .. }) && self.highest().is_some()
+            !is_away(error)
+                && !matches!(error, FollowError::Behind { .. })
+                && self.highest().is_some()
         })
     }
 
-    /// A recovery that a node tells of, if the chain is stuck or no node is left at which it can go on.
+    /// A recovery that a node tells of, if the chain is stuck or no node is left at which it can go
+    /// on.
     pub fn outdated(&mut self, is_stuck: bool) -> Option<FollowError> {
         let is_over = is_stuck || self.claims().all(|claim| claim.is_stranded);
-        let at = self.answers.iter().position(|answer| answer.as_ref().is_err_and(is_outdated)).filter(|_| is_over)?;
+        let at = self
+            .answers
+            .iter()
+            .position(|answer| answer.as_ref().is_err_and(is_outdated))
+            .filter(|_| is_over)?;
         take(&mut self.answers).swap_remove(at).err()
     }
 
-    /// Why no node is left. A node that is away tells least. Whether a recovery counts is left to the next survey.
+    /// Why no node is left. A node that is away tells least. Whether a recovery counts is left to
+    /// the next survey.
     pub fn failure(&mut self) -> FollowError {
         let tried = self.answers.len();
-        let errors = take(&mut self.answers).into_iter().filter_map(Result::err).filter(|error| !is_outdated(error));
+        let errors = take(&mut self.answers)
+            .into_iter()
+            .filter_map(Result::err)
+            .filter(|error| !is_outdated(error));
         match errors.min_by_key(|error| (error.may_pass(), is_away(error))) {
             Some(one) if tried > 1 => FollowError::NoNode { tried, one: one.into() },
             one => one.unwrap_or_else(|| ClientError::no_node().into()),
@@ -128,12 +151,17 @@ async fn ask(node: &NodeClient, network: Hash, position: Position) -> Result<Cla
     let (status, url) = (node.within(STATUS_TIME, node.status()).await?, node.url().to_string());
     if status.network.id != network {
         let (theirs, ours) = (status.network.id.to_string(), network.to_string());
-        return Err(recovery(node, &network).await.unwrap_or(ClientError::OtherNetwork { url, theirs, ours }.into()));
+        return Err(recovery(node, &network)
+            .await
+            .unwrap_or(ClientError::OtherNetwork { url, theirs, ours }.into()));
     }
-    if status.height < position.height || (status.height == position.height && status.head != position.hash) {
+    if status.height < position.height
+        || (status.height == position.height && status.head != position.hash)
+    {
         return Err(FollowError::Behind { url, height: position.height, last: status.height });
     }
-    let doubt = lag(node, &status).or_else(|| is_apart(&status).then(|| Notice::Isolation(url).to_string()));
+    let doubt = lag(node, &status)
+        .or_else(|| is_apart(&status).then(|| Notice::Isolation(url).to_string()));
     let missed = status.peers.iter().filter(|peer| peer.state != PeerState::Connected).count();
     Ok(Claim { height: status.height, doubt, is_stranded: 3 * missed > status.peers.len() })
 }

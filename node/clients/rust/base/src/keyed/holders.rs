@@ -1,4 +1,5 @@
-//! Makes private records of edits. A node of the user's own organisation tells their tags, and whose signatures they need.
+//! Makes private records of edits. A node of the user's own organisation tells their tags, and
+//! whose signatures they need.
 
 use minidlt_client_core::{
     edits::{HeldEdit, prepare},
@@ -21,8 +22,8 @@ use crate::{
 /// How long the holders' secret may wait for its commit.
 pub(super) const SECRET_LIFETIME_MILLIS: u64 = 600_000;
 
-/// The organisations that hold private records with a key. Ask only nodes of the user's own organisation about them:
-/// see [`crate::Session::only_of`].
+/// The organisations that hold private records with a key. Ask only nodes of the user's own
+/// organisation about them: see [`crate::Session::only_of`].
 pub struct Holders<'a> {
     /// In order, with the user's organisation.
     pub names: Vec<Name>,
@@ -36,7 +37,8 @@ impl Holders<'_> {
         self.names.iter().map(Name::as_str).collect::<Vec<_>>().join(",")
     }
 
-    /// Submits a secret for the tags of this type, unless the holders have one. Of several at once, the first counts.
+    /// Submits a secret for the tags of this type, unless the holders have one. Of several at once,
+    /// the first counts.
     pub async fn agree_on_secret(
         &self,
         record_type: &Name,
@@ -44,23 +46,44 @@ impl Holders<'_> {
         signer: impl FnOnce() -> Result<Signer, ClientError>,
     ) -> Result<(), ClientError> {
         let commit = async |part: &[Change]| commit_secret(nodes, signer(), part).await;
-        agree_on_secret(node, (record_type, &self.names), commit).await.map(drop).map_err(|error| node.error_of(error))
+        agree_on_secret(node, (record_type, &self.names), commit)
+            .await
+            .map(drop)
+            .map_err(|error| node.error_of(error))
     }
 
-    /// Has the node check an amendment or a cancellation. Returns its fields, and the people who must sign, in words.
-    pub async fn judge(&self, node: &NodeClient, edit: &Edit) -> Result<(PrivateFields, String), ClientError> {
+    /// Has the node check an amendment or a cancellation. Returns its fields, and the people who
+    /// must sign, in words.
+    pub async fn judge(
+        &self,
+        node: &NodeClient,
+        edit: &Edit,
+    ) -> Result<(PrivateFields, String), ClientError> {
         let held = HeldEdit { edit: edit.clone(), holders: self.names.clone() };
-        let change = held.check(node, &node.keyed_types().await?, true).await.map_err(|error| node.error_of(error))?;
+        let change = held
+            .check(node, &node.keyed_types().await?, true)
+            .await
+            .map_err(|error| node.error_of(error))?;
         Ok((change.private, change.waits_for))
     }
 
-    /// Signs the revision that an edit makes. `fields` come from a node, and must say the same as the edit.
-    pub fn sign(&self, signer: &mut Signer, edit: &Edit, mut fields: PrivateFields) -> Result<Envelope, ClientError> {
+    /// Signs the revision that an edit makes. `fields` come from a node, and must say the same as
+    /// the edit.
+    pub fn sign(
+        &self,
+        signer: &mut Signer,
+        edit: &Edit,
+        mut fields: PrivateFields,
+    ) -> Result<Envelope, ClientError> {
         if fields.holders.is_empty() {
             fields.holders.clone_from(&self.names);
         }
         let edit = Edit { documents: AttachmentFile::named(self.attached), ..edit.clone() };
-        signer.sign_changes(&[Change::new(0, edit, ComparedRow { private: Some(fields), ..Default::default() })])
+        signer.sign_changes(&[Change::new(
+            0,
+            edit,
+            ComparedRow { private: Some(fields), ..Default::default() },
+        )])
     }
 }
 
@@ -74,18 +97,25 @@ pub(super) async fn commit_secret(
     Ok(())
 }
 
-/// The changes of one transaction, and the node for it. If they may be private, the session keeps only the nodes of the
-/// user's organisation, and missing secrets are committed.
+/// The changes of one transaction, and the node for it. If they may be private, the session keeps
+/// only the nodes of the user's organisation, and missing secrets are committed.
 pub async fn changes_of(
     edits: &[HeldEdit],
     (session, node): (&mut Session, NodeClient),
     accept_keys: bool,
 ) -> Result<(Vec<Change>, NodeClient), ClientError> {
     let types = node.type_catalog().await?;
-    let node = if edits.iter().any(|one| one.may_be_private(&types)) { session.own_node().await? } else { node };
-    let commit = async |part: &[Change]| {
-        commit_secret(&session.nodes, Signer::new(&session.user, SECRET_LIFETIME_MILLIS), part).await
+    let node = if edits.iter().any(|one| one.may_be_private(&types)) {
+        session.own_node().await?
+    } else {
+        node
     };
-    let changes = prepare((&node, &types), edits, accept_keys, commit).await.map_err(|error| node.error_of(error))?;
+    let commit = async |part: &[Change]| {
+        commit_secret(&session.nodes, Signer::new(&session.user, SECRET_LIFETIME_MILLIS), part)
+            .await
+    };
+    let changes = prepare((&node, &types), edits, accept_keys, commit)
+        .await
+        .map_err(|error| node.error_of(error))?;
     Ok((changes, node))
 }

@@ -1,4 +1,5 @@
-//! Follows the links of a record to their end. A node refuses a walk that is too large; then this continues step by step.
+//! Follows the links of a record to their end. A node refuses a walk that is too large; then this
+//! continues step by step.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -13,8 +14,8 @@ const MAX_WALKED: usize = 5_000_000;
 /// A record's type and whole name.
 type Id = (Name, String);
 
-/// Gives `each` the records that the links of one lead to, the nearest first. All are of one moment. Returns the
-/// record itself.
+/// Gives `each` the records that the links of one lead to, the nearest first. All are of one
+/// moment. Returns the record itself.
 pub async fn walk<E: From<ClientError>>(
     node: &NodeClient,
     record: (&Name, &str),
@@ -32,22 +33,32 @@ pub async fn walk_with_gaps<E: From<ClientError>>(
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
 ) -> Result<WithGaps<Record>, E> {
     let mut gaps = Gaps::default();
-    let probe = LinksQuery { direction: Some(Directions::Out), depth: Some(1), limit: Some(1), ..query.clone() };
+    let probe = LinksQuery {
+        direction: Some(Directions::Out),
+        depth: Some(1),
+        limit: Some(1),
+        ..query.clone()
+    };
     let first = node.record_links(record_type, name, &probe).await?;
-    let (start, height) =
-        ((record_type.clone(), first.record.name.clone()), query.time.is_none().then_some(first.height));
+    let (start, height) = (
+        (record_type.clone(), first.record.name.clone()),
+        query.time.is_none().then_some(first.height),
+    );
     let asked = query.direction.unwrap_or_default();
-    for direction in
-        [Directions::Out, Directions::In].into_iter().filter(|one| [*one, Directions::Both].contains(&asked))
+    for direction in [Directions::Out, Directions::In]
+        .into_iter()
+        .filter(|one| [*one, Directions::Both].contains(&asked))
     {
-        let (query, mut told) = (LinksQuery { direction: Some(direction), height, ..query.clone() }, BTreeSet::new());
+        let (query, mut told) =
+            (LinksQuery { direction: Some(direction), height, ..query.clone() }, BTreeSet::new());
         let whole = pages(node, &start, query.clone(), &mut gaps, |link| {
             told.insert(id(&link));
             each(link)
         });
         match whole.await? {
             Err(error) if error.is(ProblemKind::TooManyLinks) => {
-                let untold = |link: RecordLink| if told.contains(&id(&link)) { Ok(()) } else { each(link) };
+                let untold =
+                    |link: RecordLink| if told.contains(&id(&link)) { Ok(()) } else { each(link) };
                 step_by_step(node, start.clone(), &query, &mut gaps, untold).await?;
             }
             ended => ended?,
@@ -66,18 +77,28 @@ async fn step_by_step<E: From<ClientError>>(
     let (mut seen, mut open) = (BTreeSet::from([start.clone()]), VecDeque::from([(start, 1)]));
     while let Some((from, depth)) = open.pop_front() {
         let holders = query.holders.clone().filter(|_| depth == 1);
-        let step = pages(node, &from, LinksQuery { depth: Some(1), holders, ..query.clone() }, gaps, |link| {
-            if !seen.insert(id(&link)) {
-                return Ok(());
-            }
-            if seen.len() > MAX_WALKED {
-                let what =
-                    format!("the links lead to more than {MAX_WALKED} records; the list is incomplete; use --depth");
-                return Err(ClientError::Usage(what).into());
-            }
-            open.extend(query.depth.is_none_or(|most| depth < most).then(|| (id(&link), depth + 1)));
-            each(RecordLink { depth, ..link })
-        });
+        let step = pages(
+            node,
+            &from,
+            LinksQuery { depth: Some(1), holders, ..query.clone() },
+            gaps,
+            |link| {
+                if !seen.insert(id(&link)) {
+                    return Ok(());
+                }
+                if seen.len() > MAX_WALKED {
+                    let what = format!(
+                        "the links lead to more than {MAX_WALKED} records; the list is incomplete; \
+                         use --depth"
+                    );
+                    return Err(ClientError::Usage(what).into());
+                }
+                open.extend(
+                    query.depth.is_none_or(|most| depth < most).then(|| (id(&link), depth + 1)),
+                );
+                each(RecordLink { depth, ..link })
+            },
+        );
         step.await??;
     }
     Ok(())

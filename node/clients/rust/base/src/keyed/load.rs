@@ -41,9 +41,11 @@ use crate::{
     transport::node::NodeClient,
 };
 
-/// Limit: most bytes of the records that one command proposes. They are in memory, to be sorted by their parties.
+/// Limit: most bytes of the records that one command proposes. They are in memory, to be sorted by
+/// their parties.
 const PROPOSED_BYTES: usize = 64 << 20;
-/// Limit: time from the comparison of a file to the start of its load, as at a prompt. After it, rows are compared again.
+/// Limit: time from the comparison of a file to the start of its load, as at a prompt. After it,
+/// rows are compared again.
 const SURVEY_LIFETIME: Duration = Duration::from_secs(60);
 /// Most unsent rows that are named for one set of holders.
 const NAMED_ROWS: usize = 10;
@@ -95,14 +97,20 @@ impl WaitingRows {
     pub fn reserve(&mut self, place: Place, edit: &Edit) -> Result<(), ClientError> {
         self.bytes += bytes(edit);
         let what = || {
-            format!("{place}: --propose takes {} MiB of records; select fewer --rows or files", PROPOSED_BYTES >> 20)
+            format!(
+                "{place}: --propose takes {} MiB of records; select fewer --rows or files",
+                PROPOSED_BYTES >> 20
+            )
         };
         if self.bytes > PROPOSED_BYTES { Err(ClientError::Usage(what())) } else { Ok(()) }
     }
 }
 
 impl<'a> Load<'a> {
-    pub fn new(sheet: &'a Sheet<'a>, Survey { plan, options, places, rows, finished, .. }: Survey) -> Self {
+    pub fn new(
+        sheet: &'a Sheet<'a>,
+        Survey { plan, options, places, rows, finished, .. }: Survey,
+    ) -> Self {
         let terms = sheet::Sheet { record_type: sheet.record_type.clone(), options };
         let core = load::Load::new(sheet.node, terms, move || rows.all(sheet), plan);
         Self { sheet, counts: core.counts(), core, surveyed: finished, places, ids: Vec::new() }
@@ -123,8 +131,12 @@ impl<'a> Load<'a> {
     /// Commits the secrets that new private rows need before they can be signed.
     pub async fn agree_on_secrets(&self, session: &Session) -> Result<(), ClientError> {
         let commit = async |part: &[Change]| {
-            commit_secret(&nodes_for(part, &session.nodes), Signer::new(&session.user, SECRET_LIFETIME_MILLIS), part)
-                .await
+            commit_secret(
+                &nodes_for(part, &session.nodes),
+                Signer::new(&session.user, SECRET_LIFETIME_MILLIS),
+                part,
+            )
+            .await
         };
         self.core.agree_on_secrets(commit).await.map_err(|error| self.sheet.node.error_of(error))
     }
@@ -134,25 +146,36 @@ impl<'a> Load<'a> {
         self.core.take_breaks()
     }
 
-    /// Fails if rows were set aside because of their holders, their keeper, or a content that the node lacks.
+    /// Fails if rows were set aside because of their holders, their keeper, or a content that the
+    /// node lacks.
     pub fn check_sent(&self) -> Result<(), LoadError> {
         let unsent = self.core.take_unsent();
         let deferred = self.core.deferred_by_cause();
         let rows = unsent.iter().flat_map(|group| &group.rows).chain(deferred.values().flatten());
         let Some(first) = rows.min() else { return Ok(()) };
         let describe_deferred = |(cause, rows): (&String, &Vec<usize>)| {
-            let places =
-                listed(rows.iter().map(|row| self.sheet.file.describe(self.places[*row])), NAMED_ROWS).join(", ");
+            let places = listed(
+                rows.iter().map(|row| self.sheet.file.describe(self.places[*row])),
+                NAMED_ROWS,
+            )
+            .join(", ");
             format!("{} not sent ({places}): {cause}", counted(rows.len(), "record"))
         };
         let describe = |Unsent { holders, rows, cause, is_refused }: &Unsent<ClientError>| {
-            let places =
-                listed(rows.iter().map(|row| self.sheet.file.describe(self.places[*row])), NAMED_ROWS).join(", ");
-            let (count, what) = (counted(rows.len(), "record"), if *is_refused { "refused" } else { "not sent" });
+            let places = listed(
+                rows.iter().map(|row| self.sheet.file.describe(self.places[*row])),
+                NAMED_ROWS,
+            )
+            .join(", ");
+            let (count, what) =
+                (counted(rows.len(), "record"), if *is_refused { "refused" } else { "not sent" });
             format!("{count} for {} {what} ({places}): {cause}", audience::listed(holders))
         };
         let reason = Vec::from_iter(
-            unsent.iter().map(describe).chain(listed(deferred.iter().map(describe_deferred), NAMED_ROWS)),
+            unsent
+                .iter()
+                .map(describe)
+                .chain(listed(deferred.iter().map(describe_deferred), NAMED_ROWS)),
         )
         .join("; ");
         Err(LoadError::Conflict { place: self.places[*first], reason })
@@ -169,8 +192,14 @@ impl<'a> Load<'a> {
         self.forget_old_survey();
         let mut all = Vec::new();
         for page in self.core.pages(usize::MAX) {
-            all.extend(async { self.core.changes(page?).await }.await.map_err(|error| self.error_of(error))?);
-            if all.len() > MAX_RECORDS || all.iter().map(|change| bytes(&change.edit)).sum::<usize>() > CONTENT_BYTES {
+            all.extend(
+                async { self.core.changes(page?).await }
+                    .await
+                    .map_err(|error| self.error_of(error))?,
+            );
+            if all.len() > MAX_RECORDS
+                || all.iter().map(|change| bytes(&change.edit)).sum::<usize>() > CONTENT_BYTES
+            {
                 return Ok(None);
             }
         }
@@ -178,12 +207,20 @@ impl<'a> Load<'a> {
     }
 
     /// Takes out the rows that people must sign, or `all` rows, so that they can be proposed.
-    pub async fn take_waiting(&mut self, all: bool, progress: &mut dyn Progress) -> Result<Vec<RowEdit>, LoadError> {
+    pub async fn take_waiting(
+        &mut self,
+        all: bool,
+        progress: &mut dyn Progress,
+    ) -> Result<Vec<RowEdit>, LoadError> {
         self.take_changes(all, progress).await.map(|changes| self.row_edits(changes))
     }
 
     /// The same, for [`crate::proposals::Batch::propose_changes`].
-    pub async fn take_changes(&mut self, all: bool, progress: &mut dyn Progress) -> Result<Vec<Change>, LoadError> {
+    pub async fn take_changes(
+        &mut self,
+        all: bool,
+        progress: &mut dyn Progress,
+    ) -> Result<Vec<Change>, LoadError> {
         self.forget_old_survey();
         let total = self.left();
         let mut done = 0;
@@ -192,7 +229,9 @@ impl<'a> Load<'a> {
         for page in self.core.pages(usize::MAX) {
             let page = page.map_err(|error| self.error_of(error))?;
             done += page.len() as u64;
-            for change in self.core.take_waiting(page, all).await.map_err(|error| self.error_of(error))? {
+            for change in
+                self.core.take_waiting(page, all).await.map_err(|error| self.error_of(error))?
+            {
                 limit.reserve(self.places[change.row], &change.edit)?;
                 taken.push(change);
             }
@@ -202,8 +241,8 @@ impl<'a> Load<'a> {
         Ok(taken)
     }
 
-    /// Submits the rows, at most `most` in a transaction. `progress` gets a note of each amendment that took effect.
-    /// With `in_order`, a transaction is sent only after those before it.
+    /// Submits the rows, at most `most` in a transaction. `progress` gets a note of each amendment
+    /// that took effect. With `in_order`, a transaction is sent only after those before it.
     pub async fn run(
         &mut self,
         nodes: &[NodeClient],
@@ -211,7 +250,8 @@ impl<'a> Load<'a> {
         (most, in_order): (usize, bool),
         progress: &mut dyn Progress,
     ) -> Result<(), LoadError> {
-        self.send(nodes, signer, Sending { most, in_order, before_proposals: false }, progress).await
+        self.send(nodes, signer, Sending { most, in_order, before_proposals: false }, progress)
+            .await
     }
 
     /// The same, with all options of the core.
@@ -226,7 +266,8 @@ impl<'a> Load<'a> {
         if sending.before_proposals { Ok(()) } else { self.check_sent() }
     }
 
-    /// The same, but rows that were set aside are no error. Propose the breaks, then call [`Self::check_sent`].
+    /// The same, but rows that were set aside are no error. Propose the breaks, then call
+    /// [`Self::check_sent`].
     pub async fn send_possible(
         &mut self,
         nodes: &[NodeClient],
@@ -243,19 +284,25 @@ impl<'a> Load<'a> {
         let conflict = RefCell::new(None);
         let commit = async |part: &[Change]| {
             let signed = signer.borrow_mut().sign_changes(part)?;
-            let original = sheet.file.original(part[0].row).filter(|_| !part[0].edit.documents.is_empty());
+            let original =
+                sheet.file.original(part[0].row).filter(|_| !part[0].edit.documents.is_empty());
             let files = original.map_or(sheet.files(), slice::from_ref);
-            let decided = decide_with(&nodes_for(part, nodes), &signed.id, &signed.bytes, files).await;
+            let decided =
+                decide_with(&nodes_for(part, nodes), &signed.id, &signed.bytes, files).await;
             let Some((error, detail)) = failure(signed.id, decided) else { return Ok(signed.id) };
             if error.is_conflict() {
-                let place = places[detail.index.and_then(|at| part.get(at)).unwrap_or(&part[0]).row];
-                let reason = Vec::from_iter(detail.record.into_iter().chain([detail.message])).join(": ");
+                let place =
+                    places[detail.index.and_then(|at| part.get(at)).unwrap_or(&part[0]).row];
+                let reason =
+                    Vec::from_iter(detail.record.into_iter().chain([detail.message])).join(": ");
                 conflict.replace(Some(LoadError::Conflict { place, reason }));
             }
             Err(error)
         };
         let report = |part: &[Change], id| {
-            let amends = |change: &&Change| change.edit.replaces.is_some() && change.matching != Some(Matching::Match);
+            let amends = |change: &&Change| {
+                change.edit.replaces.is_some() && change.matching != Some(Matching::Match)
+            };
             for Change { row, name, fields, .. } in part.iter().filter(amends) {
                 progress.note(&format!(
                     "{}: amends {}",
@@ -273,7 +320,9 @@ impl<'a> Load<'a> {
         *counts = core.counts();
         // In the order of the file, whichever was committed first.
         ids.splice(ids.len() - by_row.len().., by_row.into_values());
-        ended.map_err(|error| conflict.take().filter(|_| error.is_conflict()).unwrap_or_else(|| self.error_of(error)))
+        ended.map_err(|error| {
+            conflict.take().filter(|_| error.is_conflict()).unwrap_or_else(|| self.error_of(error))
+        })
     }
 
     fn row_edits(&self, changes: Vec<Change>) -> Vec<RowEdit> {
@@ -291,7 +340,10 @@ impl<'a> Load<'a> {
 
     fn error_of(&self, error: Error<ClientError>) -> LoadError {
         let Error::Row(error) = error else { return self.sheet.node.error_of(error).into() };
-        LoadError::Overtaken { place: self.places[error.row], what: self.sheet.explained(&error, &self.places) }
+        LoadError::Overtaken {
+            place: self.places[error.row],
+            what: self.sheet.explained(&error, &self.places),
+        }
     }
 }
 
@@ -304,19 +356,26 @@ pub(super) fn nodes_for(part: &[Change], nodes: &[NodeClient]) -> Vec<NodeClient
     nodes.iter().filter(may_see).cloned().collect()
 }
 
-/// Why a transaction took no effect, and which of its edits caused that. Nodes of release 0.3 give only a text.
+/// Why a transaction took no effect, and which of its edits caused that. Nodes of release 0.3 give
+/// only a text.
 pub(super) fn failure(
     id: Hash,
     decided: Result<TransactionOutcome, ClientError>,
 ) -> Option<(Error<ClientError>, ErrorDetail)> {
     let (kind, details) = match &decided {
-        Ok(TransactionOutcome::Rejected(rejected)) => (rejected.kind.clone(), rejected.errors.clone()),
+        Ok(TransactionOutcome::Rejected(rejected)) => {
+            (rejected.kind.clone(), rejected.errors.clone())
+        }
         Ok(TransactionOutcome::Committed(committed)) => (FAILED.into(), committed.errors.clone()),
-        Err(ClientError::Refused { problem, .. }) => (problem.kind().into(), problem.errors.clone()),
+        Err(ClientError::Refused { problem, .. }) => {
+            (problem.kind().into(), problem.errors.clone())
+        }
         _ => Default::default(),
     };
     let cause = match decided.map(result_of) {
-        Ok(Ok((_, ExecutionResult::Failed { reason })) | Err(reason)) => ClientError::NotCommitted { id, reason },
+        Ok(Ok((_, ExecutionResult::Failed { reason })) | Err(reason)) => {
+            ClientError::NotCommitted { id, reason }
+        }
         Ok(Ok(_)) => return None,
         Err(error) => error,
     };

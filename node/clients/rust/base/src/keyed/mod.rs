@@ -1,4 +1,5 @@
-//! Records with a key: loads files by means of the client core, makes and describes edits, and follows links.
+//! Records with a key: loads files by means of the client core, makes and describes edits, and
+//! follows links.
 
 mod holders;
 mod links;

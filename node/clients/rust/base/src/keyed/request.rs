@@ -19,7 +19,8 @@ use serde_json::{Map, Value};
 
 use crate::{error::ClientError, transport::node::NodeClient};
 
-/// Creates a record (`create`), amends one (`key`, with `set` or `remove`), or cancels one (`key` and `cancel`).
+/// Creates a record (`create`), amends one (`key`, with `set` or `remove`), or cancels one (`key`
+/// and `cancel`).
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
@@ -52,17 +53,27 @@ impl Request {
     pub async fn edits(requests: &[Self], node: &NodeClient) -> Result<Vec<Edit>, ClientError> {
         let all = Self::held_edits(requests, node, None).await?;
         if all.iter().any(|one| !one.holders.is_empty()) {
-            return Err(ClientError::Usage("a record is private; change it with Client::revise".into()));
+            return Err(ClientError::Usage(
+                "a record is private; change it with Client::revise".into(),
+            ));
         }
-        // Only the consent and computed values are added. Types with moves are public, so no secret is committed.
+        // Only the consent and computed values are added. Types with moves are public, so no secret
+        // is committed.
         let types = node.type_catalog().await?;
         let is_public = |name: &Name| types.get(name).is_some_and(|rules| rules.private.is_none());
-        let types = types.with_only(|name| types.needs_consent(name) || (types.computes(name) && is_public(name)));
+        let types = types.with_only(|name| {
+            types.needs_consent(name) || (types.computes(name) && is_public(name))
+        });
         let changes = prepare((node, &types), &all, true, async |_: &[Change]| Ok(())).await;
-        Ok(changes.map_err(|error| node.error_of(error))?.into_iter().map(|change| change.edit).collect())
+        Ok(changes
+            .map_err(|error| node.error_of(error))?
+            .into_iter()
+            .map(|change| change.edit)
+            .collect())
     }
 
-    /// The same with their holders, for [`super::changes_of`]. `private` is the parameter of the API.
+    /// The same with their holders, for [`super::changes_of`]. `private` is the parameter of the
+    /// API.
     pub async fn held_edits(
         requests: &[Self],
         node: &NodeClient,
@@ -72,19 +83,25 @@ impl Request {
         for request in requests {
             match request.edit(node, private).await? {
                 Some(edit) => edits.push(edit),
-                None => done = request.key.as_ref().map(|key| format!("{} {key}", request.record_type)),
+                None => {
+                    done = request.key.as_ref().map(|key| format!("{} {key}", request.record_type))
+                }
             }
         }
         // The rest alone might be half a swap.
         match done.filter(|_| !edits.is_empty()) {
-            Some(record) => {
-                Err(ClientError::Usage(format!("{record} needs no change, but other records do; review them")))
-            }
+            Some(record) => Err(ClientError::Usage(format!(
+                "{record} needs no change, but other records do; review them"
+            ))),
             None => Ok(edits),
         }
     }
 
-    async fn edit(&self, node: &NodeClient, private: Option<bool>) -> Result<Option<HeldEdit>, ClientError> {
+    async fn edit(
+        &self,
+        node: &NodeClient,
+        private: Option<bool>,
+    ) -> Result<Option<HeldEdit>, ClientError> {
         let amends = !self.set.is_empty() || !self.remove.is_empty();
         match (&self.create, &self.key) {
             (Some(content), None) if !amends && !self.cancel && self.revision.is_none() => {
@@ -97,7 +114,8 @@ impl Request {
                 Ok(self.replace(&current)?.map(|edit| HeldEdit { edit, holders: current.holders }))
             }
             _ => Err(ClientError::Usage(format!(
-                "an edit of a {} has `create`; or `key`, with either `set` and `remove`, or `cancel`",
+                "an edit of a {} has `create`; or `key`, with either `set` and `remove`, or \
+                 `cancel`",
                 self.record_type
             ))),
         }
@@ -117,17 +135,22 @@ impl Request {
         content.retain(|field, _| !self.remove.contains(field));
         content.extend(self.set.clone());
         let content = Value::Object(content);
-        Ok((current.cancelled || !is_same(&before, &content)).then(|| replacement(current, Some(&content))))
+        Ok((current.cancelled || !is_same(&before, &content))
+            .then(|| replacement(current, Some(&content))))
     }
 }
 
-/// Names a record that these edits would publish although it is a private one, too. Only a node at which the user may
-/// read it can tell.
-pub async fn held_privately(edits: &[Edit], node: &NodeClient) -> Result<Option<String>, ClientError> {
+/// Names a record that these edits would publish although it is a private one, too. Only a node at
+/// which the user may read it can tell.
+pub async fn held_privately(
+    edits: &[Edit],
+    node: &NodeClient,
+) -> Result<Option<String>, ClientError> {
     Ok(first_refused(edits, ProblemKind::HeldPrivately, node).await?.map(|(record, _)| record))
 }
 
-/// The first record of these edits that a sheet could not have for this kind of reason, and the reason.
+/// The first record of these edits that a sheet could not have for this kind of reason, and the
+/// reason.
 pub async fn first_refused(
     edits: &[Edit],
     kind: ProblemKind,
@@ -135,13 +158,17 @@ pub async fn first_refused(
 ) -> Result<Option<(String, String)>, ClientError> {
     let mut types: BTreeMap<&Name, Vec<SheetRow>> = BTreeMap::new();
     for edit in edits {
-        let row = edit.content.clone().map(|content| SheetRow { content, revision: None, owner: edit.owner.clone() });
+        let row = edit.content.clone().map(|content| SheetRow {
+            content,
+            revision: None,
+            owner: edit.owner.clone(),
+        });
         types.entry(&edit.record_type).or_default().extend(row);
     }
     let catalog = node.type_catalog().await?;
     for (record_type, rows) in types {
-        let private =
-            kind == ProblemKind::SuspiciousKey && catalog.get(record_type).is_some_and(|rules| rules.private.is_some());
+        let private = kind == ProblemKind::SuspiciousKey
+            && catalog.get(record_type).is_some_and(|rules| rules.private.is_some());
         let asked = Rows { rows, private, skip_references: private, ..Rows::default() };
         // A missing value would hide the other reasons.
         #[cfg(feature = "unstable-types")]
@@ -151,7 +178,10 @@ pub async fn first_refused(
         };
         for verdict in node.compare_all(record_type, asked).await? {
             if let Some(why) = verdict.refusal.filter(|why| why.kind == kind.name()) {
-                return Ok(Some((format!("{record_type} {}", verdict.name.unwrap_or_default()), why.detail)));
+                return Ok(Some((
+                    format!("{record_type} {}", verdict.name.unwrap_or_default()),
+                    why.detail,
+                )));
             }
         }
     }

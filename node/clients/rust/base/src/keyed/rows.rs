@@ -1,4 +1,5 @@
-//! Checks the rows of a file before a node is asked, and keeps them so that the file need not be read again.
+//! Checks the rows of a file before a node is asked, and keeps them so that the file need not be
+//! read again.
 
 use std::{fmt, iter, sync::Arc};
 
@@ -8,9 +9,11 @@ use minidlt_import::{Faults, Place, RecordError};
 use super::sheet::Sheet;
 use crate::error::ClientError;
 
-/// Limit: most rows of a file with records that have a key. Each takes some 150 bytes of memory, to find repeated keys.
+/// Limit: most rows of a file with records that have a key. Each takes some 150 bytes of memory, to
+/// find repeated keys.
 const MAX_ROWS: usize = 10_000_000;
-/// Limit: bytes of a file's rows that stay in memory during a load. A larger file is read again for each stage.
+/// Limit: bytes of a file's rows that stay in memory during a load. A larger file is read again for
+/// each stage.
 const CACHED_BYTES: usize = 48 << 20;
 
 #[derive(Default)]
@@ -30,7 +33,10 @@ impl CheckedRows {
         for row in sheet.read()? {
             match row {
                 Ok((place, _)) if places.len() == MAX_ROWS => {
-                    return Err(sheet.invalid(place, format!("there are more than {MAX_ROWS} records; split the file")));
+                    return Err(sheet.invalid(
+                        place,
+                        format!("there are more than {MAX_ROWS} records; split the file"),
+                    ));
                 }
                 Ok((place, row)) => {
                     places.push(place);
@@ -56,7 +62,9 @@ impl CheckedRows {
         }
         match sheet.read() {
             // The file may have grown.
-            Ok(rows) => Box::new(rows.take(self.count).map(|row| Ok(row.map_err(ClientError::from)?.1))),
+            Ok(rows) => {
+                Box::new(rows.take(self.count).map(|row| Ok(row.map_err(ClientError::from)?.1)))
+            }
             Err(error) => Box::new(iter::once(Err(ClientError::from(error).into()))),
         }
     }

@@ -31,7 +31,8 @@ pub type StepReport = steps::StepReport<Hash, (String, Objection)>;
 #[derive(Default)]
 #[non_exhaustive]
 pub struct StepOptions {
-    /// Whether the run may agree to pay or issue what the records say. Otherwise it lists those records as errors.
+    /// Whether the run may agree to pay or issue what the records say. Otherwise it lists those
+    /// records as errors.
     pub consent: bool,
     pub signer: Option<Signer>,
 }
@@ -62,7 +63,8 @@ pub async fn step_all_with(
     let sheet = Sheet::new(of, &types, Options { consent, ..Options::default() });
     let signer = RefCell::new(signer);
     let commit = async |part: &[Change]| -> Result<Hash, Error<ClientError>> {
-        let ready = signer.take().map_or_else(|| Signer::new(&session.user, RUN_LIFETIME_MILLIS), Ok)?;
+        let ready =
+            signer.take().map_or_else(|| Signer::new(&session.user, RUN_LIFETIME_MILLIS), Ok)?;
         let signed = signer.borrow_mut().insert(ready).sign_changes(part)?;
         commit_changes(&session, part, &signed).await
     };
@@ -75,14 +77,24 @@ pub async fn step_all_with(
         announced.push(payment);
     };
     let report = run.run_announcing((&node, sheet, own), commit, update, announce).await;
-    let steps::StepReport { stepped, transactions, errors, payments } = report.map_err(|error| node.error_of(error))?;
+    let steps::StepReport { stepped, transactions, errors, payments } =
+        report.map_err(|error| node.error_of(error))?;
     if !run.check && payments != announced {
         let progress = progress.into_inner();
-        progress.note(if payments.is_empty() { "none of that took effect" } else { "of that, this took effect:" });
+        progress.note(if payments.is_empty() {
+            "none of that took effect"
+        } else {
+            "of that, this took effect:"
+        });
         payments.iter().for_each(|payment| progress.note(&payment.text));
     }
     let named = |error: RowError| (error.name.unwrap_or_default(), error.reason.into_objection());
-    Ok(StepReport { stepped, transactions, errors: errors.into_iter().map(named).collect(), payments })
+    Ok(StepReport {
+        stepped,
+        transactions,
+        errors: errors.into_iter().map(named).collect(),
+        payments,
+    })
 }
 
 pub(crate) async fn commit_changes(

@@ -16,7 +16,9 @@ use minidlt_wire::{ComparedRow, ProblemKind, RowStatus, limits::COMPARED_ROWS};
 use serde_json::Value;
 
 use super::{rows::CheckedRows, sheet::Sheet};
-use crate::{api::attachments::AttachmentFile, error::ClientError, notices::Progress, submission::SHOWN};
+use crate::{
+    api::attachments::AttachmentFile, error::ClientError, notices::Progress, submission::SHOWN,
+};
 
 /// Limit: most rows that are listed as refused, or as different.
 const LISTED_ROWS: usize = 1_000;
@@ -67,19 +69,23 @@ pub struct SurveyOptions {
     pub accept_keys: bool,
     /// Whether private rows of any type share transactions.
     pub batch: bool,
-    /// Whether the caller has the load sign equal proposals: all with `propose`, and otherwise those of match steps.
+    /// Whether the caller has the load sign equal proposals: all with `propose`, and otherwise
+    /// those of match steps.
     pub may_sign: bool,
     pub propose: bool,
     pub private_matches: PrivateMatches,
-    /// The version of the type that all rows get. `None`: new rows get the current one, and records keep theirs.
+    /// The version of the type that all rows get. `None`: new rows get the current one, and records
+    /// keep theirs.
     pub version: Option<u64>,
 }
 
 impl Sheet<'_> {
     /// Compares all rows with the ledger. Rows that cannot even be read are an error.
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
-        let private_matches = if self.insist { PrivateMatches::Refuse } else { PrivateMatches::Compare };
-        self.survey_by(SurveyOptions { private_matches, ..SurveyOptions::default() }, progress).await
+        let private_matches =
+            if self.insist { PrivateMatches::Refuse } else { PrivateMatches::Compare };
+        self.survey_by(SurveyOptions { private_matches, ..SurveyOptions::default() }, progress)
+            .await
     }
 
     /// The same, with the first four [`SurveyOptions`].
@@ -88,12 +94,19 @@ impl Sheet<'_> {
         (accept_keys, batch, may_sign, propose): (bool, bool, bool, bool),
         progress: &mut dyn Progress,
     ) -> Result<Survey, ClientError> {
-        self.survey_by(SurveyOptions { accept_keys, batch, may_sign, propose, ..SurveyOptions::default() }, progress)
-            .await
+        self.survey_by(
+            SurveyOptions { accept_keys, batch, may_sign, propose, ..SurveyOptions::default() },
+            progress,
+        )
+        .await
     }
 
     /// The same, with any options.
-    pub async fn survey_by(&self, options: SurveyOptions, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
+    pub async fn survey_by(
+        &self,
+        options: SurveyOptions,
+        progress: &mut dyn Progress,
+    ) -> Result<Survey, ClientError> {
         let terms = self.terms(options).await?;
         let (rows, places) = CheckedRows::read(self)?;
         let mut found = Survey::default();
@@ -113,12 +126,21 @@ impl Sheet<'_> {
         let plan = plan.map_err(|error| self.survey_error(error, &terms, &places))?;
         found.waits_for = plan.waits_for.clone().map(|(_, people)| people);
         found.finished = Some(Instant::now());
-        Ok(Survey { counts: plan.counts, objections, plan, options: terms.options, places, rows, ..found })
+        Ok(Survey {
+            counts: plan.counts,
+            objections,
+            plan,
+            options: terms.options,
+            places,
+            rows,
+            ..found
+        })
     }
 
     /// How the core is to load the rows.
     async fn terms(&self, options: SurveyOptions) -> Result<sheet::Sheet, ClientError> {
-        let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches, version } = options;
+        let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches, version } =
+            options;
         let columns = self.layout.merged_columns();
         let fields = fields(&columns).or_else(|| Some(self.file.origins.as_ref()?.fields.clone()));
         let holders = self.holders.map(|holders| holders.names.clone());
@@ -127,11 +149,13 @@ impl Sheet<'_> {
         let types = self.node.type_catalog().await?;
         let rules = types.get(self.record_type).cloned().unwrap_or_default();
         if rules.private.is_some() && !self.node.is_own().await? {
-            let what = format!("type {} is private; use a node of your organisation", self.record_type);
+            let what =
+                format!("type {} is private; use a node of your organisation", self.record_type);
             return Err(ClientError::Usage(what));
         }
         let may_sign = may_sign && (propose || types.all_rules(self.record_type).any(has_match));
-        let signer = self.node.asker.as_ref().filter(|_| may_sign).map(|asker| asker.organisation.clone());
+        let signer =
+            self.node.asker.as_ref().filter(|_| may_sign).map(|asker| asker.organisation.clone());
         let options = Options {
             holders,
             batch,
@@ -154,13 +178,20 @@ impl Sheet<'_> {
     }
 
     /// Names the rows if the user may not compare private records.
-    fn survey_error(&self, error: Error<ClientError>, terms: &sheet::Sheet, places: &[Place]) -> ClientError {
+    fn survey_error(
+        &self,
+        error: Error<ClientError>,
+        terms: &sheet::Sheet,
+        places: &[Place],
+    ) -> ClientError {
         let mut error = self.node.error_of(error);
         if terms.has_private_type()
             && error.is(ProblemKind::Forbidden)
-            && let (ClientError::Refused { problem, .. }, Some(first)) = (&mut error, places.first())
+            && let (ClientError::Refused { problem, .. }, Some(first)) =
+                (&mut error, places.first())
         {
-            problem.detail = format!("{}: {first} and all later rows: {}", self.file.name(), problem.detail);
+            problem.detail =
+                format!("{}: {first} and all later rows: {}", self.file.name(), problem.detail);
         }
         error
     }
@@ -175,7 +206,13 @@ impl Survey {
         }
     }
 
-    fn list_changed(&mut self, sheet: &Sheet<'_>, terms: &sheet::Sheet, place: Place, verdict: &ComparedRow) {
+    fn list_changed(
+        &mut self,
+        sheet: &Sheet<'_>,
+        terms: &sheet::Sheet,
+        place: Place,
+        verdict: &ComparedRow,
+    ) {
         let is_break = verdict.matching == Some(Matching::Break) && !verdict.waits_for.is_empty();
         let list = if is_break { &mut self.breaks } else { &mut self.amendments };
         if verdict.matching != Some(Matching::Match) && list.len() < LISTED_ROWS {

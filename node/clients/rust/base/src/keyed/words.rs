@@ -38,7 +38,8 @@ impl Keys {
     pub fn of_genesis(genesis: &Genesis) -> Self {
         let types = genesis.at(Height::GENESIS).record_types.iter();
         // The moves of later versions are unknown.
-        let versions = types.clone().map(|(name, _)| (name.clone(), TypeVersions::default())).collect();
+        let versions =
+            types.clone().map(|(name, _)| (name.clone(), TypeVersions::default())).collect();
         Self(TypeCatalog::new(
             types.filter_map(|(name, one)| Some((name.clone(), one.keyed.clone()?))).collect(),
             versions,
@@ -66,21 +67,28 @@ impl Keys {
         self.0.iter().map(|(name, rules)| (name.to_string(), rules.key.clone())).collect()
     }
 
-    /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s organisation.
+    /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s
+    /// organisation.
     pub fn tell(&self, edit: &Edit, author: &Name) -> String {
-        let (record, before, content) = (self.name(edit, author), json(&edit.before), json(&edit.content));
+        let (record, before, content) =
+            (self.name(edit, author), json(&edit.before), json(&edit.content));
         let is_unchanged = before == content && edit.documents.is_empty();
         let told = match (before, content) {
             (before, content) if before == content => format!("adds documents to {record}"),
-            (Some(before), Some(content)) => format!("amends {record}: {}", differences(&changes(&before, &content))),
+            (Some(before), Some(content)) => {
+                format!("amends {record}: {}", differences(&changes(&before, &content)))
+            }
             (Some(_), None) => format!("cancels {record}"),
             (None, _) => format!("creates {record}"),
         };
         match upgrade_of(edit) {
-            Some([from, to]) if is_unchanged => format!("upgrades {record} from version {from} to {to}"),
+            Some([from, to]) if is_unchanged => {
+                format!("upgrades {record} from version {from} to {to}")
+            }
             Some([from, to]) => format!("{told}, and upgrades it from version {from} to {to}"),
             None if is_unchanged && edit.consent.is_some() => format!(
-                "upgrades {record} to version 5 of the rules, so that agreed steps no longer need each holder's node"
+                "upgrades {record} to version 5 of the rules, so that agreed steps no longer need \
+                 each holder's node"
             ),
             None => told,
         }
@@ -89,9 +97,15 @@ impl Keys {
     /// The record of an edit, such as `lot L-0042`.
     pub fn name(&self, edit: &Edit, author: &Name) -> String {
         match self.0.get(&edit.record_type).and_then(|rules| edit.id(rules, author).ok()) {
-            Some(id) if id.owner.as_ref() == Some(author) => format!("{} {}", id.record_type, id.key),
+            Some(id) if id.owner.as_ref() == Some(author) => {
+                format!("{} {}", id.record_type, id.key)
+            }
             Some(id) => id.to_string(),
-            None => format!("{} {}", edit.record_type, short(json(&edit.before).or(json(&edit.content)).as_ref())),
+            None => format!(
+                "{} {}",
+                edit.record_type,
+                short(json(&edit.before).or(json(&edit.content)).as_ref())
+            ),
         }
     }
 }
@@ -105,23 +119,31 @@ pub fn differences(changes: &[FieldChange]) -> String {
     let one = |FieldChange { field, from, to }: &FieldChange| {
         format!("{field} {} → {}", short(from.as_ref()), short(to.as_ref()))
     };
-    let lines = |change: &FieldChange| Some(listed(changed_lines(change)?.iter().map(one), LINE_CHANGES));
-    Vec::from_iter(changes.iter().flat_map(|change| lines(change).unwrap_or_else(|| vec![one(change)]))).join(", ")
+    let lines =
+        |change: &FieldChange| Some(listed(changed_lines(change)?.iter().map(one), LINE_CHANGES));
+    Vec::from_iter(
+        changes.iter().flat_map(|change| lines(change).unwrap_or_else(|| vec![one(change)])),
+    )
+    .join(", ")
 }
 
 /// The changes within a list of objects that is too long to be shown whole.
 fn changed_lines(FieldChange { field, from, to }: &FieldChange) -> Option<Vec<FieldChange>> {
     let (old, new) = (from.as_ref()?.as_array()?, to.as_ref()?.as_array()?);
     // Without their common end, one added or removed line does not shift the others.
-    let common = old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| is_same(old, new)).count();
-    let line = |at: usize| match [old, new].map(|lines| lines[..lines.len() - common].get(at).cloned()) {
-        [Some(old), Some(new)] => {
-            let within =
-                |change: FieldChange| FieldChange { field: format!("{field}[{at}].{}", change.field), ..change };
-            changes(&old, &new).into_iter().map(within).collect()
-        }
-        [from, to] => vec![FieldChange { field: format!("{field}[{at}]"), from, to }],
-    };
+    let common =
+        old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| is_same(old, new)).count();
+    let line =
+        |at: usize| match [old, new].map(|lines| lines[..lines.len() - common].get(at).cloned()) {
+            [Some(old), Some(new)] => {
+                let within = |change: FieldChange| FieldChange {
+                    field: format!("{field}[{at}].{}", change.field),
+                    ..change
+                };
+                changes(&old, &new).into_iter().map(within).collect()
+            }
+            [from, to] => vec![FieldChange { field: format!("{field}[{at}]"), from, to }],
+        };
     let is_long = [from, to].iter().any(|list| short(list.as_ref()).ends_with('…'));
     let all = (0..old.len().max(new.len()) - common).flat_map(line);
     (is_long && old.iter().chain(new).all(Value::is_object)).then(|| all.collect())
@@ -162,9 +184,11 @@ mod tests {
     fn edit_is_told_by_its_key_and_its_differences() {
         let rules = KeyRules { key: vec!["id".into()], ..KeyRules::default() };
         let keys = Keys([("lot".parse().unwrap(), rules)].into());
-        let tell =
-            |keys: &Keys, edit: Value| keys.tell(&serde_json::from_value(edit).unwrap(), &"Farm".parse().unwrap());
-        let (before, content) = (json!({"id": "L-1", "kg": 480}), json!({"id": "L-1", "kg": 510, "note": "a, b"}));
+        let tell = |keys: &Keys, edit: Value| {
+            keys.tell(&serde_json::from_value(edit).unwrap(), &"Farm".parse().unwrap())
+        };
+        let (before, content) =
+            (json!({"id": "L-1", "kg": 480}), json!({"id": "L-1", "kg": 510, "note": "a, b"}));
         let amendment = json!({"type": "lot", "replaces": 1, "before": before, "content": content});
         assert_eq!(tell(&keys, amendment), "amends lot L-1: kg 480 → 510, note nothing → \"a, b\"");
         assert_eq!(tell(&keys, json!({"type": "lot", "content": before})), "creates lot L-1");

@@ -11,7 +11,10 @@ pub async fn fetch(node: &NodeClient, genesis: &Genesis) -> Result<String, Clien
         .and_then(|introduction| introduction.verify(&genesis.id(), &genesis.registry()))
     {
         Ok(_) => Ok(text),
-        Err(reason) => Err(ClientError::BadIntroduction { url: node.url().to_string(), reason: Box::new(reason) }),
+        Err(reason) => Err(ClientError::BadIntroduction {
+            url: node.url().to_string(),
+            reason: Box::new(reason),
+        }),
     }
 }
 

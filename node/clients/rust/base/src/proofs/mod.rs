@@ -1,4 +1,5 @@
-//! Fetches proofs, and keeps only those that verify against the genesis: not even the user's own node is trusted.
+//! Fetches proofs, and keeps only those that verify against the genesis: not even the user's own
+//! node is trusted.
 
 mod documents;
 pub mod membership;

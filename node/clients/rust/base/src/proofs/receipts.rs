@@ -1,4 +1,5 @@
-//! Fetches receipts. A receipt needs the block after that of its transaction, so a node may ask to come back later.
+//! Fetches receipts. A receipt needs the block after that of its transaction, so a node may ask to
+//! come back later.
 
 use std::{
     cell::Cell,
@@ -56,7 +57,8 @@ pub async fn fetch(
     }
 }
 
-/// Fetches and checks the receipt of a committed transaction, from the first of these nodes that has a good one.
+/// Fetches and checks the receipt of a committed transaction, from the first of these nodes that
+/// has a good one.
 pub async fn fetch_from_any(
     nodes: &[NodeClient],
     id: &Hash,
@@ -68,8 +70,16 @@ pub async fn fetch_from_any(
     text.ok_or_else(|| bad.pop().or(last).unwrap_or_else(ClientError::no_node))
 }
 
-async fn fetch_once(node: &NodeClient, id: &Hash, genesis: &Genesis) -> Result<String, ClientError> {
-    let bad = |reason| ClientError::BadReceipt { url: node.url().to_string(), id: *id, reason: Box::new(reason) };
+async fn fetch_once(
+    node: &NodeClient,
+    id: &Hash,
+    genesis: &Genesis,
+) -> Result<String, ClientError> {
+    let bad = |reason| ClientError::BadReceipt {
+        url: node.url().to_string(),
+        id: *id,
+        reason: Box::new(reason),
+    };
     let text = node.text(&format!("/v1/transactions/{id}/receipt"), "a receipt").await?;
     check(&text, id, genesis).map(|()| text).map_err(bad)
 }
@@ -79,11 +89,13 @@ fn comes_later(error: &ClientError, known: Expectation) -> bool {
     is_late || error.is(ProblemKind::ReceiptNotReady) || error.is_transient()
 }
 
-/// Verifies a receipt as `verify-receipt` does, and checks that it is of the requested transaction or private record.
+/// Verifies a receipt as `verify-receipt` does, and checks that it is of the requested transaction
+/// or private record.
 fn check(text: &str, id: &Hash, genesis: &Genesis) -> Result<(), ReceiptError> {
     let receipt = Receipt::from_text(text)?;
     let verified = receipt.verify(genesis);
-    let has_record = verified.as_ref().is_ok_and(|batch| batch.private_ids().any(|(record, _)| record == *id));
+    let has_record =
+        verified.as_ref().is_ok_and(|batch| batch.private_ids().any(|(record, _)| record == *id));
     if receipt.id != *id && !has_record {
         let (found, expected) = (receipt.id.to_string(), id.to_string());
         return Err(HeaderError::Mismatch { what: "id", found, expected }.into());
@@ -102,8 +114,8 @@ pub struct ReceiptCounts {
     pub missing: usize,
 }
 
-/// Fetches several receipts into `directory`, each as `<id>.json`. Reports each bad receipt, even if another node gave
-/// a good one, and the first missing ones with the reason.
+/// Fetches several receipts into `directory`, each as `<id>.json`. Reports each bad receipt, even
+/// if another node gave a good one, and the first missing ones with the reason.
 pub async fn fetch_all(
     nodes: &[NodeClient],
     ids: &[Hash],
@@ -174,9 +186,15 @@ impl Network<'_> {
         order
     }
 
-    /// Asks one node after the other without a pause. Then pauses, and asks those again that may have the receipt
-    /// later.
-    async fn fetch(&self, first: usize, id: &Hash, genesis: &Genesis, patience: Duration) -> Answer {
+    /// Asks one node after the other without a pause. Then pauses, and asks those again that may
+    /// have the receipt later.
+    async fn fetch(
+        &self,
+        first: usize,
+        id: &Hash,
+        genesis: &Genesis,
+        patience: Duration,
+    ) -> Answer {
         let (began, mut order, mut answer) = (Instant::now(), self.order(first), Answer::default());
         loop {
             let mut again = Vec::new();

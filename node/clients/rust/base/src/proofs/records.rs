@@ -18,12 +18,19 @@ use crate::{
     },
 };
 
-/// Fetches the proof of a record's current revision, or that there is none, and checks it as `verify-receipt` does.
-pub async fn fetch(node: &NodeClient, of: &Name, name: &str, genesis: &Genesis) -> Result<String, ClientError> {
+/// Fetches the proof of a record's current revision, or that there is none, and checks it as
+/// `verify-receipt` does.
+pub async fn fetch(
+    node: &NodeClient,
+    of: &Name,
+    name: &str,
+    genesis: &Genesis,
+) -> Result<String, ClientError> {
     fetch_with(node, of, name, &RecordProofQuery::default(), genesis).await
 }
 
-/// The same, also for a private record. The request has the key, so ask a node of the user's organisation.
+/// The same, also for a private record. The request has the key, so ask a node of the user's
+/// organisation.
 pub async fn fetch_with(
     node: &NodeClient,
     of: &Name,
@@ -31,7 +38,9 @@ pub async fn fetch_with(
     query: &RecordProofQuery,
     genesis: &Genesis,
 ) -> Result<String, ClientError> {
-    let text = node.text(&with_query(&format!("{}/proof", record_path(of, name)), query), "a record proof").await?;
+    let text = node
+        .text(&with_query(&format!("{}/proof", record_path(of, name)), query), "a record proof")
+        .await?;
     let bad = |reason: RecordProofError| ClientError::BadRecordProof {
         url: node.url().to_string(),
         record: format!("{of} {name}"),
@@ -40,7 +49,8 @@ pub async fn fetch_with(
     check(&text, of, name, query, genesis).map(|()| text).map_err(bad)
 }
 
-/// The links of a public record before a revision and in it, as the statement of its history proves them.
+/// The links of a public record before a revision and in it, as the statement of its history proves
+/// them.
 #[doc(hidden)]
 pub async fn links(
     node: &NodeClient,
@@ -48,9 +58,14 @@ pub async fn links(
     revision: u64,
     genesis: &Genesis,
 ) -> Result<[Vec<RecordId>; 2], ClientError> {
-    let bad = |reason| ClientError::BadStatement { url: node.url().to_string(), reason: Box::new(reason) };
-    let mut response = node.download(&format!("{}/statement", record_path(&id.record_type, &id.name()))).await?;
-    let (mut verifier, mut links, mut count) = (Verifier::new(genesis.clone()), [vec![], vec![]], 0);
+    let bad = |reason| ClientError::BadStatement {
+        url: node.url().to_string(),
+        reason: Box::new(reason),
+    };
+    let mut response =
+        node.download(&format!("{}/statement", record_path(&id.record_type, &id.name()))).await?;
+    let (mut verifier, mut links, mut count) =
+        (Verifier::new(genesis.clone()), [vec![], vec![]], 0);
     while let Some(chunk) = response.next().await {
         let take = |entry: Entry| {
             count += 1;
@@ -63,7 +78,11 @@ pub async fn links(
     let summary = verifier.finish().map_err(bad)?;
     let is_asked = summary.record_type == id.record_type
         && matches!(&summary.subject, Subject::Record { name, .. } if *name == id.name());
-    if is_asked && count >= revision { Ok(links) } else { Err(bad(StatementError::Part("it lacks the revision"))) }
+    if is_asked && count >= revision {
+        Ok(links)
+    } else {
+        Err(bad(StatementError::Part("it lacks the revision")))
+    }
 }
 
 fn check(
@@ -78,6 +97,7 @@ fn check(
     if query.holders.is_some() && proof.private.is_none() {
         return Err(RecordProofError::Part("it is not for a private record"));
     }
-    let is_asked = ids.iter().all(|id| id.record_type == *of && (id.key == name || id.name() == name));
+    let is_asked =
+        ids.iter().all(|id| id.record_type == *of && (id.key == name || id.name() == name));
     if is_asked { Ok(()) } else { Err(RecordProofError::Part("it is for another record")) }
 }

@@ -44,7 +44,9 @@ impl Question {
     fn path(&self, of: &Name) -> String {
         match self {
             Self::Period(query) => with_query(&format!("/v1/record-types/{of}/statement"), query),
-            Self::Record(name, query) => with_query(&format!("{}/statement", record_path(of, name)), query),
+            Self::Record(name, query) => {
+                with_query(&format!("{}/statement", record_path(of, name)), query)
+            }
             Self::Balance(query) => with_query(&format!("/v1/books/{of}/proof"), query),
         }
     }
@@ -60,31 +62,50 @@ impl Question {
 
     /// Whether an entry shows a private record with another key than the one that was asked for.
     fn is_of_other_key(&self, entry: &Entry, rules: Option<&KeyRules>) -> bool {
-        let (Self::Record(asked, _), Some(rules), Some(_)) = (self, rules, &entry.private) else { return false };
-        let mut keys = entry.records.iter().filter_map(|record| key_of(rules, record.content.in_place().ok()?).ok());
-        keys.any(|key| key != *asked && asked.rsplit_once('@').is_none_or(|(asked, _)| asked != key))
+        let (Self::Record(asked, _), Some(rules), Some(_)) = (self, rules, &entry.private) else {
+            return false;
+        };
+        let mut keys = entry
+            .records
+            .iter()
+            .filter_map(|record| key_of(rules, record.content.in_place().ok()?).ok());
+        keys.any(|key| {
+            key != *asked && asked.rsplit_once('@').is_none_or(|(asked, _)| asked != key)
+        })
     }
 
     fn is_answered(&self, by: &Summary, own: &Name, is_private: bool) -> bool {
         let names = |list: &Option<String>| BTreeSet::from_iter(of_parameter(list.as_deref()));
         match (self, &by.subject) {
-            (Self::Period(asked), Subject::Period { organisation, since, until, tally_since, .. }) => {
+            (
+                Self::Period(asked),
+                Subject::Period { organisation, since, until, tally_since, .. },
+            ) => {
                 organisation == asked.organisation.as_ref().unwrap_or(own)
                     && *since == asked.since.map_or(*tally_since, |asked| asked.max(*tally_since))
                     && asked.until.is_none_or(|asked| asked == *until)
                     && by.disclosed.iter().eq(&names(&asked.disclose))
             }
             // The name of a private record is a hash, which only its holders' nodes can make.
-            (Self::Record(_, query), Subject::Record { holders, first_holders, .. }) if !holders.is_empty() => {
-                let asked: BTreeSet<String> = names(&query.holders).into_iter().chain([own.to_string()]).collect();
+            (Self::Record(_, query), Subject::Record { holders, first_holders, .. })
+                if !holders.is_empty() =>
+            {
+                let asked: BTreeSet<String> =
+                    names(&query.holders).into_iter().chain([own.to_string()]).collect();
                 let fits = |these: &[Name]| {
                     !these.is_empty()
-                        && asked == these.iter().chain([own]).map(Name::to_string).collect::<BTreeSet<_>>()
+                        && asked
+                            == these
+                                .iter()
+                                .chain([own])
+                                .map(Name::to_string)
+                                .collect::<BTreeSet<_>>()
                 };
                 is_private && (query.holders.is_none() || fits(holders) || fits(first_holders))
             }
             (Self::Record(asked, query), Subject::Record { name, .. }) => {
-                query.holders.is_none() && (name == asked || name.rsplit_once('@').is_some_and(|(key, _)| key == asked))
+                query.holders.is_none()
+                    && (name == asked || name.rsplit_once('@').is_some_and(|(key, _)| key == asked))
             }
             (Self::Balance(asked), Subject::Balance(proven)) => asked.is_answered_by(proven),
             _ => false,
@@ -92,7 +113,8 @@ impl Question {
     }
 }
 
-/// Fetches a statement. The file appears complete and verified, or not at all, and only its owner can read it.
+/// Fetches a statement. The file appears complete and verified, or not at all, and only its owner
+/// can read it.
 pub async fn fetch(
     mut session: Session,
     of: &Name,
@@ -103,16 +125,25 @@ pub async fn fetch(
     let own = &session.user.identity.organisation.clone();
     let has_key = matches!(question, Question::Record(..));
     let is_private = question.is_private()
-        || (has_key && is_any_private(&session.first_alive().await?.0, &[of], &session.user.genesis).await?);
+        || (has_key
+            && is_any_private(&session.first_alive().await?.0, &[of], &session.user.genesis)
+                .await?);
     if is_private {
         session.only_of(slice::from_ref(own)).await?;
     }
     let ((node, _), genesis) = (session.first_alive().await?, &session.user.genesis);
-    let rules = if has_key { record_type(&node, of).await?.and_then(|it| it.0.keyed) } else { None };
+    let rules =
+        if has_key { record_type(&node, of).await?.and_then(|it| it.0.keyed) } else { None };
     let failed = |reason| ClientError::File { path: path.into(), action: "be written", reason };
-    let bad = |reason| ClientError::BadStatement { url: node.url().to_string(), reason: Box::new(reason) };
+    let bad = |reason| ClientError::BadStatement {
+        url: node.url().to_string(),
+        reason: Box::new(reason),
+    };
     if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
-        return Err(ClientError::Usage(format!("--out: {} is not a regular file; specify one", path.display())));
+        return Err(ClientError::Usage(format!(
+            "--out: {} is not a regular file; specify one",
+            path.display()
+        )));
     }
     let mut part = NamedTempFile::new_in(path.with_file_name(".")).map_err(failed)?;
     let mut response = node.download(&question.path(of)).await?;
@@ -136,7 +167,8 @@ pub async fn fetch(
     Ok(summary)
 }
 
-/// Whether a file begins as a statement of any version does. A pipe is not looked at, which would take from it.
+/// Whether a file begins as a statement of any version does. A pipe is not looked at, which would
+/// take from it.
 pub fn is_statement(path: &Path) -> bool {
     let mut beginning = [0; MAGIC.len() - "1\n".len()];
     path.is_file()
@@ -145,14 +177,25 @@ pub fn is_statement(path: &Path) -> bool {
 }
 
 /// Verifies a file. What `take` gets is proven only if this succeeds.
-pub fn verify(path: &Path, genesis: &Genesis, mut take: impl FnMut(Entry)) -> Result<Summary, ClientError> {
+pub fn verify(
+    path: &Path,
+    genesis: &Genesis,
+    mut take: impl FnMut(Entry),
+) -> Result<Summary, ClientError> {
     verify_lines(path, genesis, |line| line.entry().into_iter().for_each(&mut take))
 }
 
 /// The same, with the movements of a balance.
-pub fn verify_lines(path: &Path, genesis: &Genesis, mut take: impl FnMut(Line)) -> Result<Summary, ClientError> {
+pub fn verify_lines(
+    path: &Path,
+    genesis: &Genesis,
+    mut take: impl FnMut(Line),
+) -> Result<Summary, ClientError> {
     let unreadable = |reason| ClientError::Unreadable { path: path.into(), reason };
-    let bad = |reason: StatementError| ClientError::Content { path: path.into(), what: reason.to_string() };
+    let bad = |reason: StatementError| ClientError::Content {
+        path: path.into(),
+        what: reason.to_string(),
+    };
     let (mut file, mut chunk) = (File::open(path).map_err(unreadable)?, vec![0; CHUNK]);
     let mut verifier = Verifier::new(genesis.clone());
     loop {

@@ -1,4 +1,5 @@
-//! Makes proposals of the rows of a file: one for each set of parties, so that each is asked only for its own rows.
+//! Makes proposals of the rows of a file: one for each set of parties, so that each is asked only
+//! for its own rows.
 
 use std::cell::RefCell;
 
@@ -57,22 +58,31 @@ async fn signed(
     places: &[Place],
 ) -> Result<Group, Error<ClientError>> {
     let proposal = sign_offer(session, node, offer).await?;
-    Ok(Group { proposal, first: places[offer.rows[0]], rows: offer.rows.len(), is_new: false, is_signed: true })
+    Ok(Group {
+        proposal,
+        first: places[offer.rows[0]],
+        rows: offer.rows.len(),
+        is_new: false,
+        is_signed: true,
+    })
 }
 
 impl Load<'_> {
     /// Signs the waiting proposals whose edits all equal rows. Those rows are then done.
     pub async fn sign_waiting(&mut self, session: &Session) -> Result<Vec<Group>, ClientError> {
         let node = self.sheet.node;
-        let groups =
-            self.core.sign_waiting(async |offer: &Offer| signed(session, node, offer, &self.places).await).await;
+        let groups = self
+            .core
+            .sign_waiting(async |offer: &Offer| signed(session, node, offer, &self.places).await)
+            .await;
         self.counts = self.core.counts();
         groups.map_err(|error| node.error_of(error))
     }
 }
 
 impl Batch<'_> {
-    /// Proposes the rows that do not wait yet, and reports each proposal. A row without a key is given as a creation.
+    /// Proposes the rows that do not wait yet, and reports each proposal. A row without a key is
+    /// given as a creation.
     pub async fn propose(
         &self,
         rows: Vec<RowEdit>,
@@ -81,16 +91,23 @@ impl Batch<'_> {
     ) -> Result<(), ClientError> {
         let change = |(at, RowEdit { place, edit, needs, waits_for, private })| {
             (
-                Change::new(at, edit, ComparedRow { needs, waits_for, private: Some(private), ..Default::default() }),
+                Change::new(
+                    at,
+                    edit,
+                    ComparedRow { needs, waits_for, private: Some(private), ..Default::default() },
+                ),
                 place,
             )
         };
         let (changes, places): (_, Vec<_>) = rows.iter().cloned().enumerate().map(change).unzip();
-        let sign = |part: &[Change]| sign(&Vec::from_iter(part.iter().map(|change| rows[change.row].clone())));
+        let sign = |part: &[Change]| {
+            sign(&Vec::from_iter(part.iter().map(|change| rows[change.row].clone())))
+        };
         self.propose_changes((changes, &places), sign, report).await
     }
 
-    /// The same for changes, which know the rows that they refer to. `places` has the place of each row of their file.
+    /// The same for changes, which know the rows that they refer to. `places` has the place of each
+    /// row of their file.
     pub async fn propose_changes(
         &self,
         (mut changes, places): (Vec<Change>, &[Place]),
@@ -108,26 +125,45 @@ impl Batch<'_> {
             let outdated = outdated_breaks((node, &types, &session.user.identity), &changes).await;
             for withdrawal in outdated.map_err(|error| node.error_of(error))? {
                 let withdrawn = withdraw(session, withdrawal.clone()).await;
-                withdrawn.map_err(|error| node.error_of(explain_withdrawal(&withdrawal, error.into())))?;
+                withdrawn.map_err(|error| {
+                    node.error_of(explain_withdrawal(&withdrawal, error.into()))
+                })?;
             }
-            let reveal =
-                |record: &Value| self.openings.reveal(Content::from_json(record)).to_json().unwrap_or_default();
-            let earlier = skip_proposed((node, &sheet), (&session.user.identity, self.is_keyed), &mut changes, reveal);
+            let reveal = |record: &Value| {
+                self.openings.reveal(Content::from_json(record)).to_json().unwrap_or_default()
+            };
+            let earlier = skip_proposed(
+                (node, &sheet),
+                (&session.user.identity, self.is_keyed),
+                &mut changes,
+                reveal,
+            );
             for (proposal, rows) in earlier.await.map_err(|error| node.error_of(error))? {
-                let proposal = serde_json::from_value(proposal).map_err(|error| node.unexpected(&error.to_string()))?;
-                report(Group { proposal, first: places[rows[0]], rows: rows.len(), is_new: false, is_signed: false });
+                let proposal = serde_json::from_value(proposal)
+                    .map_err(|error| node.unexpected(&error.to_string()))?;
+                report(Group {
+                    proposal,
+                    first: places[rows[0]],
+                    rows: rows.len(),
+                    is_new: false,
+                    is_signed: false,
+                });
             }
         }
         let (own, error_of) = (&session.user.identity.organisation, |error| node.error_of(error));
         if replaces.is_none() && !self.is_keyed {
-            for offer in take_offered((node, &sheet, own), &mut changes, true).await.map_err(error_of)? {
+            for offer in
+                take_offered((node, &sheet, own), &mut changes, true).await.map_err(error_of)?
+            {
                 report(signed(session, node, &offer, places).await.map_err(error_of)?);
             }
         }
         let batches = if replaces.is_some() { vec![changes] } else { by_parties(changes) };
         let parts = cut(&batches, sheet.rows_per_transaction(self.most));
         if replaces.is_some() && parts.len() > 1 {
-            return Err(ClientError::Usage("--replaces is limited to one proposal; select fewer --rows".into()));
+            return Err(ClientError::Usage(
+                "--replaces is limited to one proposal; select fewer --rows".into(),
+            ));
         }
         let (sign, report) = (RefCell::new(sign), RefCell::new(report));
         let send = async |part: &[Change]| {
@@ -149,7 +185,9 @@ impl Batch<'_> {
         }
         // Their rows are counted in the user's own proposals.
         let sign = async |offer: &Offer| {
-            signed(session, node, offer, places).await.map(|group| (*report.borrow_mut())(Group { rows: 0, ..group }))
+            signed(session, node, offer, places)
+                .await
+                .map(|group| (*report.borrow_mut())(Group { rows: 0, ..group }))
         };
         sign_crossed((node, &types, own), &batches, sign).await.map_err(error_of)
     }

@@ -10,7 +10,8 @@ use minidlt_protocol::state::ExecutionResult;
 
 use super::review::{Review, fate};
 use crate::{
-    api::proposals::Proposal, changes::result_of, error::ClientError, session::Session, transport::node::NodeClient,
+    api::proposals::Proposal, changes::result_of, error::ClientError, session::Session,
+    transport::node::NodeClient,
 };
 
 /// How long to wait for the commit of a complete proposal. Later rows may depend on it.
@@ -22,25 +23,35 @@ pub async fn sign_equal(
     node: &NodeClient,
     changes: &[Change],
 ) -> Result<Option<Proposal>, ClientError> {
-    let found = equal((node, &node.type_catalog().await?, &session.user.identity.organisation), changes).await;
+    let found =
+        equal((node, &node.type_catalog().await?, &session.user.identity.organisation), changes)
+            .await;
     let Some(offer) = found.map_err(|error| node.error_of(error))? else { return Ok(None) };
     sign_offer(session, node, &offer).await.map(Some)
 }
 
-pub(super) async fn sign_offer(session: &Session, node: &NodeClient, offer: &Offer) -> Result<Proposal, ClientError> {
+pub(super) async fn sign_offer(
+    session: &Session,
+    node: &NodeClient,
+    offer: &Offer,
+) -> Result<Proposal, ClientError> {
     let (id, user) = (offer.proposal, &session.user);
     let review = Review::fetch(node, &id, &user.network).await?;
     if !offer.asks_you {
         return Ok(review.proposal);
     }
     let proposal = review.sign(node, &user.identity, &user.signing_key()?.0).await?;
-    let outcome = if proposal.complete { fate(node, &id, Instant::now() + TIMEOUT).await? } else { None };
+    let outcome =
+        if proposal.complete { fate(node, &id, Instant::now() + TIMEOUT).await? } else { None };
     match outcome.map(result_of) {
         Some(Ok((_, ExecutionResult::Failed { reason })) | Err(reason)) => {
             Err(ClientError::NotCommitted { id, reason })
         }
         None if proposal.complete => {
-            let error = ClientError::Usage("the proposal has all signatures, but its commit timed out".into()).into();
+            let error = ClientError::Usage(
+                "the proposal has all signatures, but its commit timed out".into(),
+            )
+            .into();
             Err(ClientError::Undecided { error, id })
         }
         _ => Ok(proposal),

@@ -1,5 +1,5 @@
-//! Proves who has signed a proposal and what was said about it, to somebody who has only the genesis. None of that is on
-//! the ledger, but the signers' keys are.
+//! Proves who has signed a proposal and what was said about it, to somebody who has only the
+//! genesis. None of that is on the ledger, but the signers' keys are.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,7 +43,8 @@ impl SigningKeys {
     ) -> Result<Self, ClientError> {
         let mut proofs = Vec::new();
         for user in users.into_iter().collect::<BTreeSet<_>>() {
-            match state::fetch(node, &StateKey::Entry(EntryKey::User(user.clone())), genesis).await {
+            match state::fetch(node, &StateKey::Entry(EntryKey::User(user.clone())), genesis).await
+            {
                 // Before the first block, all is as the genesis has it.
                 Err(error) if error.is(ProblemKind::NothingCertified) => break,
                 text => proofs.extend(StateProof::from_text(&text?)),
@@ -56,12 +57,17 @@ impl SigningKeys {
         let mut keys: BTreeMap<_, _> =
             genesis.users.iter().map(|one| (one.identity(), (one.public_key, None))).collect();
         for proof in &proofs {
-            let wrong = |error: &dyn ToString| format!("the proof of {}: {}", proof.proven.key, error.to_string());
+            let wrong = |error: &dyn ToString| {
+                format!("the proof of {}: {}", proof.proven.key, error.to_string())
+            };
             let height = proof.verify(genesis).map_err(|error| wrong(&error))?;
-            let (Ok(EntryKey::User(user)), Some(value)) = (proof.proven.key.parse(), &proof.proven.value) else {
+            let (Ok(EntryKey::User(user)), Some(value)) =
+                (proof.proven.key.parse(), &proof.proven.value)
+            else {
                 continue;
             };
-            let User { public_key, .. } = codec::decode(&value.0, MAX_VALUE_BYTES).map_err(|error| wrong(&error))?;
+            let User { public_key, .. } =
+                codec::decode(&value.0, MAX_VALUE_BYTES).map_err(|error| wrong(&error))?;
             keys.insert(user, (public_key, Some(height)));
         }
         Ok(Self { keys, proofs })
@@ -69,7 +75,9 @@ impl SigningKeys {
 
     /// Whether a note on this transaction has the signature of the user whom it names.
     pub fn have_signed(&self, signed: &SignedNote, draft: &Draft) -> bool {
-        self.keys.get(&signed.note.by).is_some_and(|(key, _)| signed.is_signed_by(key, &draft.body.network, &draft.id))
+        self.keys
+            .get(&signed.note.by)
+            .is_some_and(|(key, _)| signed.is_signed_by(key, &draft.body.network, &draft.id))
     }
 }
 
@@ -95,18 +103,35 @@ pub struct ProvenProposal {
 }
 
 fn signers(draft: &Draft) -> impl Iterator<Item = &Identity> {
-    [&draft.body.author].into_iter().chain(draft.signed.endorsements.iter().map(|one| &one.endorser))
+    [&draft.body.author]
+        .into_iter()
+        .chain(draft.signed.endorsements.iter().map(|one| &one.endorser))
 }
 
 impl ProposalProof {
     /// Leaves out a note that does not hold for the key that its signer has now.
-    pub async fn fetch(review: &Review, node: &NodeClient, genesis: &Genesis) -> Result<Self, ClientError> {
+    pub async fn fetch(
+        review: &Review,
+        node: &NodeClient,
+        genesis: &Genesis,
+    ) -> Result<Self, ClientError> {
         let Review { proposal, draft, .. } = review;
         let users = signers(draft).chain(proposal.notes.iter().map(|signed| &signed.note.by));
         let keys = SigningKeys::fetch(users, node, genesis).await?;
-        let notes = proposal.notes.iter().filter(|signed| keys.have_signed(signed, draft)).cloned().collect();
+        let notes = proposal
+            .notes
+            .iter()
+            .filter(|signed| keys.have_signed(signed, draft))
+            .cloned()
+            .collect();
         let transaction = Base64(draft.to_bytes().as_slice().to_vec());
-        Ok(Self { minidlt_proposal: VERSION, network: draft.body.network, transaction, notes, signers: keys.proofs })
+        Ok(Self {
+            minidlt_proposal: VERSION,
+            network: draft.body.network,
+            transaction,
+            notes,
+            signers: keys.proofs,
+        })
     }
 
     pub fn to_text(&self) -> String {
@@ -124,16 +149,23 @@ impl ProposalProof {
         let Self { minidlt_proposal, network, transaction, notes, signers: proofs } =
             read.map_err(|error| error.to_string())?;
         if minidlt_proposal != VERSION {
-            return Err(format!("minidlt_proposal: {minidlt_proposal}, this program reads {VERSION}"));
+            return Err(format!(
+                "minidlt_proposal: {minidlt_proposal}, this program reads {VERSION}"
+            ));
         }
         if !networks(genesis).contains(&network) {
             return Err(format!("network: {network}, which is not that of this genesis"));
         }
-        let draft = Draft::of(transaction.0.into(), &network).map_err(|refusal| refusal.to_string())?;
+        let draft =
+            Draft::of(transaction.0.into(), &network).map_err(|refusal| refusal.to_string())?;
         let keys = SigningKeys::of(proofs, genesis)?;
-        let holds = |who: &&Identity| keys.keys.get(*who).is_some_and(|(key, _)| is_signed_by(&draft, who, key));
+        let holds = |who: &&Identity| {
+            keys.keys.get(*who).is_some_and(|(key, _)| is_signed_by(&draft, who, key))
+        };
         let signers: Vec<Identity> = signers(&draft).filter(holds).cloned().collect();
-        if let Some(SignedNote { note, .. }) = notes.iter().find(|signed| !keys.have_signed(signed, &draft)) {
+        if let Some(SignedNote { note, .. }) =
+            notes.iter().find(|signed| !keys.have_signed(signed, &draft))
+        {
             return Err(format!("{} has not signed its {}", note.by, note.kind.name()));
         }
         if signers.is_empty() && notes.is_empty() {

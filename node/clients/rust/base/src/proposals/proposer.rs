@@ -1,4 +1,5 @@
-//! Gives a signed transaction to a node as a proposal, with its files, perhaps in the place of another one.
+//! Gives a signed transaction to a node as a proposal, with its files, perhaps in the place of
+//! another one.
 
 use minidlt_client_core::differences::files;
 use minidlt_protocol::{
@@ -41,7 +42,8 @@ impl Proposer<'_> {
         match self.node.propose(draft).await {
             Err(error) if error.is(ProblemKind::AttachmentMissing) && !self.attached.is_empty() => {
                 let named = files(&draft.body.operation, draft.contents());
-                for attached in self.attached.iter().filter(|file| named.contains(&file.attachment)) {
+                for attached in self.attached.iter().filter(|file| named.contains(&file.attachment))
+                {
                     self.node.send_attachment(&draft.id, attached).await?;
                 }
                 self.node.propose(draft).await
@@ -50,25 +52,39 @@ impl Proposer<'_> {
         }
     }
 
-    /// Ends a proposal only for one that can take its place. No node gets the new signature until the old one is void, so
-    /// both are never committed.
+    /// Ends a proposal only for one that can take its place. No node gets the new signature until
+    /// the old one is void, so both are never committed.
     async fn replace(&self, former: &Hash, draft: &Draft) -> Result<(), ClientError> {
         if draft.body.operation.private_records().is_empty() {
             check_public(former, self.session, self.node).await?;
         }
-        let (binds, user) =
-            (self.session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE, &*self.session.user);
-        let report = if binds { self.node.explain_unsigned(draft).await? } else { self.node.explain(draft).await? };
+        let (binds, user) = (
+            self.session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE,
+            &*self.session.user,
+        );
+        let report = if binds {
+            self.node.explain_unsigned(draft).await?
+        } else {
+            self.node.explain(draft).await?
+        };
         let obstacle = match report.refusal {
-            Some(refusal) if !is_lack_of_signatures(&refusal.kind) => format!("would be refused: {}", refusal.detail),
-            _ if report.waits_for.is_empty() => "needs nobody's signature; withdraw that, and submit this".into(),
+            Some(refusal) if !is_lack_of_signatures(&refusal.kind) => {
+                format!("would be refused: {}", refusal.detail)
+            }
+            _ if report.waits_for.is_empty() => {
+                "needs nobody's signature; withdraw that, and submit this".into()
+            }
             _ => {
                 let note = (NoteKind::Replace, "", Some(draft.id));
                 add_note(self.node, (user, &user.signing_key()?.0), former, note).await?;
                 if binds {
                     withdraw(
                         self.session,
-                        Withdrawal { proposal: *former, user: user.identity.clone(), replaced: true },
+                        Withdrawal {
+                            proposal: *former,
+                            user: user.identity.clone(),
+                            replaced: true,
+                        },
                     )
                     .await?;
                 } else {
@@ -77,13 +93,25 @@ impl Proposer<'_> {
                 return Ok(());
             }
         };
-        Err(ClientError::Usage(format!("proposal {former} is not replaced, because the new one {obstacle}")))
+        Err(ClientError::Usage(format!(
+            "proposal {former} is not replaced, because the new one {obstacle}"
+        )))
     }
 }
 
 /// Refuses to correct a private proposal in public, before anything of the correction is sent.
-pub async fn check_public(former: &Hash, session: &Session, node: &NodeClient) -> Result<(), ClientError> {
-    match Review::fetch(node, former, &session.user.network).await?.draft.body.operation.private_records() {
+pub async fn check_public(
+    former: &Hash,
+    session: &Session,
+    node: &NodeClient,
+) -> Result<(), ClientError> {
+    match Review::fetch(node, former, &session.user.network)
+        .await?
+        .draft
+        .body
+        .operation
+        .private_records()
+    {
         [_, ..] => Err(ClientError::Usage(NotKept::Disclosure(*former).to_string())),
         _ => Ok(()),
     }

@@ -25,7 +25,8 @@ use crate::{
 pub struct Review {
     /// The node's word.
     pub proposal: Proposal,
-    /// What is signed, with the private content if the node has that. Both are checked against the id.
+    /// What is signed, with the private content if the node has that. Both are checked against the
+    /// id.
     pub draft: Draft,
     /// See [`NodeClient::private_moves`].
     pub moves: Vec<Option<Edit>>,
@@ -39,7 +40,9 @@ impl Review {
         let contents = proposal.contents.drain(..).chain(proposal.content.take()).collect();
         let draft = draft.and_then(|draft| Ok::<_, DraftError>(draft.with_contents(contents)?));
         match draft.map_err(|error| node.unexpected(&format!("proposal {id}: {error}")))? {
-            draft if draft.id == *id => Ok(Self { proposal, moves: node.private_moves(&draft).await, draft }),
+            draft if draft.id == *id => {
+                Ok(Self { proposal, moves: node.private_moves(&draft).await, draft })
+            }
             _ => Err(node.unexpected("another transaction")),
         }
     }
@@ -50,14 +53,23 @@ impl Review {
     }
 
     /// Adds a user's signature, and returns the proposal as it is then.
-    pub async fn sign(&self, node: &NodeClient, user: &Identity, key: &SecretKey) -> Result<Proposal, ClientError> {
+    pub async fn sign(
+        &self,
+        node: &NodeClient,
+        user: &Identity,
+        key: &SecretKey,
+    ) -> Result<Proposal, ClientError> {
         if self.lacks_content() {
-            let what = format!("{} does not show you its content, so nothing is signed; ask your own node", node.url());
+            let what = format!(
+                "{} does not show you its content, so nothing is signed; ask your own node",
+                node.url()
+            );
             return Err(ClientError::Usage(what));
         }
         let mut draft = Draft { content: None, batch: vec![], ..self.draft.clone() };
         let signature = key.try_sign(&draft.statement())?;
-        endorse(&mut draft, user, signature).map_err(|error| ClientError::Usage(error.to_string()))?;
+        endorse(&mut draft, user, signature)
+            .map_err(|error| ClientError::Usage(error.to_string()))?;
         node.propose(&draft).await
     }
 }
@@ -69,14 +81,21 @@ pub async fn add_note(
     id: &Hash,
     (kind, text, replacement): (NoteKind, &str, Option<Hash>),
 ) -> Result<Proposal, ClientError> {
-    let note = Note { created: now(), by: user.identity.clone(), kind, text: text.into(), replacement };
-    note.check_form(id).map_err(|refusal| ClientError::Usage(format!("the note is not signed: {refusal}")))?;
+    let note =
+        Note { created: now(), by: user.identity.clone(), kind, text: text.into(), replacement };
+    note.check_form(id)
+        .map_err(|refusal| ClientError::Usage(format!("the note is not signed: {refusal}")))?;
     let signature = key.try_sign(&note.statement(&user.network, id))?;
     node.add_note(id, note, &signature).await
 }
 
-/// Waits for what becomes of a proposal that has all signatures. `None` if it still waits after the `deadline`.
-pub async fn fate(node: &NodeClient, id: &Hash, deadline: Instant) -> Result<Option<TransactionOutcome>, ClientError> {
+/// Waits for what becomes of a proposal that has all signatures. `None` if it still waits after the
+/// `deadline`.
+pub async fn fate(
+    node: &NodeClient,
+    id: &Hash,
+    deadline: Instant,
+) -> Result<Option<TransactionOutcome>, ClientError> {
     let mut known = None;
     loop {
         match node.proposal(id).await {
@@ -89,7 +108,10 @@ pub async fn fate(node: &NodeClient, id: &Hash, deadline: Instant) -> Result<Opt
     match node.transaction(id).await {
         Err(error) if error.is(ProblemKind::NotFound) => {
             let ended = node.proposal_or_ended(id).await?.proposal.ended;
-            Err(ended.map_or(error, |ending| ClientError::NotCommitted { id: *id, reason: ending.reason }))
+            Err(ended.map_or(error, |ending| ClientError::NotCommitted {
+                id: *id,
+                reason: ending.reason,
+            }))
         }
         found => found.map(Some),
     }

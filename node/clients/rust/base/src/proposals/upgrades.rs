@@ -32,8 +32,8 @@ struct Sender<'a> {
     proposing: RefCell<Signer>,
 }
 
-/// Proposes the upgrades that others must sign, signs their equal proposals, and commits the rest. It is safe to repeat.
-/// `progress` gets a note of each payment before anything is signed.
+/// Proposes the upgrades that others must sign, signs their equal proposals, and commits the rest.
+/// It is safe to repeat. `progress` gets a note of each payment before anything is signed.
 pub async fn upgrade_all(
     session: &Session,
     of: &Name,
@@ -46,13 +46,16 @@ pub async fn upgrade_all(
     let types = node.type_catalog().await?;
     for referrer in types.earlier_referrers(of) {
         node.notices.warn(format_args!(
-            "the checks of earlier versions of type {referrer} refuse an upgraded {of}; settle those records first, or \
-             upgrade them, too"
+            "the checks of earlier versions of type {referrer} refuse an upgraded {of}; settle \
+             those records first, or upgrade them, too"
         ));
     }
     node.note_authorities(types.books(of), &AuthorityNotices::default()).await?;
     let sheet = Sheet::new(of, &types, Options::default());
-    let plan = run.plan(&node, sheet, &session.user.identity).await.map_err(|error| node.error_of(error))?;
+    let plan = run
+        .plan(&node, sheet, &session.user.identity)
+        .await
+        .map_err(|error| node.error_of(error))?;
     plan.report.payments.iter().for_each(|payment| progress.note(&payment.text));
     if run.check {
         return Ok(plan.report);
@@ -76,7 +79,8 @@ impl UpgradeSender<ClientError> for Sender<'_> {
         let signed = self.proposing.borrow_mut().sign_changes(part)?;
         let draft = Draft::of(signed.bytes, &self.session.user.network);
         let draft = draft.map_err(|refusal| ClientError::Usage(refusal.to_string()))?;
-        let proposer = Proposer { session: self.session, node: self.node, attached: &[], replaces: None };
+        let proposer =
+            Proposer { session: self.session, node: self.node, attached: &[], replaces: None };
         patiently(async || proposer.propose(&draft).await).await?;
         Ok(draft.id)
     }

@@ -20,23 +20,32 @@ use crate::{
 const LIFETIME_MILLIS: u64 = 3_600_000;
 
 /// The warning for a proposal that is withdrawn or replaced under earlier rules.
-pub const NOT_BINDING: &str = "before version 4 of the rules, withdrawing or replacing a proposal does not bind: whoever has \
-                               a copy can complete and submit it until it expires (minidlt rules adopt 4)";
+pub const NOT_BINDING: &str = "before version 4 of the rules, withdrawing or replacing a proposal \
+                               does not bind: whoever has a copy can complete and submit it until \
+                               it expires (minidlt rules adopt 4)";
 
-/// The withdrawal of this user's own signature, or else of a colleague's. Nodes refuse what the user may not withdraw.
+/// The withdrawal of this user's own signature, or else of a colleague's. Nodes refuse what the
+/// user may not withdraw.
 pub fn withdrawal_of(draft: &Draft, user: &Identity) -> Withdrawal {
-    let signers = [&draft.body.author].into_iter().chain(draft.signed.endorsements.iter().map(|one| &one.endorser));
-    let nearest = signers.min_by_key(|signer| (*signer != user, signer.organisation != user.organisation));
+    let signers = [&draft.body.author]
+        .into_iter()
+        .chain(draft.signed.endorsements.iter().map(|one| &one.endorser));
+    let nearest =
+        signers.min_by_key(|signer| (*signer != user, signer.organisation != user.organisation));
     Withdrawal { proposal: draft.id, user: nearest.unwrap_or(user).clone(), replaced: false }
 }
 
-/// Signs and submits a withdrawal, and returns the block in which it took effect. It is safe to repeat.
+/// Signs and submits a withdrawal, and returns the block in which it took effect. It is safe to
+/// repeat.
 pub async fn withdraw(session: &Session, withdrawal: Withdrawal) -> Result<Height, ClientError> {
     let (id, operation) = (withdrawal.proposal, Operation::Withdraw(withdrawal.into()));
     let signed = Signer::new(&session.user, LIFETIME_MILLIS)?.sign_operation(operation, now());
-    let signed = signed.map_err(|refusal| ClientError::NotWithdrawn { id, reason: refusal.to_string() })?;
+    let signed =
+        signed.map_err(|refusal| ClientError::NotWithdrawn { id, reason: refusal.to_string() })?;
     match result_of(decide(&session.nodes, &signed.id, &signed.bytes).await?) {
-        Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => Err(ClientError::NotWithdrawn { id, reason }),
+        Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => {
+            Err(ClientError::NotWithdrawn { id, reason })
+        }
         Ok((height, _)) => Ok(height),
     }
 }

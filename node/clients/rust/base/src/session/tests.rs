@@ -33,7 +33,8 @@ fn node_without_connections_is_apart() {
     );
 }
 
-/// Starts a mock node that answers with its status and a list of users. If it `stops`, it sends only half of the list.
+/// Starts a mock node that answers with its status and a list of users. If it `stops`, it sends
+/// only half of the list.
 fn start(network: Hash, stops: bool) -> NodeClient {
     let acceptor = acceptor().build();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -41,14 +42,22 @@ fn start(network: Hash, stops: bool) -> NodeClient {
     thread::spawn(move || {
         for tcp in listener.incoming() {
             let mut tls = BufReader::new(acceptor.accept(tcp.unwrap()).unwrap());
-            let head: Vec<String> =
-                (&mut tls).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+            let head: Vec<String> = (&mut tls)
+                .lines()
+                .map(Result::unwrap)
+                .take_while(|line| !line.is_empty())
+                .collect();
             let is_list = head[0].starts_with("GET /v1/users ");
-            let body = if is_list { json!({ "users": ["trader"] }) } else { status(&network) }.to_string();
+            let body =
+                if is_list { json!({ "users": ["trader"] }) } else { status(&network) }.to_string();
             let sent = if is_list && stops { &body[..body.len() / 2] } else { &body };
             let tls = tls.get_mut();
-            write!(tls, "HTTP/1.1 200 OK\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{sent}", body.len())
-                .unwrap();
+            write!(
+                tls,
+                "HTTP/1.1 200 OK\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{sent}",
+                body.len()
+            )
+            .unwrap();
             tls.shutdown().unwrap();
         }
     });
@@ -62,10 +71,16 @@ fn interrupted_answer_is_read_from_the_next_node() {
     actix_rt::System::new().block_on(async {
         let stopping = start(network, true);
         let error = stopping.raw_list("users").await.unwrap_err();
-        assert!(error.is_transient() && error.to_string().contains("in the middle of its answer"), "{error}");
+        assert!(
+            error.is_transient() && error.to_string().contains("in the middle of its answer"),
+            "{error}"
+        );
 
-        let session =
-            Session { user: user.into(), nodes: vec![stopping, start(network, false)], notices: Notices::default() };
+        let session = Session {
+            user: user.into(),
+            nodes: vec![stopping, start(network, false)],
+            notices: Notices::default(),
+        };
         let node = session.into_node().await.unwrap();
         assert_eq!(node.raw_list("users").await.unwrap(), [json!("trader")]);
     });

@@ -54,7 +54,8 @@ struct JournalFile {
     path: PathBuf,
     file: PathBuf,
     header: Header,
-    /// That of an earlier submission which was complete. It stays in the journal until something is signed.
+    /// That of an earlier submission which was complete. It stays in the journal until something is
+    /// signed.
     finished: Option<Header>,
     networks: Vec<Hash>,
     /// How often the file has each record.
@@ -66,13 +67,15 @@ struct JournalFile {
 }
 
 impl Checkpoint {
-    /// Opens the journal beside a file. If none can be created, the submission begins without it, and cannot be
-    /// continued after an interruption. If one exists and cannot be used, this is an error, because it may name
-    /// transactions that were sent.
+    /// Opens the journal beside a file. If none can be created, the submission begins without it,
+    /// and cannot be continued after an interruption. If one exists and cannot be used, this is an
+    /// error, because it may name transactions that were sent.
     pub fn open(submitted: Submission, notices: Notices) -> Result<Self, ClientError> {
         let Submission { file, header, records, networks, author, openings } = submitted;
         if !header.fits() {
-            return Err(ClientError::Usage("--hash and --attach list too many items for one submission".into()));
+            return Err(ClientError::Usage(
+                "--hash and --attach list too many items for one submission".into(),
+            ));
         }
         let Some(path) = path_for(file, &networks) else { return Ok(Self::default()) };
         let Some(journal) = lock(file, &path, &notices)? else { return Ok(Self::default()) };
@@ -81,74 +84,107 @@ impl Checkpoint {
         let mut is_alike = match Header::read(&journal).map_err(unusable)? {
             Some((earlier, true)) if earlier.finished.is_none() => earlier.is_alike(&header),
             earlier => {
-                finished = earlier.map(|(earlier, _)| earlier).filter(|earlier| earlier.finished.is_some());
-                finished.iter().for_each(|earlier| warn_of(earlier, &header, file, "are", &notices));
+                finished = earlier
+                    .map(|(earlier, _)| earlier)
+                    .filter(|earlier| earlier.finished.is_some());
+                finished
+                    .iter()
+                    .for_each(|earlier| warn_of(earlier, &header, file, "are", &notices));
                 finished.as_ref().unwrap_or(&header).write(&journal).map_err(unusable)?;
                 true
             }
         };
         let openings = match openings.filter(|path| path.exists()) {
-            Some(path) => Openings::read(&path).map_err(|reason| ClientError::Unreadable { path, reason })?,
+            Some(path) => {
+                Openings::read(&path).map_err(|reason| ClientError::Unreadable { path, reason })?
+            }
             None => Openings::default(),
         };
-        let taken_up = journal.try_clone().and_then(|journal| Journal::take_up(journal, &networks, &openings));
+        let taken_up =
+            journal.try_clone().and_then(|journal| Journal::take_up(journal, &networks, &openings));
         let (taken_up, left) = taken_up.map_err(unusable)?;
         if !left.transactions.is_empty() {
-            let signed: usize = left.transactions.values().map(|earlier| earlier.records.len()).sum();
+            let signed: usize =
+                left.transactions.values().map(|earlier| earlier.records.len()).sum();
             let of = header.records;
-            notices.note(format_args!("resuming an interrupted submission: {signed} of {of} records were signed"));
+            notices.note(format_args!(
+                "resuming an interrupted submission: {signed} of {of} records were signed"
+            ));
         }
         is_alike &= left.authors.iter().all(|one| *one == author);
         // The header tells only how many the first run put into each.
-        let is_exceeded = |most: &usize| left.transactions.values().any(|earlier| earlier.records.len() > *most);
+        let is_exceeded =
+            |most: &usize| left.transactions.values().any(|earlier| earlier.records.len() > *most);
         let fewer = header.records_each().filter(is_exceeded);
         let (file, records) = (file.to_owned(), count(records));
-        let of = JournalFile { journal, path, file, header, finished, networks, records, is_alike, fewer };
+        let of = JournalFile {
+            journal,
+            path,
+            file,
+            header,
+            finished,
+            networks,
+            records,
+            is_alike,
+            fewer,
+        };
         Ok(Self { journal: Some(taken_up), left, of: Some(of), notices })
     }
 
-    /// Whether each earlier transaction can simply be sent again, because the file still has its records.
+    /// Whether each earlier transaction can simply be sent again, because the file still has its
+    /// records.
     pub fn is_as_it_was(&self) -> bool {
         // The journal of another submission is begun anew, also if nothing of it is left.
         let fits = |of: &JournalFile| {
-            self.left.transactions.is_empty() || self.left.misfits(&of.records) == Mismatches::default()
+            self.left.transactions.is_empty()
+                || self.left.misfits(&of.records) == Mismatches::default()
         };
         self.of.as_ref().is_none_or(|of| of.is_alike && of.fewer.is_none() && fits(of))
     }
 
-    /// Forgets the earlier transactions that the file has other records for now, if no node has them. Otherwise, nothing
-    /// more may be sent: a record that is merely read or written in another way would be there twice.
+    /// Forgets the earlier transactions that the file has other records for now, if no node has
+    /// them. Otherwise, nothing more may be sent: a record that is merely read or written in
+    /// another way would be there twice.
     pub fn forget_misfits(&mut self) -> Result<(), ClientError> {
         let Some(of) = &self.of else { return Ok(()) };
         let refused = |what| Err(ClientError::Content { path: of.file.clone(), what });
         if !of.is_alike {
-            let held = self.left.transactions.values().filter(|earlier| earlier.fate != Fate::Unknown);
+            let held =
+                self.left.transactions.values().filter(|earlier| earlier.fate != Fate::Unknown);
             let count: usize = held.map(|earlier| earlier.records.len()).sum();
             if count > 0 {
-                let authors: Vec<String> = self.left.authors.iter().map(ToString::to_string).collect();
+                let authors: Vec<String> =
+                    self.left.authors.iter().map(ToString::to_string).collect();
                 return refused(format!(
-                    "{} of it went to the ledger before, by {}, with other options or as another user; nothing was \
-                     sent now. Repeat the original command to send the rest",
+                    "{} of it went to the ledger before, by {}, with other options or as another \
+                     user; nothing was sent now. Repeat the original command to send the rest",
                     counted(count as u64, "record"),
                     authors.join(", ")
                 ));
             }
             self.left.transactions.clear();
-            return of.header.write(&of.journal).map_err(|reason| unusable(&of.file, &of.path, &reason));
+            return of
+                .header
+                .write(&of.journal)
+                .map_err(|reason| unusable(&of.file, &of.path, &reason));
         }
         if let Some(most) = of.fewer {
-            // They may have been refused because they hold too many records. All others are sent again unchanged.
-            self.left.transactions.retain(|_, earlier| earlier.fate != Fate::Unknown || earlier.records.len() <= most);
+            // They may have been refused because they hold too many records. All others are sent
+            // again unchanged.
+            self.left.transactions.retain(|_, earlier| {
+                earlier.fate != Fate::Unknown || earlier.records.len() <= most
+            });
         }
         let Mismatches { gone, loose } = self.left.misfits(&of.records);
         if let Some((at, number)) = gone.first() {
             let record = self.left.record(*at, *number);
             let record = record.map_err(|reason| unusable(&of.file, &of.path, &reason))?;
-            let record: String = record.to_json().map(|record| record.to_string()).unwrap_or_default();
+            let record: String =
+                record.to_json().map(|record| record.to_string()).unwrap_or_default();
             return refused(format!(
-                "{} of it went to the ledger before, and the file has changed since: {}{}; nothing was sent now. Undo \
-                 the change to the file or the options, and repeat the command to send the rest. Use another file for \
-                 a new batch or for corrections",
+                "{} of it went to the ledger before, and the file has changed since: {}{}; nothing \
+                 was sent now. Undo the change to the file or the options, and repeat the command \
+                 to send the rest. Use another file for a new batch or for corrections",
                 counted(gone.len() as u64, "record"),
                 record.chars().take(SHOWN).collect::<String>(),
                 if gone.len() > 1 { ", …" } else { "" },
@@ -174,7 +210,8 @@ impl Checkpoint {
     /// The transactions that were signed before the network's last recovery.
     pub fn signed_before_recovery(&self) -> Vec<u64> {
         let today = self.of.as_ref().and_then(|of| of.networks.last());
-        let old = self.left.transactions.iter().filter(|(_, earlier)| Some(&earlier.network) != today);
+        let old =
+            self.left.transactions.iter().filter(|(_, earlier)| Some(&earlier.network) != today);
         old.map(|(at, _)| *at).collect()
     }
 
@@ -186,8 +223,8 @@ impl Checkpoint {
         Ok(())
     }
 
-    /// Begins the journal anew if an earlier submission was complete. This must happen before anything is signed: what
-    /// follows the header of a complete one is not taken up.
+    /// Begins the journal anew if an earlier submission was complete. This must happen before
+    /// anything is signed: what follows the header of a complete one is not taken up.
     pub fn begin(&self) -> Result<(), ClientError> {
         let Some(of) = self.of.as_ref().filter(|of| of.finished.is_some()) else { return Ok(()) };
         of.header.write(&of.journal).map_err(|reason| unusable(&of.file, &of.path, &reason))
@@ -197,8 +234,8 @@ impl Checkpoint {
     pub fn tell(&self) {
         if self.of.is_some() {
             self.notices.note(
-                "run the same command to resume; nothing is committed twice, even if you correct refused records \
-                 first",
+                "run the same command to resume; nothing is committed twice, even if you correct \
+                 refused records first",
             );
         }
     }
@@ -208,7 +245,8 @@ impl Checkpoint {
         if let Some(of) = self.of
             && let Err(reason) = of.finished.as_ref().unwrap_or(&of.header).write(&of.journal)
         {
-            self.notices.warn(format_args!("the journal of the submission could not be emptied: {reason}"));
+            self.notices
+                .warn(format_args!("the journal of the submission could not be emptied: {reason}"));
         }
     }
 
@@ -217,7 +255,8 @@ impl Checkpoint {
         let Some(of) = self.of else { return };
         let finished = Header { finished: Some(now()), ..of.header };
         if let Err(reason) = finished.write(&of.journal) {
-            self.notices.warn(format_args!("cannot record that the submission is complete: {reason}"));
+            self.notices
+                .warn(format_args!("cannot record that the submission is complete: {reason}"));
         }
     }
 }
@@ -228,14 +267,18 @@ fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, Cli
     match open(path) {
         Ok(Some(journal)) => Ok(Some(journal)),
         Ok(None) => {
-            let what = format!("it is already being submitted by {}; nothing was sent now", holder(path));
+            let what =
+                format!("it is already being submitted by {}; nothing was sent now", holder(path));
             Err(ClientError::Content { path: file.into(), what })
         }
         Err(reason) if was_there => Err(unusable(file, path, &reason)),
         Err(reason) => {
             // The next run would take an empty one for a journal that it cannot use.
             let _is_removed = std::fs::remove_file(path);
-            notices.warn(format_args!("{}: {reason}; if this is interrupted, it cannot be resumed", path.display()));
+            notices.warn(format_args!(
+                "{}: {reason}; if this is interrupted, it cannot be resumed",
+                path.display()
+            ));
             Ok(None)
         }
     }
@@ -243,45 +286,56 @@ fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, Cli
 
 fn unusable(file: &Path, journal: &Path, reason: &io::Error) -> ClientError {
     let what = format!(
-        "its earlier progress is recorded in {}, which cannot be used: {reason}; nothing was sent now. Repair that \
-         file, or check with minidlt transactions what is on the ledger and submit the rest from another file",
+        "its earlier progress is recorded in {}, which cannot be used: {reason}; nothing was sent \
+         now. Repair that file, or check with minidlt transactions what is on the ledger and \
+         submit the rest from another file",
         journal.display()
     );
     ClientError::Content { path: file.into(), what }
 }
 
-/// Refuses a file of which a part may be on a former chain, after which this one began anew at height 0. Nodes do not
-/// know its transactions, so all would be submitted once more.
+/// Refuses a file of which a part may be on a former chain, after which this one began anew at
+/// height 0. Nodes do not know its transactions, so all would be submitted once more.
 pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientError> {
     let founding = genesis.at(Height::GENESIS);
-    let mut old = iter::successors(founding.predecessor.as_ref(), |one| one.genesis.predecessor.as_ref());
-    let Some(journal) = old.find_map(|one| interrupted(file, &one.genesis.id())) else { return Ok(()) };
+    let mut old =
+        iter::successors(founding.predecessor.as_ref(), |one| one.genesis.predecessor.as_ref());
+    let Some(journal) = old.find_map(|one| interrupted(file, &one.genesis.id())) else {
+        return Ok(());
+    };
     let what = format!(
-        "part of it may have been committed by an interrupted run before the network was recovered; nothing was sent \
-         now. Check what is missing, and submit that from another file. To submit everything, remove {}",
+        "part of it may have been committed by an interrupted run before the network was \
+         recovered; nothing was sent now. Check what is missing, and submit that from another \
+         file. To submit everything, remove {}",
         journal.display()
     );
     Err(ClientError::Content { path: file.into(), what })
 }
 
 /// Warns like [`Checkpoint::open`] if a file was submitted before, and changes nothing.
-pub fn warn_if_submitted(Submission { file, header, networks, .. }: &Submission, notices: &Notices) {
+pub fn warn_if_submitted(
+    Submission { file, header, networks, .. }: &Submission,
+    notices: &Notices,
+) {
     let journal = path_for(file, networks).and_then(|path| File::open(path).ok());
     if let Some((earlier, _)) = journal.and_then(|journal| Header::read(&journal).ok().flatten()) {
         warn_of(&earlier, header, file, "would be", notices);
     }
 }
 
-/// Warns if the file, or what it held before, was submitted completely. `are` or `would be` tells whether it happens again.
+/// Warns if the file, or what it held before, was submitted completely. `are` or `would be` tells
+/// whether it happens again.
 fn warn_of(earlier: &Header, header: &Header, file: &Path, are: &str, notices: &Notices) {
     let Some(then) = earlier.finished.map(rfc3339) else { return };
     let file = file.display();
     if earlier.contents == header.contents {
-        notices.warn(format_args!("the same records were submitted at {then}; they {are} submitted once more"));
+        notices.warn(format_args!(
+            "the same records were submitted at {then}; they {are} submitted once more"
+        ));
     } else {
         notices.warn(format_args!(
-            "{file} was submitted before, at {then}; its current records {are} all submitted, including those sent \
-             earlier"
+            "{file} was submitted before, at {then}; its current records {are} all submitted, \
+             including those sent earlier"
         ));
     }
 }
@@ -303,7 +357,12 @@ mod tests {
         tests::{NETWORK, signed, signed_for},
     };
 
-    fn open(file: &Path, records: &[Value], options: &str, author: &str) -> Result<Checkpoint, ClientError> {
+    fn open(
+        file: &Path,
+        records: &[Value],
+        options: &str,
+        author: &str,
+    ) -> Result<Checkpoint, ClientError> {
         open_for(&[NETWORK], file, records, options, author)
     }
 
@@ -314,7 +373,8 @@ mod tests {
         options: &str,
         author: &str,
     ) -> Result<Checkpoint, ClientError> {
-        let digests: Vec<Hash> = records.iter().map(|record| digest(&Content::from_json(record))).collect();
+        let digests: Vec<Hash> =
+            records.iter().map(|record| digest(&Content::from_json(record))).collect();
         let (records, options) = (digests.len() as u64, options.to_owned());
         let header = Header { contents: Hash::ZERO, options, records, finished: None };
         let (networks, author) = (networks.to_vec(), author.parse().unwrap());
@@ -336,7 +396,11 @@ mod tests {
         drop(first);
         let mut next = open(file, then, options, author).unwrap();
         let fates = [Fate::Committed, Fate::Unknown, Fate::Committed];
-        next.left.transactions.values_mut().zip(fates).for_each(|(earlier, fate)| earlier.fate = fate);
+        next.left
+            .transactions
+            .values_mut()
+            .zip(fates)
+            .for_each(|(earlier, fate)| earlier.fate = fate);
         next
     }
 
@@ -344,15 +408,18 @@ mod tests {
     fn corrected_file_is_taken_up_if_it_has_all_that_is_on_the_ledger() {
         let directory = tempfile::tempdir().unwrap();
         let file = |name: &str| directory.path().join(name);
-        let prices = |prices: &[u8]| prices.iter().map(|price| json!({"price": price})).collect::<Vec<_>>();
+        let prices =
+            |prices: &[u8]| prices.iter().map(|price| json!({"price": price})).collect::<Vec<_>>();
         let author = "trader@Org01";
         let same = after_a_rejection(&file("same"), &prices(&[1, 2, 3]), "trade 1 ", author);
         assert!(same.is_as_it_was() && same.left.transactions.len() == 3);
 
-        let mut corrected = after_a_rejection(&file("corrected"), &prices(&[9, 1, 3, 1]), "trade 50 ", author);
+        let mut corrected =
+            after_a_rejection(&file("corrected"), &prices(&[9, 1, 3, 1]), "trade 50 ", author);
         assert!(!corrected.is_as_it_was());
         corrected.forget_misfits().unwrap();
-        let left = corrected.left.transactions.values().map(|earlier| earlier.fate).collect::<Vec<_>>();
+        let left =
+            corrected.left.transactions.values().map(|earlier| earlier.fate).collect::<Vec<_>>();
         assert_eq!(left, [Fate::Committed; 2], "what was rejected is signed anew");
 
         let larger = after_a_rejection(&file("larger"), &prices(&[1, 2, 3]), "trade 50 ", author);
@@ -366,7 +433,10 @@ mod tests {
         let mut fewer = open(&path, &records, "trade 2 ", author).unwrap();
         assert!(!fewer.is_as_it_was());
         fewer.forget_misfits().unwrap();
-        assert!(fewer.left.transactions.is_empty(), "it may have been refused because it holds too many records");
+        assert!(
+            fewer.left.transactions.is_empty(),
+            "it may have been refused because it holds too many records"
+        );
         // The first run put one into each, and another one three.
         let path = file("fewer again");
         drop(after_a_rejection(&path, &records, "trade 1 ", author));
@@ -382,31 +452,44 @@ mod tests {
             assert!(!checkpoint.is_as_it_was());
             checkpoint.forget_misfits().unwrap_err().to_string()
         };
-        let said = refusal(after_a_rejection(&file("changed"), &prices(&[8, 2, 3]), "trade 1 ", author));
+        let said =
+            refusal(after_a_rejection(&file("changed"), &prices(&[8, 2, 3]), "trade 1 ", author));
         assert!(
-            said.contains("1 record of it went to the ledger before, ") && said.contains(": {\"price\":1}; "),
+            said.contains("1 record of it went to the ledger before, ")
+                && said.contains(": {\"price\":1}; "),
             "{said}"
         );
-        for (options, author) in [("deal 1 ", author), ("trade 1 price", author), ("trade 1 ", "admin@Org01")] {
-            let said = refusal(after_a_rejection(&file(options), &prices(&[1, 2, 3]), options, author));
+        for (options, author) in
+            [("deal 1 ", author), ("trade 1 price", author), ("trade 1 ", "admin@Org01")]
+        {
+            let said =
+                refusal(after_a_rejection(&file(options), &prices(&[1, 2, 3]), options, author));
             assert!(
-                said.contains("2 records of it went to the ledger before, by trader@Org01, with other options"),
+                said.contains(
+                    "2 records of it went to the ledger before, by trader@Org01, with other options"
+                ),
                 "{said}"
             );
         }
     }
 
-    /// What was signed with other options has expired since. The journal must not keep these options, or a later run with
-    /// the new ones would be refused.
+    /// What was signed with other options has expired since. The journal must not keep these
+    /// options, or a later run with the new ones would be refused.
     #[test]
     fn submission_of_which_nothing_is_left_is_begun_anew() {
         let directory = tempfile::tempdir().unwrap();
-        let (file, prices) = (directory.path().join("anew"), [1, 2, 3].map(|price| json!({"price": price})));
+        let (file, prices) =
+            (directory.path().join("anew"), [1, 2, 3].map(|price| json!({"price": price})));
         let mut other = after_a_rejection(&file, &prices, "deal 1 ", "trader@Org01");
         other.left.transactions.clear();
         assert!(!other.is_as_it_was());
         other.forget_misfits().unwrap();
-        other.journal.as_mut().unwrap().add(0, &signed(7, vec![Content::from_json(&prices[0])])).unwrap();
+        other
+            .journal
+            .as_mut()
+            .unwrap()
+            .add(0, &signed(7, vec![Content::from_json(&prices[0])]))
+            .unwrap();
         other.journal.as_mut().unwrap().keep().unwrap();
         drop(other);
         let next = open(&file, &prices, "deal 1 ", "trader@Org01").unwrap();
@@ -418,7 +501,8 @@ mod tests {
     fn submission_with_many_attachments_is_taken_up() {
         let directory = tempfile::tempdir().unwrap();
         let attachment = |number| format!(" with {} {number:0>255}", Hash::ZERO);
-        let options = format!("trade 3 {}", (0..MAX_ATTACHMENTS).map(attachment).collect::<String>());
+        let options =
+            format!("trade 3 {}", (0..MAX_ATTACHMENTS).map(attachment).collect::<String>());
         let records = [1, 2, 3].map(|price| json!({"price": price}));
         let file = directory.path().join("trade.json");
         let mut first = open(&file, &records, &options, "trader@Org01").unwrap();
@@ -430,7 +514,10 @@ mod tests {
         assert!(next.is_as_it_was() && next.left.transactions.len() == 1);
         assert_eq!(interrupted(&file, &NETWORK), path_for(&file, &[NETWORK]));
         let endless = "x".repeat(2 * MAX_BULK_TRANSACTION_BYTES);
-        assert!(matches!(open(&file, &records, &endless, "trader@Org01"), Err(ClientError::Usage(_))));
+        assert!(matches!(
+            open(&file, &records, &endless, "trader@Org01"),
+            Err(ClientError::Usage(_))
+        ));
     }
 
     #[test]
@@ -441,23 +528,32 @@ mod tests {
         let journal = path_for(&file, &[NETWORK]).unwrap();
         let sound = fs::read(&journal).unwrap();
         let other = codec::encode(&"heading");
-        for damaged in
-            [[&[0xff], &sound[1..]].concat(), [&other, &sound[codec::first_item(&sound).unwrap()..]].concat()]
-        {
+        for damaged in [
+            [&[0xff], &sound[1..]].concat(),
+            [&other, &sound[codec::first_item(&sound).unwrap()..]].concat(),
+        ] {
             fs::write(&journal, &damaged).unwrap();
-            let said = open(&file, &[], "trade 1 ", "trader@Org01").err().expect("refused").to_string();
+            let said =
+                open(&file, &[], "trade 1 ", "trader@Org01").err().expect("refused").to_string();
             assert!(said.contains("trades.csv.submission, which cannot be used: "), "{said}");
             assert_eq!(fs::read(&journal).unwrap(), damaged);
         }
-        assert_eq!(interrupted(&file, &NETWORK), Some(journal.clone()), "its transactions can be read");
+        assert_eq!(
+            interrupted(&file, &NETWORK),
+            Some(journal.clone()),
+            "its transactions can be read"
+        );
         // A crash left these while the header was written.
         for torn in [&sound[..20], &[0; 90]] {
             fs::write(&journal, torn).unwrap();
-            assert!(open(&file, &[], "trade 1 ", "trader@Org01").unwrap().left.transactions.is_empty());
+            assert!(
+                open(&file, &[], "trade 1 ", "trader@Org01").unwrap().left.transactions.is_empty()
+            );
         }
     }
 
-    /// A run that fails before it signs anything must not hide from the next one that all was submitted before.
+    /// A run that fails before it signs anything must not hide from the next one that all was
+    /// submitted before.
     #[test]
     fn complete_submission_is_remembered_until_something_is_signed() {
         let directory = tempfile::tempdir().unwrap();
@@ -495,12 +591,19 @@ mod tests {
         // Another chain has the usual journal of this one.
         drop(after_a_rejection(&shared, &prices, "trade 1 ", "trader@Org01"));
         for file in [alone, shared] {
-            let run = |count: usize| open_for(&networks[..count], &file, &prices, "trade 1 ", "trader@Org01").unwrap();
+            let run = |count: usize| {
+                open_for(&networks[..count], &file, &prices, "trade 1 ", "trader@Org01").unwrap()
+            };
             for (number, price) in prices.iter().enumerate() {
                 let mut checkpoint = run(number + 1);
-                assert!(checkpoint.is_as_it_was() && checkpoint.signed_before_recovery().len() == number);
+                assert!(
+                    checkpoint.is_as_it_was()
+                        && checkpoint.signed_before_recovery().len() == number
+                );
                 let journal = checkpoint.journal.as_mut().unwrap();
-                journal.add(0, &signed_for(networks[number], 0, vec![Content::from_json(price)])).unwrap();
+                journal
+                    .add(0, &signed_for(networks[number], 0, vec![Content::from_json(price)]))
+                    .unwrap();
                 journal.keep().unwrap();
             }
             let last = run(3);

@@ -1,5 +1,5 @@
-//! `submit --hash`: replaces fields that not everyone may read by salted hashes, before a record leaves the machine.
-//! What opens them is kept in a file.
+//! `submit --hash`: replaces fields that not everyone may read by salted hashes, before a record
+//! leaves the machine. What opens them is kept in a file.
 
 use std::{
     collections::HashMap,
@@ -28,7 +28,8 @@ pub struct Hider {
 }
 
 impl Hider {
-    /// Appends to the openings file if it exists, because openings of earlier records are still needed.
+    /// Appends to the openings file if it exists, because openings of earlier records are still
+    /// needed.
     pub fn new(fields: Vec<String>, path: &Path) -> Result<Self, HidingError> {
         if let Some(field) = wrong_field(&fields) {
             return Err(HidingError::Fields(field.clone()));
@@ -44,7 +45,10 @@ impl Hider {
             let mut salt = [0; SALT_BYTES];
             rand_bytes(&mut salt)?;
             let opening = hide(&mut record.value, field, salt, &record.place.to_string());
-            let opening = opening.ok_or_else(|| HidingError::NoField { place: record.place, field: field.clone() })?;
+            let opening = opening.ok_or_else(|| HidingError::NoField {
+                place: record.place,
+                field: field.clone(),
+            })?;
             let line = serde_json::to_string(&opening).expect("JSON values always encode");
             writeln!(self.openings, "{line}")
                 .map_err(|reason| HidingError::Openings { path: self.path.clone(), reason })?;
@@ -64,8 +68,8 @@ impl Hider {
 pub struct Openings(HashMap<String, Value>);
 
 impl Openings {
-    /// Reads an openings file. A line that was torn by a crash opens nothing, as its record was not sent. It may end in the
-    /// middle of a character.
+    /// Reads an openings file. A line that was torn by a crash opens nothing, as its record was not
+    /// sent. It may end in the middle of a character.
     pub fn read(path: &Path) -> io::Result<Self> {
         let bytes = fs::read(path)?;
         let text = String::from_utf8_lossy(&bytes);
@@ -86,7 +90,8 @@ impl Openings {
     }
 }
 
-/// Opens the openings file. The name of a new file is synced at once, so that the openings can be found after a crash.
+/// Opens the openings file. The name of a new file is synced at once, so that the openings can be
+/// found after a crash.
 fn open_to_append(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.append(true).mode(0o600);
@@ -125,7 +130,10 @@ mod tests {
     fn hidden_field_is_opened_by_its_salt() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("o.jsonl");
-        let record = Record { place: Place::Line(2), value: json!({"seller": "A", "price": 1.5, "volume": 3}) };
+        let record = Record {
+            place: Place::Line(2),
+            value: json!({"seller": "A", "price": 1.5, "volume": 3}),
+        };
         let mut submitted = Vec::new();
         for _ in 0..2 {
             let mut hider = Hider::new(vec!["seller".into(), "price".into()], &path).unwrap();
@@ -136,7 +144,8 @@ mod tests {
             submitted.push(hidden.value);
         }
         let text = fs::read_to_string(&path).unwrap();
-        let openings: Vec<Opening> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        let openings: Vec<Opening> =
+            text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         assert_eq!(openings.len(), 4, "a second run adds to the file");
         for (opening, record) in openings.iter().zip([0, 0, 1, 1].map(|at| &submitted[at])) {
             assert!(opening.opens(record));
@@ -166,7 +175,10 @@ mod tests {
         let inside = whole.iter().position(|byte| !byte.is_ascii()).unwrap() + 1;
         fs::write(&path, &whole[..inside]).unwrap();
         let submitted = hide();
-        assert_eq!(Openings::read(&path).unwrap().reveal(submitted), Content::from_json(&record.value));
+        assert_eq!(
+            Openings::read(&path).unwrap().reveal(submitted),
+            Content::from_json(&record.value)
+        );
     }
 
     #[test]
@@ -185,6 +197,12 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let mut hider = Hider::new(vec!["seler".into()], &dir.path().join("o")).unwrap();
         let mut record = Record { place: Place::Element(3), value: json!({"seller": "A"}) };
-        assert!(hider.hide(&mut record).unwrap_err().to_string().contains("record 3 has no field \"seler\""));
+        assert!(
+            hider
+                .hide(&mut record)
+                .unwrap_err()
+                .to_string()
+                .contains("record 3 has no field \"seler\"")
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Opens files, pipes and standard input to read records. [`minidlt_import`] says how each format is read.
+//! Opens files, pipes and standard input to read records. [`minidlt_import`] says how each format
+//! is read.
 
 use std::{
     collections::BTreeSet,
@@ -77,14 +78,15 @@ pub(crate) struct Origin {
     pub original: Option<AttachmentFile>,
 }
 
-/// Opens a file, or standard input for `-`. An input that can be read only once is copied to a temporary file first,
-/// unless it is JSON lines.
+/// Opens a file, or standard input for `-`. An input that can be read only once is copied to a
+/// temporary file first, unless it is JSON lines.
 pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
     let is_standard = path == Path::new("-");
     let name = if is_standard { "standard input".into() } else { path.display().to_string() };
     let by_name = || Format::of_extension(path.extension()?.to_str()?);
     let Some(format) = format.or_else(by_name) else {
-        let what = "cannot determine the format from the file name; use --format json, jsonl, csv, xlsx or ods, or --mapping for XML";
+        let what = "cannot determine the format from the file name; use --format json, jsonl, csv, \
+                    xlsx or ods, or --mapping for XML";
         return Err(ClientError::Usage(format!("{name}: {what}")));
     };
     let failed = |reason| RecordError::Io { file: name.clone(), reason };
@@ -103,7 +105,13 @@ pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
         return Ok(Input::Stream(Pipe { source, name }));
     }
     let file = if is_file { source } else { copied(source).map_err(failed)? };
-    Ok(Input::File(InputFile { file: Arc::new(file), name, format, is_copy: !is_file, origins: None }))
+    Ok(Input::File(InputFile {
+        file: Arc::new(file),
+        name,
+        format,
+        is_copy: !is_file,
+        origins: None,
+    }))
 }
 
 /// Copies to a file without a name, which disappears with the program.
@@ -117,7 +125,13 @@ fn copied(mut source: File) -> io::Result<File> {
 impl InputFile {
     /// `records` has a JSON array, with an element for each origin.
     pub(crate) fn of_documents(records: File, name: String, origins: Origins) -> Self {
-        Self { file: Arc::new(records), name, format: Format::Json, is_copy: true, origins: Some(origins) }
+        Self {
+            file: Arc::new(records),
+            name,
+            format: Format::Json,
+            is_copy: true,
+            origins: Some(origins),
+        }
     }
 
     /// For each row, the document that is attached to it. Empty for a sheet.
@@ -141,7 +155,11 @@ impl InputFile {
 
     /// The same, always with the name of a file.
     pub fn locate(&self, place: Place) -> String {
-        if self.origins.is_some() { self.describe(place) } else { format!("{}: {place}", self.name) }
+        if self.origins.is_some() {
+            self.describe(place)
+        } else {
+            format!("{}: {place}", self.name)
+        }
     }
 
     /// The name of the input in errors.

@@ -1,17 +1,19 @@
-//! The journal of a submission: the signed transactions of a file, kept beside it until all are done. An interrupted
-//! submission continues with the same bytes, so nothing is committed twice.
+//! The journal of a submission: the signed transactions of a file, kept beside it until all are
+//! done. An interrupted submission continues with the same bytes, so nothing is committed twice.
 //!
-//! The journal is a CBOR sequence: a [`Header`], and then for each transaction the number of its first record, from 0,
-//! and what was sent for it: the signed transaction, with the content if it holds a private record. The numbers are
-//! those of the file as it was then. The file may have been corrected since, so its records are recognised by what they
-//! hold. A torn write at the end was never synced, so its transaction was never sent. After a crash, zeros may stand in place
-//! of what was not synced.
+//! The journal is a CBOR sequence: a [`Header`], and then for each transaction the number of its
+//! first record, from 0, and what was sent for it: the signed transaction, with the content if it
+//! holds a private record. The numbers are those of the file as it was then. The file may have been
+//! corrected since, so its records are recognised by what they hold. A torn write at the end was
+//! never synced, so its transaction was never sent. After a crash, zeros may stand in place of what
+//! was not synced.
 //!
-//! If the author's key was replaced, no block can hold what the former key signed. Such a transaction is withdrawn: the
-//! journal then has its offset, and null. It must never be sent again, even if the user gets the former key back, because
-//! another transaction has its records.
+//! If the author's key was replaced, no block can hold what the former key signed. Such a
+//! transaction is withdrawn: the journal then has its offset, and null. It must never be sent
+//! again, even if the user gets the former key back, because another transaction has its records.
 //!
-//! A journal goes on across a recovery, so it may have transactions for each of the `networks` that the chain has been.
+//! A journal goes on across a recovery, so it may have transactions for each of the `networks` that
+//! the chain has been.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
@@ -48,7 +50,8 @@ const WITHDRAWN: &[u8] = &[0xf6];
 pub struct Header {
     /// Digest of all records as read, of their author and of the network.
     pub contents: Hash,
-    /// The other options that change the transactions: the type, the records in each transaction, and the rest.
+    /// The other options that change the transactions: the type, the records in each transaction,
+    /// and the rest.
     pub options: String,
     pub records: u64,
     /// When all was done.
@@ -108,8 +111,10 @@ pub fn path_of(file: &Path) -> Option<PathBuf> {
 /// The path if the usual journal holds what was signed for another chain.
 pub fn path_for(file: &Path, networks: &[Hash]) -> Option<PathBuf> {
     let usual = path_of(file)?;
-    let path = |network: &Hash| usual.with_extension(format!("{}.submission", &network.to_string()[..8]));
-    let apart = networks.iter().map(path).find(|path| path.exists()).or(networks.last().map(path))?;
+    let path =
+        |network: &Hash| usual.with_extension(format!("{}.submission", &network.to_string()[..8]));
+    let apart =
+        networks.iter().map(path).find(|path| path.exists()).or(networks.last().map(path))?;
     let is_taken = || File::open(&usual).is_ok_and(|journal| is_of_another(&journal, networks));
     Some(if apart.exists() || is_taken() { apart } else { usual })
 }
@@ -130,13 +135,20 @@ pub fn interrupted(file: &Path, network: &Hash) -> Option<PathBuf> {
     let networks = &[*network];
     let path = path_for(file, networks)?;
     let journal = File::open(&path).ok()?;
-    let is_finished = matches!(Header::read(&journal), Ok(Some((header, _))) if header.finished.is_some());
-    let has_one = || first_transaction(&journal).is_some_and(|item| open_item(item, networks).is_ok());
+    let is_finished =
+        matches!(Header::read(&journal), Ok(Some((header, _))) if header.finished.is_some());
+    let has_one =
+        || first_transaction(&journal).is_some_and(|item| open_item(item, networks).is_ok());
     (!is_finished && has_one()).then_some(path)
 }
 
-/// The records of a file that an earlier run signed, by their digests. `None` if there is no journal.
-pub fn signed_before(file: &Path, networks: &[Hash], openings: Option<&Path>) -> Option<HashSet<Hash>> {
+/// The records of a file that an earlier run signed, by their digests. `None` if there is no
+/// journal.
+pub fn signed_before(
+    file: &Path,
+    networks: &[Hash],
+    openings: Option<&Path>,
+) -> Option<HashSet<Hash>> {
     let journal = File::open(path_for(file, networks)?).ok()?;
     let openings = openings.and_then(|path| Openings::read(path).ok()).unwrap_or_default();
     // One that cannot be read is an error when it is taken up.
@@ -146,7 +158,13 @@ pub fn signed_before(file: &Path, networks: &[Hash], openings: Option<&Path>) ->
 
 /// Opens and locks the journal of a file; `None` if another run has locked it.
 pub fn open(path: &Path) -> io::Result<Option<File>> {
-    let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)?;
+    let file = OpenOptions::new()
+        .read(true)
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(0o600)
+        .open(path)?;
     match file.try_lock() {
         Ok(()) => sync_parent(path).map(|()| Some(file)),
         Err(TryLockError::WouldBlock) => Ok(None),
@@ -155,12 +173,13 @@ pub fn open(path: &Path) -> io::Result<Option<File>> {
 }
 
 impl Header {
-    /// Reads the header of a journal, if it has one, and whether signed transactions follow it. A header that cannot
-    /// be read is an error, because transactions that were sent may follow it.
+    /// Reads the header of a journal, if it has one, and whether signed transactions follow it. A
+    /// header that cannot be read is an error, because transactions that were sent may follow it.
     pub fn read(file: &File) -> io::Result<Option<(Self, bool)>> {
         let mut items = Items::of(file);
         let header = match items.next()? {
-            // A crash can leave a part of a header, or zeros in its place. It was not synced, so nothing follows it.
+            // A crash can leave a part of a header, or zeros in its place. It was not synced, so
+            // nothing follows it.
             Some((_, item)) if item == [0] => return Ok(None),
             Some((_, item)) => item,
             None => match codec::first_item(&items.buffer) {
@@ -179,7 +198,8 @@ impl Header {
         codec::encode(&finished).len() <= MAX_HEADING_BYTES
     }
 
-    /// Whether both make the same of a record. How many records share a transaction does not matter.
+    /// Whether both make the same of a record. How many records share a transaction does not
+    /// matter.
     pub fn is_alike(&self, other: &Self) -> bool {
         let [ours, theirs] = [self, other].map(|one| {
             let mut words = one.options.splitn(3, ' ');
@@ -193,8 +213,8 @@ impl Header {
         self.options.split(' ').nth(1)?.parse().ok()
     }
 
-    /// Replaces all that a journal holds. A header that says that all was done is written before the rest is cut off,
-    /// so that a crash in between does not lose it.
+    /// Replaces all that a journal holds. A header that says that all was done is written before
+    /// the rest is cut off, so that a crash in between does not lose it.
     pub fn write(&self, file: &File) -> io::Result<()> {
         if self.finished.is_none() {
             file.set_len(0)?;
@@ -209,8 +229,13 @@ impl Header {
 }
 
 impl Journal {
-    /// Continues after the last complete transaction. The openings are those of the fields that were hidden.
-    pub fn take_up(mut file: File, networks: &[Hash], openings: &Openings) -> io::Result<(Self, Backlog)> {
+    /// Continues after the last complete transaction. The openings are those of the fields that
+    /// were hidden.
+    pub fn take_up(
+        mut file: File,
+        networks: &[Hash],
+        openings: &Openings,
+    ) -> io::Result<(Self, Backlog)> {
         let (left, end) = read(&file, networks, openings)?;
         file.set_len(end)?;
         file.seek(SeekFrom::Start(end))?;
@@ -223,7 +248,8 @@ impl Journal {
         self.file.write_all(prepared.bytes.as_slice())
     }
 
-    /// Notes on disk that these transactions are never sent again. This must happen before their records are signed anew.
+    /// Notes on disk that these transactions are never sent again. This must happen before their
+    /// records are signed anew.
     pub fn withdraw(&mut self, transactions: &[u64]) -> io::Result<()> {
         for at in transactions {
             self.file.write_all(&codec::encode(at))?;
@@ -242,25 +268,37 @@ impl Journal {
 impl Backlog {
     /// The transactions that are not known to be committed.
     pub fn open(&self) -> Vec<u64> {
-        self.transactions.iter().filter(|(_, earlier)| earlier.fate != Fate::Committed).map(|(at, _)| *at).collect()
+        self.transactions
+            .iter()
+            .filter(|(_, earlier)| earlier.fate != Fate::Committed)
+            .map(|(at, _)| *at)
+            .collect()
     }
 
     /// A transaction as the earlier run signed it.
     pub fn prepared(&self, at: u64, earlier: &Entry) -> io::Result<Envelope> {
         let bytes = self.bytes(at, earlier)?.into();
-        Ok(Envelope { id: earlier.id, records: earlier.records.len(), expires: earlier.expires, bytes, place: None })
+        Ok(Envelope {
+            id: earlier.id,
+            records: earlier.records.len(),
+            expires: earlier.expires,
+            bytes,
+            place: None,
+        })
     }
 
     /// A record of a transaction, as it was signed.
     pub fn record(&self, at: u64, number: usize) -> io::Result<Content> {
         let earlier = self.transactions.get(&at).ok_or(io::ErrorKind::NotFound)?;
-        let (.., records) = open_item(self.bytes(at, earlier)?, &[earlier.network]).map_err(io::Error::other)?;
+        let (.., records) =
+            open_item(self.bytes(at, earlier)?, &[earlier.network]).map_err(io::Error::other)?;
         records.into_iter().nth(number).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
     /// Whether this key signed a transaction.
     pub fn is_signed_by(&self, key: &PublicKey, at: u64, earlier: &Entry) -> io::Result<bool> {
-        let (transaction, ..) = open_item(self.bytes(at, earlier)?, &[earlier.network]).map_err(io::Error::other)?;
+        let (transaction, ..) =
+            open_item(self.bytes(at, earlier)?, &[earlier.network]).map_err(io::Error::other)?;
         Ok(key.verify(&transaction.statement(), &transaction.signature).is_ok())
     }
 
@@ -286,15 +324,19 @@ fn read(file: &File, networks: &[Hash], openings: &Openings) -> io::Result<(Back
             continue;
         }
         let opened = open_item(item, networks);
-        // The zeros can also begin within the signature, which comes last. No real one ends in so many.
-        let may_be_torn = opened.as_ref().map_or(true, |(one, ..)| one.signature.as_bytes().ends_with(&[0; 8]));
+        // The zeros can also begin within the signature, which comes last. No real one ends in so
+        // many.
+        let may_be_torn =
+            opened.as_ref().map_or(true, |(one, ..)| one.signature.as_bytes().ends_with(&[0; 8]));
         if may_be_torn && has_only_zeros(file, end_of_item - 1)? {
             break;
         }
-        let (Transaction { id, expires, author, .. }, network, records) = opened.map_err(io::Error::other)?;
+        let (Transaction { id, expires, author, .. }, network, records) =
+            opened.map_err(io::Error::other)?;
         end = end_of_item;
         let records = records.into_iter().map(|record| digest(&openings.reveal(record))).collect();
-        left.transactions.insert(at, Entry { id, network, expires, records, fate: Fate::Unknown, length });
+        left.transactions
+            .insert(at, Entry { id, network, expires, records, fate: Fate::Unknown, length });
         left.authors.insert(author);
     }
     Ok((left, end))
@@ -312,15 +354,23 @@ fn has_only_zeros(file: &File, mut at: u64) -> io::Result<bool> {
     }
 }
 
-/// Reads what was sent for a transaction, the one of these networks that it was signed for, and its records.
-fn open_item(item: Vec<u8>, networks: &[Hash]) -> Result<(Transaction, Hash, Vec<Content>), Refusal> {
+/// Reads what was sent for a transaction, the one of these networks that it was signed for, and its
+/// records.
+fn open_item(
+    item: Vec<u8>,
+    networks: &[Hash],
+) -> Result<(Transaction, Hash, Vec<Content>), Refusal> {
     let (bytes, private) = match WithContent::read(&item) {
         Some(Ok(WithContent { transaction, content })) => (transaction, content.0),
         Some(Err(error)) => return Err(Refusal::Malformed(error.to_string())),
         None => (item.into(), vec![]),
     };
     let (_, body) = transaction::open(bytes.as_slice())?;
-    let network = networks.iter().find(|one| **one == body.network).or(networks.last()).unwrap_or(&Hash::ZERO);
+    let network = networks
+        .iter()
+        .find(|one| **one == body.network)
+        .or(networks.last())
+        .unwrap_or(&Hash::ZERO);
     let records = match body.operation {
         Operation::Record { contents, .. } => contents,
         _ => private.into_iter().map(|content| content.record).collect(),
@@ -395,11 +445,15 @@ pub mod tests {
 
     pub fn signed_for(network: Hash, nonce: u64, contents: Vec<Content>) -> Envelope {
         let records = contents.len();
-        let (created, expires) = (Timestamp::from_millis(1000), Timestamp::from_millis(2000 + nonce));
+        let (created, expires) =
+            (Timestamp::from_millis(1000), Timestamp::from_millis(2000 + nonce));
         let author = "trader@Org01".parse().unwrap();
         let operation = Operation::Record { record_type: None, contents, documents: vec![] };
         let body = Body { network, author, created, expires, nonce, operation };
-        let bytes = TransactionBytes::from(&SignedTransaction::sign(&body, &SecretKey::from_bytes(&[5; 32]).unwrap()));
+        let bytes = TransactionBytes::from(&SignedTransaction::sign(
+            &body,
+            &SecretKey::from_bytes(&[5; 32]).unwrap(),
+        ));
         let id = Transaction::parse(bytes.clone(), &network).unwrap().id;
         Envelope { id, records, expires, bytes, place: None }
     }
@@ -407,8 +461,12 @@ pub mod tests {
     #[test]
     fn zeros_that_a_crash_left_are_no_transactions() {
         let file = tempfile::tempfile().unwrap();
-        Header { contents: NETWORK, options: String::new(), records: 9, finished: None }.write(&file).unwrap();
-        let take_up = |file: &File| Journal::take_up(file.try_clone().unwrap(), &[NETWORK], &Openings::default());
+        Header { contents: NETWORK, options: String::new(), records: 9, finished: None }
+            .write(&file)
+            .unwrap();
+        let take_up = |file: &File| {
+            Journal::take_up(file.try_clone().unwrap(), &[NETWORK], &Openings::default())
+        };
         let (mut journal, _) = take_up(&file).unwrap();
         [0, 1].iter().for_each(|first| journal.add(*first, &prepared(*first, 1)).unwrap());
         journal.keep().unwrap();
@@ -441,8 +499,16 @@ pub mod tests {
         let path = path_of(&directory.path().join("trades.csv")).unwrap();
         assert!(path.ends_with(".trades.csv.submission"));
         let file = open(&path).unwrap().unwrap();
-        assert!(Header::read(&file).unwrap().is_none() && open(&path).unwrap().is_none(), "it is this run's alone");
-        let begun = Header { contents: NETWORK, options: "--type trade".into(), records: 900, finished: None };
+        assert!(
+            Header::read(&file).unwrap().is_none() && open(&path).unwrap().is_none(),
+            "it is this run's alone"
+        );
+        let begun = Header {
+            contents: NETWORK,
+            options: "--type trade".into(),
+            records: 900,
+            finished: None,
+        };
         begun.write(&file).unwrap();
         let take_up = |file| Journal::take_up(file, &[NETWORK], &Openings::default()).unwrap();
         let (mut journal, left) = take_up(file);
@@ -459,7 +525,10 @@ pub mod tests {
         assert_eq!((left.transactions.len(), left.authors.len()), (299, 1));
         let (at, tenth) = left.transactions.iter().nth(9).unwrap();
         let again = left.prepared(*at, tenth).unwrap();
-        assert_eq!((again.id, again.bytes.as_slice(), again.records), (all[9].id, all[9].bytes.as_slice(), 3));
+        assert_eq!(
+            (again.id, again.bytes.as_slice(), again.records),
+            (all[9].id, all[9].bytes.as_slice(), 3)
+        );
         assert_eq!(tenth.records, [digest(&left.record(*at, 2).unwrap()); 3]);
 
         // What is signed later comes after it.
@@ -470,12 +539,18 @@ pub mod tests {
         drop((journal, left));
         let file = open(&path).unwrap().unwrap();
         let (_, left) = take_up(file.try_clone().unwrap());
-        assert_eq!((left.transactions.len(), left.transactions.last_key_value().unwrap().1.id), (299, all[299].id));
+        assert_eq!(
+            (left.transactions.len(), left.transactions.last_key_value().unwrap().1.id),
+            (299, all[299].id)
+        );
         assert!(!left.transactions.contains_key(&tenth), "it was withdrawn");
         let trades = directory.path().join("trades.csv");
         assert_eq!(path_for(&trades, &[NETWORK]).unwrap(), path);
         let apart = path_for(&trades, &[Hash::from_bytes([8; 32])]).unwrap();
-        assert!(apart.ends_with(".trades.csv.08080808.submission"), "another network has its own: {apart:?}");
+        assert!(
+            apart.ends_with(".trades.csv.08080808.submission"),
+            "another network has its own: {apart:?}"
+        );
         let finished = Header { finished: Some(Timestamp::from_millis(5)), ..begun };
         finished.write(&file).unwrap();
         assert_eq!(Header::read(&file).unwrap(), Some((finished, false)));

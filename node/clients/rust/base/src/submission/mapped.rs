@@ -9,7 +9,8 @@ use std::{
 use minidlt_mapping::MAX_DOCUMENT_BYTES;
 pub use minidlt_mapping::{MappedDocument, MappedRecord, Mapper, Parties, shipped};
 use minidlt_protocol::{
-    keyed::MAX_KEYED_RECORD_BYTES, private::Attachment, record_type::Fit, transaction::Content, types::Hash,
+    keyed::MAX_KEYED_RECORD_BYTES, private::Attachment, record_type::Fit, transaction::Content,
+    types::Hash,
 };
 use openssl::sha::sha256;
 
@@ -35,12 +36,15 @@ impl MappedInput {
 
     /// Returns what was read. A refused document adds no record.
     pub fn add(&mut self, path: &Path) -> Result<MappedDocument, ClientError> {
-        let bytes = read(path).map_err(|reason| ClientError::Unreadable { path: path.into(), reason })?;
+        let bytes =
+            read(path).map_err(|reason| ClientError::Unreadable { path: path.into(), reason })?;
         let document = self.mapper.read(&path.display().to_string(), &bytes);
         let document = document.map_err(|error| ClientError::Usage(error.message))?;
         document.records.iter().try_for_each(check_size)?;
         if self.origins.rows.len() + document.records.len() > MAX_RECORDS {
-            let what = format!("with it, there are more than {MAX_RECORDS} records; load fewer files at once");
+            let what = format!(
+                "with it, there are more than {MAX_RECORDS} records; load fewer files at once"
+            );
             return Err(ClientError::Content { path: path.into(), what });
         }
         let mut original = document.original.map(|name| original(path, name.into(), &bytes));
@@ -56,7 +60,8 @@ impl MappedInput {
     /// `name` stands for all documents in messages.
     pub fn finish(mut self, name: String) -> Result<InputFile, ClientError> {
         self.records.write_all(b"]").map_err(unwritable)?;
-        let mut records = self.records.into_inner().map_err(|error| unwritable(error.into_error()))?;
+        let mut records =
+            self.records.into_inner().map_err(|error| unwritable(error.into_error()))?;
         records.rewind().map_err(unwritable)?;
         Ok(InputFile::of_documents(records, name, self.origins))
     }
@@ -74,13 +79,16 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
 
 fn check_size(MappedRecord { place, value, .. }: &MappedRecord) -> Result<(), ClientError> {
     let fit = Fit { schema: None, bytes: MAX_KEYED_RECORD_BYTES, private: None };
-    let refusal = |unfit| ClientError::Usage(format!("{place}: {unfit}; use a mapping and a type with fewer fields"));
+    let refusal = |unfit| {
+        ClientError::Usage(format!("{place}: {unfit}; use a mapping and a type with fewer fields"))
+    };
     fit.check(Content::from_json(value)).map(drop).map_err(refusal)
 }
 
 /// The digest is that of the bytes that were mapped, so a file that changes later is not accepted.
 fn original(path: &Path, name: String, bytes: &[u8]) -> AttachmentFile {
-    let attachment = Attachment { name, bytes: bytes.len() as u64, sha256: Hash::from_bytes(sha256(bytes)) };
+    let attachment =
+        Attachment { name, bytes: bytes.len() as u64, sha256: Hash::from_bytes(sha256(bytes)) };
     AttachmentFile { path: path.into(), attachment }
 }
 

@@ -1,5 +1,5 @@
-//! Finds the records of earlier transactions in the file, which may have been corrected since. Equal records are
-//! separate ones: each that was sent stands for one in the file.
+//! Finds the records of earlier transactions in the file, which may have been corrected since.
+//! Equal records are separate ones: each that was sent stands for one in the file.
 
 use std::collections::HashMap;
 
@@ -13,7 +13,8 @@ pub type Counts = HashMap<Hash, usize>;
 /// Earlier transactions with records that the file does not have.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Mismatches {
-    /// The records that are missing in the file although a node has them: the transaction, and the number in it.
+    /// The records that are missing in the file although a node has them: the transaction, and the
+    /// number in it.
     pub gone: Vec<(u64, usize)>,
     /// Transactions that no node is known to have.
     pub loose: Vec<u64>,
@@ -47,7 +48,8 @@ impl Backlog {
         found
     }
 
-    /// The transactions in which each record stands, by its digest. The last is the first to be taken.
+    /// The transactions in which each record stands, by its digest. The last is the first to be
+    /// taken.
     pub fn by_record(&self) -> HashMap<Hash, Vec<u64>> {
         let mut found: HashMap<Hash, Vec<u64>> = HashMap::new();
         for (at, earlier) in self.transactions.iter().rev() {
@@ -81,7 +83,8 @@ mod tests {
             for (at, (records, fate)) in (0..).zip(sent) {
                 let records = records.iter().copied().map(record).collect();
                 let (id, network, expires) = (Hash::ZERO, Hash::ZERO, Timestamp::default());
-                left.transactions.insert(at, Entry { id, network, expires, records, fate: *fate, length: 0 });
+                left.transactions
+                    .insert(at, Entry { id, network, expires, records, fate: *fate, length: 0 });
             }
             let Mismatches { gone, loose } = left.misfits(&count(file.iter().copied().map(record)));
             (gone, loose)
@@ -89,11 +92,23 @@ mod tests {
         let none = (vec![], vec![]);
         let rejected: [(&[u8], Fate); 3] = [(&[1], Committed), (&[2], Unknown), (&[3], Committed)];
         assert_eq!(misfits(&rejected, &[1, 2, 3, 4]), none, "a record was added");
-        assert_eq!(misfits(&rejected, &[3, 9, 1]), (vec![], vec![1]), "the rejected one was corrected");
-        assert_eq!(misfits(&rejected, &[1, 2, 8]), (vec![(2, 0)], vec![]), "a committed one was changed");
+        assert_eq!(
+            misfits(&rejected, &[3, 9, 1]),
+            (vec![], vec![1]),
+            "the rejected one was corrected"
+        );
+        assert_eq!(
+            misfits(&rejected, &[1, 2, 8]),
+            (vec![(2, 0)], vec![]),
+            "a committed one was changed"
+        );
         let equal: [(&[u8], Fate); 3] = [(&[1], Unknown), (&[1], Committed), (&[1], Pending)];
         assert_eq!(misfits(&equal, &[1, 1, 1]), none);
-        assert_eq!(misfits(&equal, &[1, 1]), (vec![], vec![0]), "the one that no node has gives way");
+        assert_eq!(
+            misfits(&equal, &[1, 1]),
+            (vec![], vec![0]),
+            "the one that no node has gives way"
+        );
         assert_eq!(misfits(&equal, &[1]), (vec![(2, 0)], vec![0]));
         let groups: [(&[u8], Fate); 2] = [(&[1, 2, 3], Unknown), (&[1, 4], Unknown)];
         assert_eq!(misfits(&groups, &[1, 2, 4]), (vec![], vec![0]), "what it took is free again");

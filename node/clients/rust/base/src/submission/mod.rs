@@ -5,12 +5,13 @@
 //!        └────────── own thread ─────────┘
 //! ```
 //!
-//! A signed transaction is never signed again: after a broken connection or a full mempool, the same bytes are sent
-//! again. So nothing can be committed twice. The bytes are also kept beside the file, so that the same holds if a
-//! submission is interrupted and repeated, also after the file was corrected. Records are signed again only if no block
-//! can hold their transaction any more: it has expired, its author has another key or the network was recovered, and it
-//! is not on the ledger. Memory is bounded by the queue, and by the number of transactions that may wait for their
-//! commit.
+//! A signed transaction is never signed again: after a broken connection or a full mempool, the
+//! same bytes are sent again. So nothing can be committed twice. The bytes are also kept beside the
+//! file, so that the same holds if a submission is interrupted and repeated, also after the file
+//! was corrected. Records are signed again only if no block can hold their transaction any more: it
+//! has expired, its author has another key or the network was recovered, and it is not on the
+//! ledger. Memory is bounded by the queue, and by the number of transactions that may wait for
+//! their commit.
 
 mod checkpoint;
 mod hiding;

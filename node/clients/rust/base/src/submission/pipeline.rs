@@ -20,7 +20,9 @@ use std::{
 };
 
 use actix_rt::time::{interval, sleep_until};
-use futures_util::{FutureExt as _, StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered};
+use futures_util::{
+    FutureExt as _, StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered,
+};
 use minidlt_protocol::{
     limits::{MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
     transaction::TransactionBytes,
@@ -135,7 +137,8 @@ pub struct Pipeline<'a> {
     /// The time of the last block seen.
     ledger_time: Timestamp,
     last_news: Instant,
-    question: FuturesUnordered<LocalBoxFuture<'static, (Hash, Result<TransactionOutcome, ClientError>)>>,
+    question:
+        FuturesUnordered<LocalBoxFuture<'static, (Hash, Result<TransactionOutcome, ClientError>)>>,
     reported: u64,
     /// The validators whose acceptance was missing when a node was last asked, as text.
     last_missing: String,
@@ -145,8 +148,9 @@ pub struct Pipeline<'a> {
     last_not_yet: String,
 }
 
-/// Submits everything from `source` to the first of `nodes` that answers. There must be at least one. `head` is a
-/// height that the chain had before anything was sent. It ends early when `interruption` does.
+/// Submits everything from `source` to the first of `nodes` that answers. There must be at least
+/// one. `head` is a height that the chain had before anything was sent. It ends early when
+/// `interruption` does.
 pub async fn submit_all(
     nodes: Vec<NodeClient>,
     head: Height,
@@ -188,7 +192,8 @@ async fn next_event(events: &mut Option<EventsReceiver>) -> Result<BlockIds, Cli
         None => std::future::pending().await,
         Some(events) => events.recv().await,
     };
-    let ended = || ClientError::Unexpected { url: "the stream of events".into(), what: "it ended".into() };
+    let ended =
+        || ClientError::Unexpected { url: "the stream of events".into(), what: "it ended".into() };
     event.ok_or_else(ended)??.read()
 }
 
@@ -248,7 +253,8 @@ impl<'a> Pipeline<'a> {
                     continue;
                 };
                 let bytes = prepared.bytes.as_slice();
-                let full = ids.len() >= MAX_BATCH_TRANSACTIONS || sequence.len() + bytes.len() > MAX_BATCH_BYTES;
+                let full = ids.len() >= MAX_BATCH_TRANSACTIONS
+                    || sequence.len() + bytes.len() > MAX_BATCH_BYTES;
                 if full && !ids.is_empty() {
                     break;
                 }
@@ -256,7 +262,9 @@ impl<'a> Pipeline<'a> {
                 ids.push(prepared.id);
                 self.ready.pop_front();
             }
-            let (false, Some(node)) = (ids.is_empty(), self.nodes.get(self.at).cloned()) else { return };
+            let (false, Some(node)) = (ids.is_empty(), self.nodes.get(self.at).cloned()) else {
+                return;
+            };
             ids.iter().for_each(|id| self.mark_sent(id));
             let at = self.at;
             self.posts.push(async move { (ids, at, node.submit(sequence).await) }.boxed_local());
@@ -272,23 +280,36 @@ impl<'a> Pipeline<'a> {
     fn on_answer(&mut self, ids: &[Hash], at: usize, answer: Result<SequenceStatus, ClientError>) {
         match answer {
             Ok(submitted) if submitted.transactions.len() == ids.len() => {
-                let is_elsewhere = |entry: &ItemStatus| matches!(entry, ItemStatus::Refused(refused) if is_for_another_node(&refused.problem));
+                let is_elsewhere = |entry: &ItemStatus| {
+                    matches!(
+                        entry,
+                        ItemStatus::Refused(refused) if is_for_another_node(&refused.problem)
+                    )
+                };
                 let is_stranger = submitted.transactions.iter().any(is_elsewhere);
                 if !is_stranger {
                     self.failures = 0;
                 }
                 let others_may = is_stranger && self.leave(at);
                 // It also tells what is on the ledger already.
-                let (elsewhere, told): (Vec<_>, Vec<_>) =
-                    ids.iter().zip(submitted.transactions).partition(|(_, entry)| others_may && is_elsewhere(entry));
+                let (elsewhere, told): (Vec<_>, Vec<_>) = ids
+                    .iter()
+                    .zip(submitted.transactions)
+                    .partition(|(_, entry)| others_may && is_elsewhere(entry));
                 told.into_iter().for_each(|(id, entry)| self.on_entry(id, entry));
                 elsewhere.iter().rev().for_each(|(id, _)| self.ready.push_front(**id));
             }
             Ok(submitted) => {
-                let what = format!("{} entries for {} transactions", submitted.transactions.len(), ids.len());
+                let what = format!(
+                    "{} entries for {} transactions",
+                    submitted.transactions.len(),
+                    ids.len()
+                );
                 self.outcome.error = Some(ClientError::Unexpected { url: self.node_name(), what });
             }
-            Err(error) if error.is_transient() || matches!(error, ClientError::Certificate { .. }) => {
+            Err(error)
+                if error.is_transient() || matches!(error, ClientError::Certificate { .. }) =>
+            {
                 self.send_again(ids, error)
             }
             Err(error) => self.outcome.error = Some(error),
@@ -300,7 +321,8 @@ impl<'a> Pipeline<'a> {
         ids.iter().rev().for_each(|id| self.ready.push_front(*id));
         // Requests that fail together count as one failure.
         let first = Instant::now() >= self.not_before;
-        let unreachable = matches!(error, ClientError::Unreachable { .. } | ClientError::Certificate { .. });
+        let unreachable =
+            matches!(error, ClientError::Unreachable { .. } | ClientError::Certificate { .. });
         let pause = FIRST_PAUSE.saturating_mul(1 << self.failures.min(5)).min(LONGEST_PAUSE);
         self.pause(error.retry_after().unwrap_or(pause));
         if let ClientError::Refused { problem, .. } = &error
@@ -323,14 +345,16 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    /// Sends to the next node from now on. Passes over those that are no gateways of the user, if there are others.
+    /// Sends to the next node from now on. Passes over those that are no gateways of the user, if
+    /// there are others.
     fn go_on(&mut self) {
         let count = self.nodes.len();
         let mut others = (1..=count).map(|step| (self.at + step) % count);
         self.at = others.find(|at| !self.strangers.contains(at)).unwrap_or(self.at);
     }
 
-    /// Sends nothing more to a node that is no gateway of the user. Returns whether there are other nodes.
+    /// Sends nothing more to a node that is no gateway of the user. Returns whether there are other
+    /// nodes.
     fn leave(&mut self, stranger: usize) -> bool {
         self.strangers.insert(stranger);
         if self.at == stranger {
@@ -356,14 +380,18 @@ impl<'a> Pipeline<'a> {
         } else if problem.is(ProblemKind::AttachmentMissing) && !problem.missing.is_empty() {
             self.upload(*id, &problem);
         } else if problem.is(ProblemKind::WrongNetwork) {
-            // The network was recovered meanwhile. It may be committed, which the next run finds out.
-            self.outcome.error = Some(ClientError::Refused { url: self.node_name(), problem, retry_after: None });
+            // The network was recovered meanwhile. It may be committed, which the next run finds
+            // out.
+            self.outcome.error =
+                Some(ClientError::Refused { url: self.node_name(), problem, retry_after: None });
         } else if problem.is_transient() {
             self.say_not_yet(&problem);
             self.ready.push_back(*id);
             self.pause(Duration::from_secs(1));
         } else {
-            if let Some(slot) = self.waiting.get(id).filter(|_| is_lack_of_signatures(problem.kind())) {
+            if let Some(slot) =
+                self.waiting.get(id).filter(|_| is_lack_of_signatures(problem.kind()))
+            {
                 self.outcome.unendorsed.get_or_insert_with(|| slot.prepared.bytes.clone());
             }
             self.rejected(id, &problem);
@@ -377,7 +405,8 @@ impl<'a> Pipeline<'a> {
             self.outcome.tally.accepted += waiting.prepared.records as u64;
         }
         if !self.options.wait {
-            self.outcome.tally.pending += self.remove(id).map_or(0, |waiting| waiting.prepared.records as u64);
+            self.outcome.tally.pending +=
+                self.remove(id).map_or(0, |waiting| waiting.prepared.records as u64);
             self.keep_id(id);
         }
     }
@@ -402,7 +431,9 @@ impl<'a> Pipeline<'a> {
         self.outcome.tally.dumped += waiting.prepared.records as u64;
         let expired = rfc3339(waiting.prepared.expires);
         // Each one is named, however many there are: they are listed nowhere else.
-        self.progress.note(&format!("dumped {id}: it expired at {expired}, and no block up to then holds it{why}"));
+        self.progress.note(&format!(
+            "dumped {id}: it expired at {expired}, and no block up to then holds it{why}"
+        ));
     }
 
     fn tell(&mut self, text: &str) {
@@ -444,7 +475,8 @@ impl<'a> Pipeline<'a> {
         self.nodes.get(self.at).map(|node| node.url().to_string()).unwrap_or_default()
     }
 
-    /// Stops waiting for a transaction. It is undecided if a node may have it, and otherwise known to be unsent.
+    /// Stops waiting for a transaction. It is undecided if a node may have it, and otherwise known
+    /// to be unsent.
     fn give_up(&mut self, id: &Hash) -> Option<Slot> {
         let waiting = self.remove(id)?;
         let tally = &mut self.outcome.tally;
@@ -466,7 +498,8 @@ impl<'a> Pipeline<'a> {
             }
         }
         if undecided > MAX_REPORTED {
-            self.progress.note(&format!("… and {} more undecided transactions", undecided - MAX_REPORTED));
+            self.progress
+                .note(&format!("… and {} more undecided transactions", undecided - MAX_REPORTED));
         }
         self.outcome
     }

@@ -45,7 +45,8 @@ pub struct Carryover {
 
 impl Carryover {
     fn of(left: &Backlog) -> Self {
-        let committed = || left.transactions.values().filter(|earlier| earlier.fate == Fate::Committed);
+        let committed =
+            || left.transactions.values().filter(|earlier| earlier.fate == Fate::Committed);
         let records = committed().map(|earlier| earlier.records.len() as u64).sum();
         Self { records, ids: committed().map(|earlier| earlier.id).collect() }
     }
@@ -62,8 +63,8 @@ impl Carryover {
     }
 }
 
-/// Leaves only transactions that are committed, or can be sent again. The first node must answer. `key` is the one that
-/// `author` signs with now.
+/// Leaves only transactions that are committed, or can be sent again. The first node must answer.
+/// `key` is the one that `author` signs with now.
 pub async fn settle(
     checkpoint: &mut Checkpoint,
     nodes: &[NodeClient],
@@ -94,8 +95,11 @@ pub async fn settle(
 /// Marks the committed transactions among the expired ones, and removes the others.
 async fn settle_expired(left: &mut Backlog, node: &NodeClient) -> Result<(), ClientError> {
     let now = time::now();
-    let expired: Vec<u64> = left.open().into_iter().filter(|at| left.transactions[at].expires < now).collect();
-    let Some(last) = expired.iter().map(|at| left.transactions[at].expires).max() else { return Ok(()) };
+    let expired: Vec<u64> =
+        left.open().into_iter().filter(|at| left.transactions[at].expires < now).collect();
+    let Some(last) = expired.iter().map(|at| left.transactions[at].expires).max() else {
+        return Ok(());
+    };
     let orderers = orderers_in(&node.nodes().await?);
     let is_over = |status: &Status| is_past(status, &orderers, last, time::now());
     wait_until(node, is_over, "the network is idle, or has committed something else").await?;
@@ -104,11 +108,13 @@ async fn settle_expired(left: &mut Backlog, node: &NodeClient) -> Result<(), Cli
     Ok(())
 }
 
-/// Marks the committed transactions among those of the author's former keys, and withdraws the others.
+/// Marks the committed transactions among those of the author's former keys, and withdraws the
+/// others.
 ///
-/// A node that has the new key on its ledger has all blocks in which the former one counted. As long as the first node
-/// does not have it, nothing is certain. The others are asked, too, because a user can get a former key back: then a node
-/// that is behind has this key as well, but not the blocks of the key between.
+/// A node that has the new key on its ledger has all blocks in which the former one counted. As
+/// long as the first node does not have it, nothing is certain. The others are asked, too, because
+/// a user can get a former key back: then a node that is behind has this key as well, but not the
+/// blocks of the key between.
 async fn settle_replaced(
     checkpoint: &mut Checkpoint,
     nodes: &[NodeClient],
@@ -118,7 +124,9 @@ async fn settle_replaced(
     if !checkpoint.left.authors.iter().all(|one| one == author) {
         return Ok(());
     }
-    let Some(first) = nodes.first().filter(|_| !checkpoint.left.transactions.is_empty()) else { return Ok(()) };
+    let Some(first) = nodes.first().filter(|_| !checkpoint.left.transactions.is_empty()) else {
+        return Ok(());
+    };
     if !first.user(author).await?.is_some_and(|user| user.revision > 0 && user.public_key == *key) {
         return Ok(());
     }
@@ -127,14 +135,18 @@ async fn settle_replaced(
     withdraw_uncommitted(checkpoint, replaced, first, &format!("with a former key of {author}"))
 }
 
-/// Marks the committed transactions among those from before a recovery, and withdraws the others. A node that has reached
-/// the recovery has all blocks that can hold them.
-async fn settle_recovered(checkpoint: &mut Checkpoint, node: &NodeClient) -> Result<(), ClientError> {
+/// Marks the committed transactions among those from before a recovery, and withdraws the others. A
+/// node that has reached the recovery has all blocks that can hold them.
+async fn settle_recovered(
+    checkpoint: &mut Checkpoint,
+    node: &NodeClient,
+) -> Result<(), ClientError> {
     let old = checkpoint.signed_before_recovery();
     if old.is_empty() {
         return Ok(());
     }
-    wait_until(node, has_reached_recovery, "the node has the blocks from before the recovery").await?;
+    wait_until(node, has_reached_recovery, "the node has the blocks from before the recovery")
+        .await?;
     ask_about(&mut checkpoint.left, &old, node).await?;
     withdraw_uncommitted(checkpoint, old, node, "before the network was recovered")
 }
@@ -153,14 +165,19 @@ fn withdraw_uncommitted(
     let left = &checkpoint.left.transactions;
     transactions.retain(|at| left[at].fate != Fate::Committed);
     if !transactions.is_empty() {
-        let records = counted(transactions.iter().map(|at| left[at].records.len()).sum::<usize>(), "record");
+        let records =
+            counted(transactions.iter().map(|at| left[at].records.len()).sum::<usize>(), "record");
         node.notices.note(format_args!("signed {how}, and now signed again: {records}"));
     }
     checkpoint.withdraw(&transactions)
 }
 
 /// Asks all nodes about these transactions. The first one must answer.
-async fn ask_all_nodes(left: &mut Backlog, transactions: &[u64], nodes: &[NodeClient]) -> Result<(), ClientError> {
+async fn ask_all_nodes(
+    left: &mut Backlog,
+    transactions: &[u64],
+    nodes: &[NodeClient],
+) -> Result<(), ClientError> {
     for (number, node) in nodes.iter().enumerate() {
         match ask_about(left, transactions, node).await {
             // What it had reached the other nodes, too.
@@ -171,10 +188,17 @@ async fn ask_all_nodes(left: &mut Backlog, transactions: &[u64], nodes: &[NodeCl
     Ok(())
 }
 
-async fn ask_about(left: &mut Backlog, transactions: &[u64], node: &NodeClient) -> Result<(), ClientError> {
+async fn ask_about(
+    left: &mut Backlog,
+    transactions: &[u64],
+    node: &NodeClient,
+) -> Result<(), ClientError> {
     let asked = transactions.iter().map(|at| (*at, &left.transactions[at]));
-    let asked = asked.filter(|(_, earlier)| earlier.fate != Fate::Committed).map(|(at, earlier)| (at, earlier.id));
-    let asked = asked.map(|(at, id)| async move { Ok::<_, ClientError>((at, fate(node, &id).await?)) });
+    let asked = asked
+        .filter(|(_, earlier)| earlier.fate != Fate::Committed)
+        .map(|(at, earlier)| (at, earlier.id));
+    let asked =
+        asked.map(|(at, id)| async move { Ok::<_, ClientError>((at, fate(node, &id).await?)) });
     let found: Vec<(u64, Fate)> = stream::iter(asked).buffered(QUESTIONS).try_collect().await?;
     for (at, fate) in found {
         // Another node may know more.
@@ -193,8 +217,13 @@ async fn fate(node: &NodeClient, id: &Hash) -> Result<Fate, ClientError> {
     }
 }
 
-/// Waits until a node's status shows that no later block can hold a transaction. `when` says this in words.
-async fn wait_until(node: &NodeClient, is_certain: impl Fn(&Status) -> bool, when: &str) -> Result<(), ClientError> {
+/// Waits until a node's status shows that no later block can hold a transaction. `when` says this
+/// in words.
+async fn wait_until(
+    node: &NodeClient,
+    is_certain: impl Fn(&Status) -> bool,
+    when: &str,
+) -> Result<(), ClientError> {
     let began = Instant::now();
     let mut noted = false;
     while !is_certain(&node.status().await?) {
@@ -203,7 +232,8 @@ async fn wait_until(node: &NodeClient, is_certain: impl Fn(&Status) -> bool, whe
             return Err(ClientError::Usage(format!("{what}; try again when {when}")));
         }
         if !std::mem::replace(&mut noted, true) {
-            node.notices.note("waiting until it is certain which of the records sent before are committed");
+            node.notices
+                .note("waiting until it is certain which of the records sent before are committed");
         }
         sleep(PAUSE).await;
     }
@@ -212,16 +242,30 @@ async fn wait_until(node: &NodeClient, is_certain: impl Fn(&Status) -> bool, whe
 
 /// The nodes that decide blocks.
 fn orderers_in(nodes: &[Node]) -> BTreeSet<Identity> {
-    let decides = |node: &&Node| node.roles.contains(&NodeRole::Orderer) && node.standing.is_active();
+    let decides =
+        |node: &&Node| node.roles.contains(&NodeRole::Orderer) && node.standing.is_active();
     nodes.iter().filter(decides).map(Node::identity).collect()
 }
 
-/// Whether no later block can hold a transaction that expired at this time. No block is older than the one before, so a
-/// head after the expiry proves it. An idle network has no such block. Then it is enough that the time is past by every
-/// member's clock, that nothing waits to be committed, and that a quorum of the orderers has the same height.
-fn is_past(status: &Status, orderers: &BTreeSet<Identity>, expires: Timestamp, now: Timestamp) -> bool {
-    let peers = status.peers.iter().filter(|peer| peer.height.is_some_and(|height| height == status.height));
-    let level = peers.map(|peer| &peer.identity).chain([&status.node]).filter(|node| orderers.contains(node)).count();
+/// Whether no later block can hold a transaction that expired at this time. No block is older than
+/// the one before, so a head after the expiry proves it. An idle network has no such block. Then it
+/// is enough that the time is past by every member's clock, that nothing waits to be committed, and
+/// that a quorum of the orderers has the same height.
+fn is_past(
+    status: &Status,
+    orderers: &BTreeSet<Identity>,
+    expires: Timestamp,
+    now: Timestamp,
+) -> bool {
+    let peers = status
+        .peers
+        .iter()
+        .filter(|peer| peer.height.is_some_and(|height| height == status.height));
+    let level = peers
+        .map(|peer| &peer.identity)
+        .chain([&status.node])
+        .filter(|node| orderers.contains(node))
+        .count();
     let is_quorum = 3 * level > 2 * orderers.len();
     let is_idle = !status.consensus.active && status.mempool.transactions == 0 && is_quorum;
     status.created > expires || (is_idle && now > expires.plus_millis(CLOCK_WINDOW_MILLIS))
@@ -238,7 +282,11 @@ mod tests {
     fn status(created: u64, active: bool, heights: [Option<u64>; 3]) -> Status {
         let mut status = fixture::status(&[PeerState::Connected; 3]);
         (status.created, status.consensus.active) = (Timestamp::from_millis(created), active);
-        status.peers.iter_mut().zip(heights).for_each(|(peer, height)| peer.height = height.map(Height::new));
+        status
+            .peers
+            .iter_mut()
+            .zip(heights)
+            .for_each(|(peer, height)| peer.height = height.map(Height::new));
         status
     }
 
@@ -246,8 +294,16 @@ mod tests {
     fn only_a_node_that_has_reached_the_last_recovery_knows_what_is_not_committed() {
         let at_five = |heights: &[u64]| {
             let (before, after) = (Hash::ZERO, Hash::ZERO);
-            let recovery = |height: &u64| Recovery { height: Height::new(*height), before, after, without: Vec::new() };
-            has_reached_recovery(&Status { recoveries: heights.iter().map(recovery).collect(), ..fixture::status(&[]) })
+            let recovery = |height: &u64| Recovery {
+                height: Height::new(*height),
+                before,
+                after,
+                without: Vec::new(),
+            };
+            has_reached_recovery(&Status {
+                recoveries: heights.iter().map(recovery).collect(),
+                ..fixture::status(&[])
+            })
         };
         assert!(at_five(&[5]) && at_five(&[2, 4]) && !at_five(&[4, 6]) && !at_five(&[]));
     }

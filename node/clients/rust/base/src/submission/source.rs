@@ -1,5 +1,5 @@
-//! The thread that reads, hides and signs records. So a slow file or pipe never delays the network, and signing uses a
-//! second core.
+//! The thread that reads, hides and signs records. So a slow file or pipe never delays the network,
+//! and signing uses a second core.
 
 use std::{collections::HashMap, io, path::PathBuf, thread};
 
@@ -98,7 +98,8 @@ struct Run {
     bytes: usize,
     /// The number of the group's first record, and its place in the input.
     first: Option<(u64, Place)>,
-    /// Signed transactions, each with the number of its first record. They and their openings are not on disk yet.
+    /// Signed transactions, each with the number of its first record. They and their openings are
+    /// not on disk yet.
     unkept: Vec<(u64, Envelope)>,
 }
 
@@ -141,18 +142,23 @@ impl Run {
         }
     }
 
-    /// Whether an earlier run signed the record. The first record of a transaction sends it again, unless it is known to
-    /// be committed.
+    /// Whether an earlier run signed the record. The first record of a transaction sends it again,
+    /// unless it is known to be committed.
     fn was_signed(&mut self, record: &Record) -> Result<bool, Stop> {
         if self.signed.is_empty() {
             return Ok(false);
         }
-        let found = self.signed.get_mut(&digest(&Content::from_json(&record.value))).and_then(Vec::pop);
+        let found =
+            self.signed.get_mut(&digest(&Content::from_json(&record.value))).and_then(Vec::pop);
         let Some(at) = found else { return Ok(false) };
         if let Some(earlier) = self.source.left.transactions.remove(&at)
             && earlier.fate != Fate::Committed
         {
-            let prepared = self.source.left.prepared(at, &earlier).map_err(|reason| self.no_journal(reason))?;
+            let prepared = self
+                .source
+                .left
+                .prepared(at, &earlier)
+                .map_err(|reason| self.no_journal(reason))?;
             let prepared = Envelope { place: Some(record.place), ..prepared };
             self.sender.blocking_send(Ok(prepared)).map_err(|_| Stop::NobodyListens)?;
         }
@@ -161,7 +167,11 @@ impl Run {
 
     fn no_journal(&self, reason: io::Error) -> ClientError {
         let path = PathBuf::from(&self.source.file);
-        ClientError::File { path: path_of(&path).unwrap_or(path), action: "keep what is signed", reason }
+        ClientError::File {
+            path: path_of(&path).unwrap_or(path),
+            action: "keep what is signed",
+            reason,
+        }
     }
 
     fn sign_group(&mut self) -> Result<(), Stop> {
@@ -169,7 +179,11 @@ impl Run {
         self.bytes = 0;
         let group = std::mem::take(&mut self.group);
         let signed = self.sign(group);
-        let signed = signed.map_err(|what| RecordError::Invalid { file: self.source.file.clone(), place, what })?;
+        let signed = signed.map_err(|what| RecordError::Invalid {
+            file: self.source.file.clone(),
+            place,
+            what,
+        })?;
         self.unkept.push((number, Envelope { place: Some(place), ..signed }));
         // A pipe has no journal, and its next record may take long to arrive.
         let enough = if self.source.journal.is_some() { KEEP_EVERY } else { 1 };
@@ -182,11 +196,15 @@ impl Run {
         if let Some(private) = private
             && let Some(record) = group.pop()
         {
-            let signed = signer.sign_private(record_type.clone(), private.clone(), record, time::now());
+            let signed =
+                signer.sign_private(record_type.clone(), private.clone(), record, time::now());
             return signed.map_err(|error| error.to_string());
         }
-        let operation =
-            Operation::Record { record_type: record_type.clone(), contents: group, documents: documents.clone() };
+        let operation = Operation::Record {
+            record_type: record_type.clone(),
+            contents: group,
+            documents: documents.clone(),
+        };
         let signed = signer.sign_operation(operation, time::now());
         signed.map_err(|refusal| format!("it would not be accepted: {refusal}"))
     }
@@ -198,7 +216,8 @@ impl Run {
             hider.keep()?;
         }
         if let Some(journal) = &mut self.source.journal {
-            let added = unkept.iter().try_for_each(|(first, prepared)| journal.add(*first, prepared));
+            let added =
+                unkept.iter().try_for_each(|(first, prepared)| journal.add(*first, prepared));
             added.and_then(|()| journal.keep()).map_err(|reason| self.no_journal(reason))?;
         }
         for (_, prepared) in unkept {

@@ -27,7 +27,11 @@ impl Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} committed, {} rejected, {} dumped", self.committed, self.rejected, self.dumped)?;
+        write!(
+            f,
+            "{} committed, {} rejected, {} dumped",
+            self.committed, self.rejected, self.dumped
+        )?;
         if self.pending > 0 {
             write!(f, ", {} pending (not waited for)", self.pending)?;
         }
@@ -50,7 +54,8 @@ mod tests {
         let mut tally = Tally { signed: 6, accepted: 4, committed: 3, ..Tally::default() };
         assert_eq!(tally.to_string(), "3 committed, 0 rejected, 0 dumped");
         (tally.undecided, tally.unsent) = (1, 2);
-        let expected = "3 committed, 0 rejected, 0 dumped, 1 undecided (they may yet be committed), 2 not sent";
+        let expected = "3 committed, 0 rejected, 0 dumped, 1 undecided (they may yet be \
+                        committed), 2 not sent";
         assert_eq!(tally.to_string(), expected);
     }
 }

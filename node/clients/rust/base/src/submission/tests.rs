@@ -47,7 +47,8 @@ struct Node {
     stranger: bool,
     /// Committed before, through another node.
     committed: BTreeSet<Hash>,
-    /// Transactions that are refused once, as `mempool-full`. The others in the request are accepted.
+    /// Transactions that are refused once, as `mempool-full`. The others in the request are
+    /// accepted.
     full_once: BTreeSet<Hash>,
     bad: BTreeSet<Hash>,
     /// Accepted, but never committed.
@@ -65,12 +66,19 @@ async fn post(node: NodeState, body: Bytes) -> HttpResponse {
     let mut node = node.lock().unwrap();
     node.requests += 1;
     if node.behind {
-        let problem = json!({"type": "urn:minidlt:problem:not-ready", "title": "Behind", "status": 503});
-        return HttpResponse::ServiceUnavailable().insert_header(("retry-after", "0")).json(problem);
+        let problem =
+            json!({"type": "urn:minidlt:problem:not-ready", "title": "Behind", "status": 503});
+        return HttpResponse::ServiceUnavailable()
+            .insert_header(("retry-after", "0"))
+            .json(problem);
     }
     if node.full > 0 {
         node.full -= 1;
-        let problem = json!({"type": "urn:minidlt:problem:too-many-requests", "title": "Busy", "status": 429});
+        let problem = json!({
+            "type": "urn:minidlt:problem:too-many-requests",
+            "title": "Busy",
+            "status": 429,
+        });
         return HttpResponse::TooManyRequests().insert_header(("retry-after", "0")).json(problem);
     }
     let (mut answers, mut ids, mut rest) = (Vec::new(), Vec::new(), &body[..]);
@@ -97,15 +105,23 @@ async fn post(node: NodeState, body: Bytes) -> HttpResponse {
     HttpResponse::Accepted().json(json!({"transactions": answers, "accepted": 0, "refused": 0}))
 }
 
-async fn events(node: NodeState, request: HttpRequest, stream: web::Payload) -> actix_web::Result<HttpResponse> {
-    let from = request.query_string().split('&').find_map(|part| part.strip_prefix("from=")?.parse::<u64>().ok());
+async fn events(
+    node: NodeState,
+    request: HttpRequest,
+    stream: web::Payload,
+) -> actix_web::Result<HttpResponse> {
+    let from = request
+        .query_string()
+        .split('&')
+        .find_map(|part| part.strip_prefix("from=")?.parse::<u64>().ok());
     let from = from.expect("submission always says from where");
     let (response, mut session, _incoming) = actix_ws::handle(&request, stream)?;
     actix_rt::spawn(async move {
         loop {
             let block = node.lock().unwrap().blocks.get((from - HEAD - 1) as usize).cloned();
             if let Some((created, ids)) = block {
-                let frame = json!({"height": from, "hash": NETWORK, "created": created, "ids": ids});
+                let frame =
+                    json!({"height": from, "hash": NETWORK, "created": created, "ids": ids});
                 let _ = session.text(frame.to_string()).await;
                 let _ = session.close(None).await;
                 return;
@@ -116,7 +132,8 @@ async fn events(node: NodeState, request: HttpRequest, stream: web::Payload) -> 
     Ok(response)
 }
 
-/// A node's mempool learns about a block later than its event stream, so the first answer is still `pending`.
+/// A node's mempool learns about a block later than its event stream, so the first answer is still
+/// `pending`.
 async fn status(node: NodeState, path: web::Path<String>) -> HttpResponse {
     let mut node = node.lock().unwrap();
     node.asked += 1;
@@ -125,9 +142,14 @@ async fn status(node: NodeState, path: web::Path<String>) -> HttpResponse {
     }
     let missing = ["node2@Org03".parse::<Identity>().unwrap()];
     let reason = "acceptance-missing";
-    HttpResponse::Ok().json(
-        json!({"id": *path, "status": "dumped", "reason": reason, "missing": missing, "expires": 0, "detail": ""}),
-    )
+    HttpResponse::Ok().json(json!({
+        "id": *path,
+        "status": "dumped",
+        "reason": reason,
+        "missing": missing,
+        "expires": 0,
+        "detail": "",
+    }))
 }
 
 fn start(node: &Arc<Mutex<Node>>) -> NodeClient {
@@ -139,7 +161,8 @@ fn start(node: &Arc<Mutex<Node>>) -> NodeClient {
             .route("/v1/events", web::get().to(events))
             .route("/v1/transactions/{id}", web::get().to(status))
     });
-    let server = server.workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor()).unwrap();
+    let server =
+        server.workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor()).unwrap();
     let port = server.addrs()[0].port();
     actix_rt::spawn(server.run());
     node_at(port)
@@ -167,7 +190,11 @@ fn submit(all: &[Envelope], node: Node, wait: bool) -> (Outcome, Node) {
 }
 
 /// The same with several nodes.
-fn submit_to<const N: usize>(all: &[Envelope], nodes: [Node; N], wait: bool) -> (Outcome, [Node; N]) {
+fn submit_to<const N: usize>(
+    all: &[Envelope],
+    nodes: [Node; N],
+    wait: bool,
+) -> (Outcome, [Node; N]) {
     let nodes = nodes.map(|node| Arc::new(Mutex::new(node)));
     let outcome = actix_rt::System::new().block_on(async {
         let (sender, receiver) = mpsc::channel(all.len() + 1);
@@ -191,19 +218,25 @@ fn an_hour_on() -> Timestamp {
 fn submission_resends_the_same_bytes_to_a_full_node() {
     let all: Vec<Envelope> = (0..1200).map(|nonce| prepared(nonce, an_hour_on())).collect();
     let put_off: BTreeSet<Hash> = all.iter().step_by(7).map(|prepared| prepared.id).collect();
-    let (outcome, node) = submit(&all, Node { full: 2, full_once: put_off.clone(), ..Node::default() }, true);
-    assert_eq!(outcome.tally, Tally { signed: 1200, accepted: 1200, committed: 1200, ..Tally::default() });
+    let (outcome, node) =
+        submit(&all, Node { full: 2, full_once: put_off.clone(), ..Node::default() }, true);
+    assert_eq!(
+        outcome.tally,
+        Tally { signed: 1200, accepted: 1200, committed: 1200, ..Tally::default() }
+    );
     assert_eq!(outcome.ids.iter().collect::<BTreeSet<_>>().len(), 1200);
     assert_eq!(node.received.len(), 1200 + put_off.len());
     let received: BTreeSet<Vec<u8>> = node.received.into_iter().collect();
-    let signed: BTreeSet<Vec<u8>> = all.iter().map(|prepared| prepared.bytes.as_slice().to_vec()).collect();
+    let signed: BTreeSet<Vec<u8>> =
+        all.iter().map(|prepared| prepared.bytes.as_slice().to_vec()).collect();
     assert_eq!(received, signed, "nothing was signed anew");
 }
 
 #[test]
 fn submission_goes_on_to_the_next_node_if_one_is_behind() {
     let all: Vec<Envelope> = (0..3).map(|nonce| prepared(nonce, an_hour_on())).collect();
-    let (outcome, [_, taken]) = submit_to(&all, [Node { behind: true, ..Node::default() }, Node::default()], false);
+    let (outcome, [_, taken]) =
+        submit_to(&all, [Node { behind: true, ..Node::default() }, Node::default()], false);
     assert_eq!((outcome.tally.accepted, taken.received.len()), (3, 3));
 }
 
@@ -211,8 +244,12 @@ fn submission_goes_on_to_the_next_node_if_one_is_behind() {
 fn submission_goes_to_the_users_gateway() {
     let all: Vec<Envelope> = (0..1200).map(|nonce| prepared(nonce, an_hour_on())).collect();
     let stranger = || Node { stranger: true, ..Node::default() };
-    let (outcome, [_, _, taken]) = submit_to(&all, [stranger(), stranger(), Node::default()], false);
-    assert_eq!((outcome.tally.accepted, outcome.tally.rejected, taken.received.len()), (1200, 0, 1200));
+    let (outcome, [_, _, taken]) =
+        submit_to(&all, [stranger(), stranger(), Node::default()], false);
+    assert_eq!(
+        (outcome.tally.accepted, outcome.tally.rejected, taken.received.len()),
+        (1200, 0, 1200)
+    );
     let knows_one = Node { committed: BTreeSet::from([all[1].id]), ..stranger() };
     let (outcome, [_, taken]) = submit_to(&all[..3], [knows_one, Node::default()], false);
     assert_eq!((outcome.tally.committed, outcome.tally.pending, taken.received.len()), (1, 2, 2));
@@ -246,9 +283,24 @@ fn submission_counts_each_result() {
             later.lock().unwrap().blocks.push((time::now().millis(), Vec::new()));
         });
         let options = Options { wait: true, blocks: false, keep_ids: 0, attachments: &[] };
-        submit_all(vec![start(&shared)], Height::new(HEAD), receiver, options, pending::<()>(), &mut ()).await
+        submit_all(
+            vec![start(&shared)],
+            Height::new(HEAD),
+            receiver,
+            options,
+            pending::<()>(),
+            &mut (),
+        )
+        .await
     });
-    let expected = Tally { signed: 11, accepted: 10, committed: 9, rejected: 1, dumped: 1, ..Tally::default() };
+    let expected = Tally {
+        signed: 11,
+        accepted: 10,
+        committed: 9,
+        rejected: 1,
+        dumped: 1,
+        ..Tally::default()
+    };
     assert_eq!(outcome.tally, expected, "{:?}", outcome.error);
     assert_eq!(outcome.tally.to_string(), "9 committed, 1 rejected, 1 dumped");
     let missing: Vec<String> = outcome.missing.iter().map(ToString::to_string).collect();
@@ -260,5 +312,8 @@ fn submission_without_waiting_ends_once_accepted() {
     let all: Vec<Envelope> = (0..3).map(|nonce| prepared(nonce, an_hour_on())).collect();
     let (outcome, _) = submit(&all, Node::default(), false);
     assert_eq!(outcome.tally, Tally { signed: 3, accepted: 3, pending: 3, ..Tally::default() });
-    assert_eq!(outcome.tally.to_string(), "0 committed, 0 rejected, 0 dumped, 3 pending (not waited for)");
+    assert_eq!(
+        outcome.tally.to_string(),
+        "0 committed, 0 rejected, 0 dumped, 3 pending (not waited for)"
+    );
 }

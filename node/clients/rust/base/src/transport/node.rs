@@ -1,4 +1,5 @@
-//! The connections to one node: sends requests, and turns what goes wrong into errors. `api` has the requests themselves.
+//! The connections to one node: sends requests, and turns what goes wrong into errors. `api` has
+//! the requests themselves.
 
 use std::{
     cell::{Cell, LazyCell},
@@ -40,7 +41,8 @@ use crate::{error::ClientError, notices::Notices, time::seconds_ahead};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Limit until an answer begins. A busy node needs less for a full batch.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a node may take to say what it waits for. After that, the message names the node itself.
+/// How long a node may take to say what it waits for. After that, the message names the node
+/// itself.
 const TELLS_WITHIN: Duration = Duration::from_secs(1);
 /// The largest answer that is read: none is larger than a page of blocks may be.
 const MAX_ANSWER_BYTES: usize = BLOCKS_ANSWER_BYTES;
@@ -84,8 +86,8 @@ impl NodeClient {
     #[doc(hidden)]
     pub const TRANSFER: Duration = Duration::from_secs(3_600);
 
-    /// `make` is called when the node is first asked, because setting up TLS takes time, and most commands ask
-    /// only one of a user's nodes.
+    /// `make` is called when the node is first asked, because setting up TLS takes time, and most
+    /// commands ask only one of a user's nodes.
     #[doc(hidden)]
     pub fn new(url: NodeUrl, make: impl FnOnce() -> HttpClient + 'static) -> Self {
         let make: Box<dyn FnOnce() -> HttpClient> = Box::new(make);
@@ -101,7 +103,8 @@ impl NodeClient {
         }
     }
 
-    /// Sets the [`Verdict`] in which the client's TLS handshakes note why they refuse the node's certificate.
+    /// Sets the [`Verdict`] in which the client's TLS handshakes note why they refuse the node's
+    /// certificate.
     pub(crate) fn with_verdict(mut self, verdict: Verdict) -> Self {
         self.verdict = verdict;
         self
@@ -128,7 +131,8 @@ impl NodeClient {
         &self.url
     }
 
-    /// How many seconds this machine's clock was ahead of the node's at its last answer; negative if it was behind.
+    /// How many seconds this machine's clock was ahead of the node's at its last answer; negative
+    /// if it was behind.
     pub fn clock_ahead(&self) -> i64 {
         self.clock.get().unwrap_or_default()
     }
@@ -138,8 +142,8 @@ impl NodeClient {
         made.as_ref().map_err(|error| ClientError::Tls(error.clone()))
     }
 
-    /// From now on, accepts only nodes of these organisations at this address. Returns whether one has answered, or `None`
-    /// if no node has.
+    /// From now on, accepts only nodes of these organisations at this address. Returns whether one
+    /// has answered, or `None` if no node has.
     pub(crate) fn accept_only(&self, organisations: &[Name]) -> Option<bool> {
         self.verdict.accept_only(organisations)
     }
@@ -150,13 +154,17 @@ impl NodeClient {
     }
 
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
-        self.read(async |node| node.json(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)).await
+        self.read(async |node| {
+            node.json(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)
+        })
+        .await
     }
 
     /// The text of a proof, byte for byte as the node sent it. `what` names it in an error.
     pub(crate) async fn text(&self, path: &str, what: &str) -> Result<String, ClientError> {
         let body = self.answer(self.http()?.get(self.address(path)), Vec::new()).await?;
-        String::from_utf8(body).map_err(|_| self.unexpected(&format!("{what} that is not UTF-8 text")))
+        String::from_utf8(body)
+            .map_err(|_| self.unexpected(&format!("{what} that is not UTF-8 text")))
     }
 
     pub(crate) async fn post<T: DeserializeOwned>(
@@ -165,14 +173,20 @@ impl NodeClient {
         media_type: &'static str,
         body: Vec<u8>,
     ) -> Result<T, ClientError> {
-        let request = self.http()?.post(self.address(path)).insert_header((CONTENT_TYPE, media_type));
+        let request =
+            self.http()?.post(self.address(path)).insert_header((CONTENT_TYPE, media_type));
         self.json(&self.answer(request, body).await?)
     }
 
     /// Sends a request that changes nothing. If it fails here, it may be sent to another node.
-    pub(crate) async fn read<T>(&self, ask: impl AsyncFn(&Self) -> Result<T, ClientError>) -> Result<T, ClientError> {
+    pub(crate) async fn read<T>(
+        &self,
+        ask: impl AsyncFn(&Self) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
         match (ask(self).await, &self.another) {
-            (Err(error), Some(another)) if error.may_be_this_nodes() => ask(&another().await?).await,
+            (Err(error), Some(another)) if error.may_be_this_nodes() => {
+                ask(&another().await?).await
+            }
             (asked, _) => asked,
         }
     }
@@ -184,7 +198,8 @@ impl NodeClient {
         time: Duration,
         request: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, ClientError> {
-        let late = |_| self.unreachable(format_args!("no complete answer within {} s", time.as_secs()));
+        let late =
+            |_| self.unreachable(format_args!("no complete answer within {} s", time.as_secs()));
         timeout(time, request).await.map_err(late)?
     }
 
@@ -192,7 +207,11 @@ impl NodeClient {
         format!("{}{path}", self.url)
     }
 
-    pub(crate) async fn answer(&self, request: ClientRequest, body: Vec<u8>) -> Result<Vec<u8>, ClientError> {
+    pub(crate) async fn answer(
+        &self,
+        request: ClientRequest,
+        body: Vec<u8>,
+    ) -> Result<Vec<u8>, ClientError> {
         let (response, body) = self.exchange(request, body).await?;
         if response.status().is_success() { Ok(body) } else { Err(self.refusal(&response, &body)) }
     }
@@ -203,7 +222,8 @@ impl NodeClient {
         body: Vec<u8>,
     ) -> Result<(ClientResponse, Vec<u8>), ClientError> {
         let query = request.get_uri().query().unwrap_or_default().to_owned();
-        with_notice(self.exchange_silently(request, body), self.waits_for(&query), &self.notices).await
+        with_notice(self.exchange_silently(request, body), self.waits_for(&query), &self.notices)
+            .await
     }
 
     /// What a request to this node waits for, as text. For a commit, the node can say what.
@@ -221,7 +241,9 @@ impl NodeClient {
 
     /// The node's status, for [`Self::waits_for`]: this request must not tell what it waits for.
     async fn status_silently(&self) -> Result<Status, ClientError> {
-        let (_, body) = self.exchange_silently(self.http()?.get(self.address("/v1/status")), Vec::new()).await?;
+        let (_, body) = self
+            .exchange_silently(self.http()?.get(self.address("/v1/status")), Vec::new())
+            .await?;
         self.json(&body)
     }
 
@@ -231,10 +253,14 @@ impl NodeClient {
         body: Vec<u8>,
     ) -> Result<(ClientResponse, Vec<u8>), ClientError> {
         let request = request.insert_header((ACCEPT, "application/json, application/problem+json"));
-        let mut response = request.send_body(body).await.map_err(|error| self.unreachable(error))?;
-        self.clock.set(response.headers().get(DATE).and_then(|date| seconds_ahead(date.to_str().ok()?)));
+        let mut response =
+            request.send_body(body).await.map_err(|error| self.unreachable(error))?;
+        self.clock
+            .set(response.headers().get(DATE).and_then(|date| seconds_ahead(date.to_str().ok()?)));
         let bytes = response.body().limit(MAX_ANSWER_BYTES).await.map_err(|error| match error {
-            PayloadError::Incomplete(_) => self.unreachable("it stopped in the middle of its answer"),
+            PayloadError::Incomplete(_) => {
+                self.unreachable("it stopped in the middle of its answer")
+            }
             error => self.unreachable(error),
         })?;
         Ok((response, bytes.into()))
@@ -243,7 +269,8 @@ impl NodeClient {
     pub(crate) fn refusal(&self, response: &ClientResponse, body: &[u8]) -> ClientError {
         let status = response.status();
         let problem = problem_of(status, body);
-        let retry_after = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
+        let retry_after =
+            response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
         ClientError::Refused {
             url: self.url.to_string(),
             problem: problem.into(),
@@ -263,8 +290,8 @@ impl NodeClient {
         ClientError::Unexpected { url: self.url.to_string(), what: what.into() }
     }
 
-    /// Turns a connection error into the right kind of error. A verdict is there only if the error comes from the
-    /// handshake that gave it, because the HTTP client reports that error at once.
+    /// Turns a connection error into the right kind of error. A verdict is there only if the error
+    /// comes from the handshake that gave it, because the HTTP client reports that error at once.
     pub(crate) fn unreachable(&self, error: impl fmt::Display) -> ClientError {
         let url = self.url.to_string();
         match self.verdict.take() {
@@ -283,22 +310,27 @@ impl NodeClient {
     }
 }
 
-/// Whether an error is a TLS alert by which the node refuses the client's certificate. OpenSSL reports alerts only by
-/// these words. If the client refuses the node's certificate, that is no alert.
+/// Whether an error is a TLS alert by which the node refuses the client's certificate. OpenSSL
+/// reports alerts only by these words. If the client refuses the node's certificate, that is no
+/// alert.
 fn is_refusal_of_us(reason: &str) -> bool {
     let reason = reason.to_lowercase();
-    let about_us = ["certificate", "unknown ca", "access denied"].iter().any(|words| reason.contains(words));
+    let about_us =
+        ["certificate", "unknown ca", "access denied"].iter().any(|words| reason.contains(words));
     reason.contains("alert") && about_us
 }
 
-/// Whether an error is how a node's other ports answer: the one for nodes ends the connection, and the one for health
-/// does not speak TLS.
+/// Whether an error is how a node's other ports answer: the one for nodes ends the connection, and
+/// the one for health does not speak TLS.
 fn is_of_another_port(reason: &str) -> bool {
-    ["connector has been disconnected", "wrong version number"].iter().any(|words| reason.contains(words))
+    ["connector has been disconnected", "wrong version number"]
+        .iter()
+        .any(|words| reason.contains(words))
 }
 
 fn problem_of(status: StatusCode, body: &[u8]) -> Problem {
-    let fallback = || Problem::of_status(status.as_u16(), status.canonical_reason().unwrap_or("refused"));
+    let fallback =
+        || Problem::of_status(status.as_u16(), status.canonical_reason().unwrap_or("refused"));
     let mut problem: Problem = serde_json::from_slice(body).unwrap_or_else(|_| fallback());
     problem.status = status.as_u16();
     problem
@@ -319,10 +351,19 @@ mod tests {
 
     #[test]
     fn alert_about_our_certificate_is_recognised() {
-        for words in ["ssl/tls alert certificate unknown", "sslv3 alert bad certificate", "tlsv1 alert unknown ca"] {
-            assert!(is_refusal_of_us(&format!("error:0A000416:SSL routines:ssl3_read_bytes:{words}")), "{words}");
+        for words in [
+            "ssl/tls alert certificate unknown",
+            "sslv3 alert bad certificate",
+            "tlsv1 alert unknown ca",
+        ] {
+            assert!(
+                is_refusal_of_us(&format!("error:0A000416:SSL routines:ssl3_read_bytes:{words}")),
+                "{words}"
+            );
         }
-        for words in ["certificate verify failed", "tlsv1 alert internal error", "Connection refused"] {
+        for words in
+            ["certificate verify failed", "tlsv1 alert internal error", "Connection refused"]
+        {
             assert!(!is_refusal_of_us(words), "{words}");
         }
     }
@@ -349,7 +390,10 @@ mod tests {
 
     #[test]
     fn error_without_a_problem_document_is_readable() {
-        assert_eq!(problem_of(StatusCode::NOT_FOUND, b"<html>").to_string(), "Not Found (status 404)");
+        assert_eq!(
+            problem_of(StatusCode::NOT_FOUND, b"<html>").to_string(),
+            "Not Found (status 404)"
+        );
         let body = br#"{"type":"urn:minidlt:problem:not-found","title":"Not found","detail":"no block 9"}"#;
         let problem = problem_of(StatusCode::NOT_FOUND, body);
         assert_eq!((problem.kind(), problem.status), ("not-found", 404));

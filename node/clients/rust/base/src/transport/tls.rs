@@ -1,14 +1,15 @@
 //! TLS to a node: version 1.3, with the user's certificate, trusting only the nodes of the network.
 //!
-//! By default, the genesis decides. A node's certificate is trusted if the CA of its own organisation issued it and the
-//! genesis lists the node ([`minidlt_config::authority`]). It must also name the host in the URL. It may be any of the
-//! network's nodes, because no file of a user says which node answers at which address. The CAs of organisations that joined
-//! later, or have another CA by now, are in a file that the user's settings name. Each is trusted for the nodes of its own
-//! organisation, unless only the ledger says whose it is ([`Authority::unassigned`]).
+//! By default, the genesis decides. A node's certificate is trusted if the CA of its own
+//! organisation issued it and the genesis lists the node ([`minidlt_config::authority`]). It must
+//! also name the host in the URL. It may be any of the network's nodes, because no file of a user
+//! says which node answers at which address. The CAs of organisations that joined later, or have
+//! another CA by now, are in a file that the user's settings name. Each is trusted for the nodes of
+//! its own organisation, unless only the ledger says whose it is ([`Authority::unassigned`]).
 //!
-//! CAs from a file (`--ca`) replace the genesis. Any certificate that they issued is trusted, whatever name and
-//! organisation it has. But private records go only to a node of a holder, and for that the CA must be the holder's own
-//! ([`claims`]).
+//! CAs from a file (`--ca`) replace the genesis. Any certificate that they issued is trusted,
+//! whatever name and organisation it has. But private records go only to a node of a holder, and
+//! for that the CA must be the holder's own ([`claims`]).
 
 use std::{collections::BTreeSet, net::Ipv6Addr, path::Path, sync::Arc};
 
@@ -44,8 +45,9 @@ use crate::{
 const MAX_CA_BYTES: usize = 16 << 20;
 /// How much of a refused certificate's subject is shown.
 const MAX_SUBJECT_CHARS: usize = 200;
-/// OpenSSL's codes for a certificate that has expired (`X509_V_ERR_CERT_HAS_EXPIRED`), or does not have the requested
-/// name (`X509_V_ERR_HOSTNAME_MISMATCH`) or address (`X509_V_ERR_IP_ADDRESS_MISMATCH`).
+/// OpenSSL's codes for a certificate that has expired (`X509_V_ERR_CERT_HAS_EXPIRED`), or does not
+/// have the requested name (`X509_V_ERR_HOSTNAME_MISMATCH`) or address
+/// (`X509_V_ERR_IP_ADDRESS_MISMATCH`).
 const EXPIRED: i32 = 10;
 const HOSTNAME_MISMATCH: i32 = 62;
 const ADDRESS_MISMATCH: i32 = 64;
@@ -103,16 +105,20 @@ impl Tls {
         })
     }
 
-    /// A connector for the node at this URL. `verdict` receives the reason if a handshake fails because of the node's
-    /// certificate.
+    /// A connector for the node at this URL. `verdict` receives the reason if a handshake fails
+    /// because of the node's certificate.
     pub fn connector(&self, url: &NodeUrl, verdict: Verdict) -> Result<TlsConnector, ErrorStack> {
         let mut builder = TlsConnector::builder()?;
         builder.set_min_proto_version(Some(SslVersion::TLS1_3))?;
         builder.set_certificate(&self.certificate.leaf)?;
-        self.certificate.intermediates.iter().try_for_each(|one| builder.add_extra_chain_cert(one.clone()))?;
+        self.certificate
+            .intermediates
+            .iter()
+            .try_for_each(|one| builder.add_extra_chain_cert(one.clone()))?;
         builder.set_private_key(&self.key)?;
         builder.set_cert_store(self.trust.store()?);
-        // The HTTP client passes an IPv6 address as a host name in brackets, which no certificate has.
+        // The HTTP client passes an IPv6 address as a host name in brackets, which no certificate
+        // has.
         let address = ipv6_of(url);
         if let Some(address) = address {
             builder.verify_param_mut().set_ip(address.into())?;
@@ -125,7 +131,9 @@ impl Tls {
                 return true;
             }
             let objection = objection(verified, context, members.as_deref());
-            let Some((reason, remedy)) = objection.or_else(|| verdict.meet(context, &known)) else { return true };
+            let Some((reason, remedy)) = objection.or_else(|| verdict.meet(context, &known)) else {
+                return true;
+            };
             verdict.refuse(RejectedCertificate { subject: subject(context), reason, remedy });
             if verified {
                 context.set_error(X509VerifyResult::APPLICATION_VERIFICATION);
@@ -160,8 +168,10 @@ impl Trust {
 impl Members {
     fn check(&self, certificate: Chain) -> Result<(), Refusal> {
         let identity = self.authority.check(&certificate, Purpose::Server)?;
-        let is_later = self.later.contains(&identity.organisation) || self.authority.is_from_unassigned(&certificate);
-        let is_added = identity.organisation == self.home && !self.registry.users.contains_key(&identity);
+        let is_later = self.later.contains(&identity.organisation)
+            || self.authority.is_from_unassigned(&certificate);
+        let is_added =
+            identity.organisation == self.home && !self.registry.users.contains_key(&identity);
         if is_added || is_later || self.registry.active_node(&identity).is_some() {
             return Ok(());
         }
@@ -169,11 +179,17 @@ impl Members {
     }
 }
 
-/// The reason to refuse a node's certificate, if there is one, and what to do. This is called for each certificate of
-/// the chain, from the top. The node's own comes last. By then OpenSSL has made all its checks, including that of the
-/// host.
-fn objection(verified: bool, context: &mut X509StoreContextRef, members: Option<&Members>) -> Option<(String, Remedy)> {
-    if !verified && !members.is_some_and(|members| members.authority.overrules(context, Purpose::Server)) {
+/// The reason to refuse a node's certificate, if there is one, and what to do. This is called for
+/// each certificate of the chain, from the top. The node's own comes last. By then OpenSSL has made
+/// all its checks, including that of the host.
+fn objection(
+    verified: bool,
+    context: &mut X509StoreContextRef,
+    members: Option<&Members>,
+) -> Option<(String, Remedy)> {
+    if !verified
+        && !members.is_some_and(|members| members.authority.overrules(context, Purpose::Server))
+    {
         let remedy = match (context.error().as_raw(), context.error_depth()) {
             (EXPIRED, 0) => Remedy::Renewal,
             (HOSTNAME_MISMATCH | ADDRESS_MISMATCH, _) => Remedy::OtherHost,
@@ -182,10 +198,15 @@ fn objection(verified: bool, context: &mut X509StoreContextRef, members: Option<
         return Some((context.error().error_string().to_owned(), remedy));
     }
     let members = members.filter(|_| context.error_depth() == 0)?;
-    let checked =
-        context.chain().and_then(Chain::new).ok_or(Refusal::NoCertificate).and_then(|chain| members.check(chain));
+    let checked = context
+        .chain()
+        .and_then(Chain::new)
+        .ok_or(Refusal::NoCertificate)
+        .and_then(|chain| members.check(chain));
     checked.err().map(|refusal| match refusal {
-        Refusal::NotANode(node) => (format!("{node} is not a node in your genesis file"), Remedy::LaterNode),
+        Refusal::NotANode(node) => {
+            (format!("{node} is not a node in your genesis file"), Remedy::LaterNode)
+        }
         // TLS has found that the CA of some organisation stands behind it.
         forged @ (Refusal::OtherAuthority { .. } | Refusal::UnknownOrganisation(_)) => {
             (forged.to_string(), Remedy::Report)

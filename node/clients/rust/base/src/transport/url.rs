@@ -52,8 +52,8 @@ pub fn record_path(record_type: &Name, name: &str) -> String {
     format!("/v1/records/{record_type}/{}", escaped(name))
 }
 
-/// Percent-encodes a part of a path or of a query: all bytes but letters, digits, '-' and '_'. Dots, too, because a key
-/// may be '..'.
+/// Percent-encodes a part of a path or of a query: all bytes but letters, digits, '-' and '_'.
+/// Dots, too, because a key may be '..'.
 pub fn escaped(text: &str) -> String {
     let byte = |byte: u8| match byte {
         b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' => char::from(byte).to_string(),
@@ -62,8 +62,8 @@ pub fn escaped(text: &str) -> String {
     text.bytes().map(byte).collect()
 }
 
-/// A path with the parameters of a query. What is not set, or false, is left out: an older node may not know it.
-/// Only `private` can default to true, so it is kept.
+/// A path with the parameters of a query. What is not set, or false, is left out: an older node may
+/// not know it. Only `private` can default to true, so it is kept.
 pub fn with_query(path: &str, query: &impl Serialize) -> String {
     let mut pairs = Vec::new();
     for (name, value) in json!(query).as_object().into_iter().flatten() {
@@ -86,8 +86,18 @@ mod tests {
 
     #[test]
     fn node_url_is_the_root_of_an_https_address() {
-        assert_eq!("https://localhost:3401/".parse::<NodeUrl>().unwrap().to_string(), "https://localhost:3401");
-        for bad in ["localhost:3401", "http://localhost:3401", "https://h/v1", "https://h?x=1", "https://u:p@h", ""] {
+        assert_eq!(
+            "https://localhost:3401/".parse::<NodeUrl>().unwrap().to_string(),
+            "https://localhost:3401"
+        );
+        for bad in [
+            "localhost:3401",
+            "http://localhost:3401",
+            "https://h/v1",
+            "https://h?x=1",
+            "https://u:p@h",
+            "",
+        ] {
             assert!(bad.parse::<NodeUrl>().is_err(), "{bad}");
         }
     }
@@ -104,7 +114,10 @@ mod tests {
     #[test]
     fn contract_key_is_escaped_to_one_path_segment() {
         let contract = "keeper".parse().unwrap();
-        assert_eq!(key_path(&contract, "a/b?c%~.."), "/v1/contracts/keeper/state/a%2Fb%3Fc%25%7E%2E%2E");
+        assert_eq!(
+            key_path(&contract, "a/b?c%~.."),
+            "/v1/contracts/keeper/state/a%2Fb%3Fc%25%7E%2E%2E"
+        );
         assert_eq!(escaped("a@Org01,b-c_d"), "a%40Org01%2Cb-c_d");
     }
 }

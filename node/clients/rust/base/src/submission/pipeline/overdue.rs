@@ -17,12 +17,14 @@ use crate::{
     time::{now, rfc3339},
 };
 
-/// After this time without a commit, a node is asked about a transaction, and the user is told what it waits for.
+/// After this time without a commit, a node is asked about a transaction, and the user is told what
+/// it waits for.
 const STALE: Duration = Duration::from_secs(3);
 /// A transaction that is still undecided this long after its expiry is given up.
 const UNDECIDED_MILLIS: u64 = 60_000;
 
-/// If no node says within this time after the expiry why a transaction was dumped, it is reported without the reason.
+/// If no node says within this time after the expiry why a transaction was dumped, it is reported
+/// without the reason.
 const WHY_MILLIS: u64 = 10_000;
 
 fn names(missing: &[Identity]) -> String {
@@ -34,10 +36,14 @@ fn names(missing: &[Identity]) -> String {
 fn why(status: &DumpedStatus) -> String {
     match (status.reason, &status.clock) {
         (DumpReason::NobodyMissing, Some(ClockSkew { ahead_ms, proposer })) => {
-            let since = proposer.as_ref().map(|one| format!(", since a block of {one}")).unwrap_or_default();
+            let since = proposer
+                .as_ref()
+                .map(|one| format!(", since a block of {one}"))
+                .unwrap_or_default();
             let ahead = ahead_ms / 1_000;
             format!(
-                " (the ledger's time is {ahead} s ahead of the node's clock{since}: one of the two clocks is wrong)"
+                " (the ledger's time is {ahead} s ahead of the node's clock{since}: one of the two \
+                 clocks is wrong)"
             )
         }
         (DumpReason::NobodyMissing, None) => " (nobody's acceptance was missing)".to_owned(),
@@ -58,18 +64,21 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Handles transactions that expired before the last committed block, and are in no block. A node is asked about
-    /// one of them, and its answer holds for all, because they waited for the same blocks.
+    /// Handles transactions that expired before the last committed block, and are in no block. A
+    /// node is asked about one of them, and its answer holds for all, because they waited for the
+    /// same blocks.
     pub(super) fn dump_expired(&mut self) {
         let expired = self.expired_before(self.ledger_time);
-        let taken = |id: &&Hash| self.waiting.get(id).is_some_and(|waiting| waiting.accepted.is_some());
+        let taken =
+            |id: &&Hash| self.waiting.get(id).is_some_and(|waiting| waiting.accepted.is_some());
         if let Some(id) = expired.iter().find(taken).or(expired.first()) {
             self.ask(*id);
         }
     }
 
-    /// Handles the answer about one of them. The block's event may arrive before the node's mempool knows the block, so
-    /// this waits for a better answer. If none comes in time, or the node cannot say why, the reason is left out.
+    /// Handles the answer about one of them. The block's event may arrive before the node's mempool
+    /// knows the block, so this waits for a better answer. If none comes in time, or the node
+    /// cannot say why, the reason is left out.
     fn on_why(&mut self, expires: Timestamp, answer: Result<TransactionOutcome, ClientError>) {
         let why = match answer {
             Ok(TransactionOutcome::Dumped(status)) => {
@@ -88,7 +97,9 @@ impl Pipeline<'_> {
             let Some(waiting) = self.give_up(&id) else { continue };
             let fate = if waiting.sent { "undecided" } else { "not sent" };
             let (expired, missing) = (rfc3339(waiting.prepared.expires), &self.last_missing);
-            self.progress.note(&format!("{fate} {id}: it expired at {expired}, and no block came since{missing}"));
+            self.progress.note(&format!(
+                "{fate} {id}: it expired at {expired}, and no block came since{missing}"
+            ));
         }
     }
 
@@ -112,7 +123,10 @@ impl Pipeline<'_> {
 
     /// Asks a node about a transaction, one at a time.
     fn ask(&mut self, id: Hash) {
-        let (true, Some(node)) = (self.question.is_empty(), self.nodes.get(self.at).cloned()) else { return };
+        let (true, Some(node)) = (self.question.is_empty(), self.nodes.get(self.at).cloned())
+        else {
+            return;
+        };
         self.question.push(async move { (id, node.transaction(&id).await) }.boxed_local());
     }
 
@@ -126,23 +140,32 @@ impl Pipeline<'_> {
             Ok(status) => match status {
                 TransactionOutcome::Committed(_) => {
                     self.committed(id);
-                    // The node that tells of blocks is behind, so others are probably committed, too.
+                    // The node that tells of blocks is behind, so others are probably committed,
+                    // too.
                     self.ask_about_oldest();
                 }
                 TransactionOutcome::Dumped(status) => self.dumped(id, &why(&status)),
                 TransactionOutcome::Rejected(status) => {
                     self.rejected(id, &status.reason);
-                    // Its signer has lost a right or a key, so the others that wait are probably rejected, too.
+                    // Its signer has lost a right or a key, so the others that wait are probably
+                    // rejected, too.
                     self.ask_about_oldest();
                 }
-                TransactionOutcome::Pending(status) => self.say_missing(&status.missing.unwrap_or_default()),
+                TransactionOutcome::Pending(status) => {
+                    self.say_missing(&status.missing.unwrap_or_default())
+                }
             },
             // A restarted node has lost its mempool. The same bytes are sent again.
             Err(error) if error.is(ProblemKind::NotFound) => {
-                let lost = self.waiting.values().filter(|w| w.accepted.is_some_and(|at| at.elapsed() > STALE));
+                let lost = self
+                    .waiting
+                    .values()
+                    .filter(|w| w.accepted.is_some_and(|at| at.elapsed() > STALE));
                 let lost: Vec<Hash> = lost.map(|w| w.prepared.id).collect();
-                self.progress
-                    .note(&format!("{} transactions were dropped by the node; sending them again", lost.len()));
+                self.progress.note(&format!(
+                    "{} transactions were dropped by the node; sending them again",
+                    lost.len()
+                ));
                 self.ready.extend(lost);
             }
             Err(error) if error.may_be_this_nodes() => {
@@ -156,7 +179,10 @@ impl Pipeline<'_> {
     fn say_missing(&mut self, missing: &[Identity]) {
         let missing = names(missing);
         if !mem::replace(&mut self.told_waiting, true) || missing != self.last_missing {
-            self.progress.note(&format!("waiting for a block with {} transactions{missing}", self.waiting.len()));
+            self.progress.note(&format!(
+                "waiting for a block with {} transactions{missing}",
+                self.waiting.len()
+            ));
             self.last_missing = missing;
         }
     }

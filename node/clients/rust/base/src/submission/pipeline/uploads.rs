@@ -11,7 +11,8 @@ impl Pipeline<'_> {
     /// Sends the attachments that the node lacks.
     pub(super) fn upload(&mut self, id: Hash, problem: &Problem) {
         let is_missing = |one: &&AttachmentFile| problem.missing.contains(&one.attachment.name);
-        let attached: Vec<AttachmentFile> = self.options.attachments.iter().filter(is_missing).cloned().collect();
+        let attached: Vec<AttachmentFile> =
+            self.options.attachments.iter().filter(is_missing).cloned().collect();
         let (false, Some(node)) = (attached.is_empty(), self.nodes.get(self.at).cloned()) else {
             return self.rejected(&id, problem);
         };

@@ -35,7 +35,8 @@ fn visit(tls: &Tls, host: &str, server: &Credential) -> Result<(), RejectedCerti
     let acceptor = acceptor_of(server).build();
     let serving = thread::spawn(move || acceptor.accept(far).is_ok());
     let connected = connector.connect(host, near).is_ok();
-    // The client may disconnect before the server has finished its handshake. Only the client's view counts.
+    // The client may disconnect before the server has finished its handshake. Only the client's
+    // view counts.
     let _maybe_cut_off = serving.join().unwrap();
     let distrust = verdict.take();
     assert_eq!(connected, distrust.is_none(), "{distrust:?}");
@@ -80,7 +81,13 @@ fn node_certificate_must_match_its_organisation_and_the_genesis() {
         ("an expired one", expired(&one, "node1@Org01"), "localhost", "", Remedy::Renewal),
         ("another host", issue(&one, "node1@Org01"), "example.org", "", Remedy::OtherHost),
         ("another address", issue(&one, "node1@Org01"), "127.0.0.2", "", Remedy::OtherHost),
-        ("another IPv6 address", issue(&one, "node1@Org01"), "[2001:db8::7]", "", Remedy::OtherHost),
+        (
+            "another IPv6 address",
+            issue(&one, "node1@Org01"),
+            "[2001:db8::7]",
+            "",
+            Remedy::OtherHost,
+        ),
         ("a stranger's CA", issue(&stranger, "node1@Org01"), "localhost", "", Remedy::LaterCa),
     ];
     for (what, server, host, reason, remedy) in cases {
@@ -88,10 +95,17 @@ fn node_certificate_must_match_its_organisation_and_the_genesis() {
             visit(&tls, host, &server).expect_err(what);
         assert!(!found.is_empty() && found.contains(reason), "{what}: {found}");
         assert_eq!(advised, remedy, "{what}");
-        assert!(subject.contains(if what.contains("later") { "Org02" } else { "Org01" }), "{what}: {subject}");
+        assert!(
+            subject.contains(if what.contains("later") { "Org02" } else { "Org01" }),
+            "{what}: {subject}"
+        );
     }
 
-    assert_eq!(visit(&tls, "localhost", &issue(&one, "node9@Org01")), Ok(()), "a second node of its own");
+    assert_eq!(
+        visit(&tls, "localhost", &issue(&one, "node9@Org01")),
+        Ok(()),
+        "a second node of its own"
+    );
     let with_its_ca = UserSettings { later: [two.organisation().clone()].into(), ..user };
     let tls = Tls::new(&with_its_ca, None).unwrap();
     assert_eq!(visit(&tls, "localhost", &issue(&two, "node9@Org02")), Ok(()), "as the remedy says");
@@ -132,19 +146,26 @@ fn ca_file_replaces_the_cas_of_the_genesis() {
 /// Starts a server with this certificate, and returns its URL.
 fn serve(certificate: &Credential, answer: &'static str) -> String {
     let app = move || App::new().default_service(web::to(move || async move { answer }));
-    let server =
-        HttpServer::new(app).workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor_of(certificate));
+    let server = HttpServer::new(app)
+        .workers(1)
+        .disable_signals()
+        .bind_openssl("127.0.0.1:0", acceptor_of(certificate));
     let server = server.unwrap();
     let url = format!("https://127.0.0.1:{}", server.addrs()[0].port());
     actix_rt::spawn(server.run());
     url
 }
 
-/// Whether a user who gives these CAs with `--ca` would send a private record of `holder` to a server with this certificate.
-/// The server answers all the same, as an impostor would, and proves nothing.
+/// Whether a user who gives these CAs with `--ca` would send a private record of `holder` to a
+/// server with this certificate. The server answers all the same, as an impostor would, and proves
+/// nothing.
 fn is_holder(world: &World, given: &[&Issuer], server: &Credential, holder: &str) -> bool {
     let ca = world.directory.path().join("ca.pem");
-    fs::write(&ca, given.iter().flat_map(|issuer| issuer.certificate_pem().unwrap()).collect::<Vec<u8>>()).unwrap();
+    fs::write(
+        &ca,
+        given.iter().flat_map(|issuer| issuer.certificate_pem().unwrap()).collect::<Vec<u8>>(),
+    )
+    .unwrap();
     is_holder_with(world, Some(&ca), server, holder)
 }
 
@@ -169,7 +190,8 @@ fn is_holder_with(world: &World, ca: Option<&Path>, server: &Credential, holder:
 #[test]
 fn node_is_a_holder_only_under_the_ca_of_its_own_organisation() {
     let world = World::new();
-    let [next, joined] = ["Org01", "Org05"].map(|name| Issuer::new(&name.parse().unwrap()).unwrap());
+    let [next, joined] =
+        ["Org01", "Org05"].map(|name| Issuer::new(&name.parse().unwrap()).unwrap());
     let (one, two) = (&world.one, &world.two);
     let cases = [
         ("the CA of the genesis", one, "node1@Org01", "Org01", true),
@@ -182,14 +204,20 @@ fn node_is_a_holder_only_under_the_ca_of_its_own_organisation() {
         ("a CA of the genesis, for one that joined", two, "node5@Org05", "Org05", false),
     ];
     for (what, issuer, node, holder, expected) in cases {
-        assert_eq!(is_holder(&world, &[one, two, &next, &joined], &issue(issuer, node), holder), expected, "{what}");
+        assert_eq!(
+            is_holder(&world, &[one, two, &next, &joined], &issue(issuer, node), holder),
+            expected,
+            "{what}"
+        );
     }
 }
 
 #[test]
 fn later_ca_needs_no_proof_only_if_it_issued_the_users_certificate() {
     let (world, later) = (World::new(), Issuer::new(&"Org01".parse().unwrap()).unwrap());
-    let write = |name: &str, content: Vec<u8>| fs::write(world.directory.path().join(name), content).unwrap();
+    let write = |name: &str, content: Vec<u8>| {
+        fs::write(world.directory.path().join(name), content).unwrap()
+    };
     let file = UserFile::new(world.user.identity.clone(), world.user.nodes.clone());
     let file = UserFile { genesis: "genesis.yaml".into(), ca: Some("later.crt".into()), ..file };
     write(USER_FILE, yaml_serde::to_string(&file).unwrap().into_bytes());
@@ -214,16 +242,23 @@ fn contents_are_believed_only_from_the_own_node_that_gave_the_answer() {
     }"#;
     let (world, later) = (World::new(), Issuer::new(&"Org01".parse().unwrap()).unwrap());
     let ca = world.directory.path().join("ca.pem");
-    fs::write(&ca, [&world.one, &world.two, &later].map(|issuer| issuer.certificate_pem().unwrap()).concat()).unwrap();
+    fs::write(
+        &ca,
+        [&world.one, &world.two, &later].map(|issuer| issuer.certificate_pem().unwrap()).concat(),
+    )
+    .unwrap();
     let own = issue(&world.one, "node1@Org01");
     let others = [issue(&world.two, "node2@Org02"), issue(&later, "node1@Org01")];
     actix_rt::System::new().block_on(async {
         for (server, expected) in [(&own, true), (&others[0], false), (&others[1], false)] {
             // The user's own node is asked first, and fails.
             let urls = [serve(&own, "no JSON"), serve(server, ANSWER)];
-            let nodes = Session::open(world.directory.path(), Some(&ca), &urls, Notices::default()).unwrap().nodes;
+            let nodes = Session::open(world.directory.path(), Some(&ca), &urls, Notices::default())
+                .unwrap()
+                .nodes;
             let second = nodes[1].clone();
-            let node = nodes[0].clone().or_at(move || Box::pin(std::future::ready(Ok(second.clone()))));
+            let node =
+                nodes[0].clone().or_at(move || Box::pin(std::future::ready(Ok(second.clone()))));
             let told = [
                 node.block::<serde_json::Value>("1").await.unwrap()["content"].to_string(),
                 node.blocks(Default::default(), 1).await.unwrap().blocks[0].to_string(),
@@ -241,7 +276,11 @@ fn refused_certificate_is_explained_in_each_error() {
     let tls = Tls::new(&user, None).unwrap();
     actix_rt::System::new().block_on(async {
         let server = HttpServer::new(|| App::new().route("/", web::get().to(HttpResponse::Ok)));
-        let server = server.workers(1).disable_signals().bind_openssl("127.0.0.1:0", acceptor_of(&forged)).unwrap();
+        let server = server
+            .workers(1)
+            .disable_signals()
+            .bind_openssl("127.0.0.1:0", acceptor_of(&forged))
+            .unwrap();
         let url = format!("https://127.0.0.1:{}", server.addrs()[0].port());
         let at: NodeUrl = url.parse().unwrap();
         actix_rt::spawn(server.run());
@@ -251,10 +290,19 @@ fn refused_certificate_is_explained_in_each_error() {
         let node = NodeClient::new(at, make).with_verdict(verdict);
         for _ in 0..2 {
             let error = node.status().await.unwrap_err();
-            assert!(!error.is_transient() && matches!(error, ClientError::Certificate { .. }), "{error:?}");
+            assert!(
+                !error.is_transient() && matches!(error, ClientError::Certificate { .. }),
+                "{error:?}"
+            );
             let line = error.to_string();
-            assert!(line.starts_with(&format!("{url} is not trusted: its certificate, for [")), "{line}");
-            assert!(line.contains("node1") && line.contains("the CA of Org01 does not vouch for"), "{line}");
+            assert!(
+                line.starts_with(&format!("{url} is not trusted: its certificate, for [")),
+                "{line}"
+            );
+            assert!(
+                line.contains("node1") && line.contains("the CA of Org01 does not vouch for"),
+                "{line}"
+            );
             assert!(!line.contains("--ca"), "nobody is advised to trust it: {line}");
         }
     });
@@ -270,7 +318,8 @@ fn ca_with_a_companys_name_makes_no_holder_without_a_proof() {
     let tls = Tls::new(&minidlt_config::user::load(&settings).unwrap(), None).unwrap();
 
     let verdict = Verdict::default();
-    let connector = tls.connector(&"https://localhost:3401".parse().unwrap(), verdict.clone()).unwrap();
+    let connector =
+        tls.connector(&"https://localhost:3401".parse().unwrap(), verdict.clone()).unwrap();
     let (near, far) = UnixStream::pair().unwrap();
     let acceptor = acceptor_of(&issue(&company, "node1@Org01")).build();
     let serving = thread::spawn(move || acceptor.accept(far).is_ok());
